@@ -13,13 +13,7 @@ enum class Priority : std::uint8_t {
   background,  // brings no new bytes: attributes, and what a scan has found
 };
 
-// One queue for each priority. Iterates from the most urgent on.
-template <class Queue>
-struct ByPriority : std::array<Queue, static_cast<std::size_t>(Priority::background) + 1> {
-  Queue& operator[](Priority priority) { return this->at(static_cast<std::size_t>(priority)); }
-  const Queue& operator[](Priority priority) const {
-    return this->at(static_cast<std::size_t>(priority));
-  }
-};
+inline constexpr std::array kPriorities{Priority::awaited, Priority::ordinary, Priority::bulk,
+                                        Priority::background};
 
 }  // namespace syncline

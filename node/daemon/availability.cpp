@@ -119,7 +119,7 @@ void Availability::bootstrap(ControlAnswer answer) {
 // A file that was open during the flush may have been closed since. Its version begins a new round.
 bool Availability::is_drained() const {
   const DrainView view = driver_.replica().drain_view();
-  const auto is_reading = [](const auto& f) { return f->runner && f->runner->is_reading(); };
+  const auto is_reading = [this](const auto& f) { return folders_.is_reading(*f); };
   return view.phase == DrainView::Phase::drained && !view.keeps_history &&
          !(view.for_good && std::ranges::any_of(folders_.all(), is_reading));
 }
@@ -190,7 +190,7 @@ void Availability::poll() {
   if (const std::string why = missing_folders(); !why.empty() && !gone) return refuse_drain(why);
   const bool resumed = driver_.replica().drain_view().phase == DrainView::Phase::off;
   const bool drained = is_drained();
-  const bool may_leave = drained && !gone && !leaves_.empty() && !has_open_files(folders_);
+  const bool may_leave = drained && !gone && !leaves_.empty() && !has_open_files(folders_, driver_);
   const bool must_stay = may_leave && !check_promise(Promise::leave);
   if (may_leave && !must_stay) members_.handle(Leave{});
   const auto reply = [&](Promise promise, bool done, bool is_gone) {

@@ -69,24 +69,23 @@ void ClientRequests::wait(const WaitRequest& request, ControlAnswer answer) {
 // A wait is for the version on disk now, even if the watcher has not reported it yet. A running
 // look may have begun before the write, so later waits share the next one.
 void ClientRequests::look(const Place& place, Waits waits) {
-  const auto runner = folders_.runner(place.first);
-  if (!runner) return on_looked(place, std::move(waits), true);  // the replica refuses them
+  if (!driver_.replica().path_table(place.first))
+    return on_looked(place, std::move(waits), true);  // the replica refuses them
   std::erase_if(behind_look_, [](const auto& each) { return each.second.expired(); });
   if (const auto later = behind_look_[place].lock())
     return void(std::ranges::move(waits, std::back_inserter(*later)));
   const auto later = std::make_shared<Waits>();
   behind_look_[place] = later;
-  const std::uint64_t as_of = driver_.replica().looks_as_of();
-  runner->look_now(place.second, [=, this](bool conclusive) {
+  const auto done = [=, this](bool is_indexed) {
     driver_.defer([=, this] {
       behind_look_.erase(place);
-      const Replica& replica = driver_.replica();
-      const bool is_indexed =
-          conclusive && !replica.is_look_stale(place.first, place.second, as_of);
-      on_looked(place, waits, is_indexed || !replica.folder_stopped(place.first).empty());
+      const bool is_stopped = !driver_.replica().folder_stopped(place.first).empty();
+      on_looked(place, waits, is_indexed || is_stopped);
       if (!later->empty()) look(place, std::move(*later));
     });
-  });
+  };
+  driver_.replica().read_path(place.first, place.second, done, current_time());
+  driver_.post(Tick{});
 }
 
 // After an inconclusive look the index has an older version. That must not be confirmed.

@@ -221,7 +221,6 @@ void Daemon::turn() {
   if (!driver_.stalled()) links_.receive();
   for (process_events(); driver_.has_deferred(); process_events()) driver_.run_next_deferred();
   if (driver_.stalled()) return links_.keep_alive();
-  jobs_.outcomes_taken();
   folders_.poll();
   settings_.poll();
   health_port_.apply(settings_.health_port());
@@ -294,9 +293,9 @@ void Daemon::execute(Effect& effect) {
   const Handlers handlers{
       [&](Send& e) { links_.send(e); },
       [&](StartJob& e) { jobs_.start(std::move(e.job)); },
-      [&](LookAt& e) {
-        FolderRunner* runner = folders_.runner(e.folder);
-        if (runner) runner->carry_out(e);
+      [&](ReadPaths& e) { jobs_.start(std::move(e)); },
+      [&](ScanSubtree& e) {
+        if (FolderRunner* runner = folders_.runner(e.folder)) runner->scan(e);
       },
       [&](FlushIndex&) {
         Kv& kv = driver_.kv();

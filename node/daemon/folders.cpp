@@ -28,13 +28,15 @@ void Folders::on_entry(FolderId id, std::string_view, const PathEntry& was, cons
 }
 
 void Folders::poll() {
-  const bool was_throttled = std::exchange(throttled_, driver_.replica().is_ahead(current_time()));
-  const bool was_paced = std::exchange(paced_, driver_.replica().is_window_full());
-  if ((was_throttled && !throttled_) || (was_paced && !paced_)) {
-    for (const auto& f : folders_)
-      if (f->runner) f->runner->go_on();
+  for (const auto& f : folders_) {
+    if (f->runner) f->runner->on_events_taken();
   }
   continue_removal();
+}
+
+bool Folders::is_reading(const LocalFolder& folder) const {
+  const core::PathTable* table = driver_.replica().path_table(folder.id());
+  return folder.runner && (folder.runner->scanning() || (table && table->is_reading()));
 }
 
 void Folders::stop() {
@@ -172,14 +174,12 @@ LocalFolder& Folders::open_folder(HomeFolder home) {
   options.attributes = f.home.settings.attributes;
   options.missing_percent = static_cast<std::uint32_t>(home_.config.mass_delete_percent);
   options.rescan = std::chrono::seconds(home_.config.rescan_seconds);
-  options.looks_as_of = [this] { return driver_.replica().looks_as_of(); };
   options.check_path = [path = f.path()] { return check_writable_directory(path); };
   options.is_disposable = [this, id = f.id()] { return driver_.replica().is_disposable(id); };
   options.is_held_up = [this] { return driver_.stalled(); };
-  options.unconfirmed_versions = [this] { return driver_.replica().unconfirmed_versions(); };
-  options.is_ahead = [this] { return driver_.replica().is_ahead(current_time()); };
-  options.is_paced = [this, id = f.id()](const std::string& path) {
-    return driver_.replica().is_paced(id, path);
+  options.scan_backlog = [this, id = f.id()] {
+    const core::PathTable* table = driver_.replica().path_table(id);
+    return table ? table->scan_backlog() : 0;
   };
   options.shown = [this, id = f.id()](const std::string& path) {
     return driver_.replica().shown(id, path);

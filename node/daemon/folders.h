@@ -2,6 +2,7 @@
 #include "node/daemon/lost_store.h"
 #include "node/daemon/replica_driver.h"
 #include "node/folder/folder_runner.h"
+#include "node/replica/base/path_table.h"
 #include "node/server/control_server.h"
 
 namespace syncline {
@@ -28,7 +29,7 @@ class Folders final : private IndexListener {
       : home_(home), loop_(loop), executor_(executor), driver_(driver) {}
 
   void load();  // creates the runners; call after ReplicaDriver::open()
-  void poll();  // continues throttled runners and removals; call every turn
+  void poll();  // continues scans and removals; call every turn, when no event is queued
   void stop();  // commits the trees' markers and destroys the runners
   // Syncs the open folders, after stop() and after the workers have ended. Records a failure in the
   // index, because the kernel would not report it to the next run.
@@ -38,6 +39,8 @@ class Folders final : private IndexListener {
   const std::vector<std::unique_ptr<LocalFolder>>& all() const { return folders_; }
   LocalFolder* find(FolderId id) const;
   FolderRunner* runner(FolderId id) const;
+  // True while a read, a scan or a closed file may lead to a new version.
+  bool is_reading(const LocalFolder& folder) const;
   std::string name_of(FolderId id) const;  // empty if unknown
   // An empty name means the first folder. A folder that is being removed is Error::not_found.
   Result<LocalFolder*> named(const std::string& name) const;
@@ -82,8 +85,6 @@ class Folders final : private IndexListener {
   }};
   mutable std::mutex names_mutex_;
   std::map<std::string, FolderId> names_;  // "" is the first folder
-  bool throttled_ = false;                 // Replica::is_ahead() at the last poll()
-  bool paced_ = false;                     // likewise, Replica::is_window_full()
 };
 
 }  // namespace syncline

@@ -63,10 +63,10 @@ void Handover::prepare_stop() {
   driver_.post(Tick{});
 }
 
-// Returns "" if there is none. See UnreadChanges::growing_file().
+// Returns "" if there is none. See Debouncer::growing_file().
 std::string Handover::growing_file() const {
   for (const auto& f : folders_.all()) {
-    const std::string path = f->runner ? f->runner->growing_file() : "";
+    const std::string path = driver_.replica().growing_file(f->id());
     if (!path.empty()) return f->path() + "/" + driver_.replica().shown(f->id(), path);
   }
   return "";
@@ -113,8 +113,9 @@ void Handover::take_over() {
 
 bool Handover::has_nothing_to_lose() const {
   return std::ranges::all_of(folders_.all(), [&](const auto& f) {
-    return f->runner && !f->runner->is_reading() && !f->runner->has_waiting_looks() &&
-           driver_.index().counts(f->id()).files == 0 &&
+    const core::PathTable* table = driver_.replica().path_table(f->id());
+    return f->runner && !folders_.is_reading(*f) && !f->runner->awaits_ignore_file() && table &&
+           !table->has_waiting_reads() && driver_.index().counts(f->id()).files == 0 &&
            driver_.replica().history_summary(f->id()).bytes == 0;
   });
 }
@@ -127,7 +128,8 @@ void Handover::hand_over() {
   if (has_nothing_to_lose() && std::ranges::none_of(replica.peers(), stays)) return conclude();
   // Until another member has its files, this node stays ready.
   if (replica.drain_view().phase >= DrainView::Phase::leaving) prepare_stop();
-  if (is_confirmed() && availability_.is_drained() && !has_open_files(folders_)) conclude();
+  if (is_confirmed() && availability_.is_drained() && !has_open_files(folders_, driver_))
+    conclude();
 }
 
 // Call when another member has all that this node has published.

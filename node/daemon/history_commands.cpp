@@ -96,7 +96,9 @@ Result<HistoryOrder> HistoryCommands::order_of(const RewindRequest& request) con
 void HistoryCommands::after_look(FolderId folder, const std::string& path,
                                  std::function<void()> then) {
   if (path.empty() || !driver_.replica().folder_stopped(folder).empty()) return then();
-  folders_.runner(folder)->look_now(path, [this, then](bool) { driver_.defer(then); });
+  const auto done = [this, then](bool) { driver_.defer(then); };
+  driver_.replica().read_path(folder, path, done, current_time());
+  driver_.post(Tick{});
 }
 
 void HistoryCommands::start(Client client) {

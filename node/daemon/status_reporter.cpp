@@ -269,12 +269,13 @@ void StatusReporter::add_folder_problems(StatusReply& s, LocalFolder& folder, bo
   add(ProblemKind::folder_owner, "", warning->second);
   if (auto closed = owners_.closed_directories(folder.id()))
     add(ProblemKind::unknown_owner, std::move(closed->path), std::move(closed->text));
-  for (Intake::LongWait& wait : runner.long_waits(Clock::now() - kLongWait)) {
+  const std::uint64_t now_ms = current_time().mono_ms;
+  for (LongWait& wait : driver_.replica().long_waits(folder.id(), now_ms, to_ms(kLongWait))) {
     add(ProblemKind::unread_file, std::move(wait.path),
         wait.is_open
             ? "it has been open for writing for over a minute, and is synced when it is closed"
             : "it changed over a minute ago, and this server is too busy to read it");
-    s.problems.back().since = {(s.now.ms / 1000 - seconds_since(wait.since)) * 1000};
+    s.problems.back().since = {(s.now.ms / 1000 - (now_ms - wait.since_ms) / 1000) * 1000};
   }
   for (const std::string& path : runner.elsewhere())
     add(ProblemKind::other_mount, path, "it is on another file system: nothing in it is synced");

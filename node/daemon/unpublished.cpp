@@ -11,9 +11,9 @@ namespace {
 
 constexpr std::size_t kUnpublishedNamed = 8;
 
-std::vector<std::string> open_files_of(const LocalFolder& folder) {
+std::vector<std::string> open_files_of(const LocalFolder& folder, const ReplicaDriver& driver) {
   std::vector<std::string> paths;
-  for (Intake::LongWait& wait : folder.runner->long_waits(Clock::now())) {
+  for (LongWait& wait : driver.replica().long_waits(folder.id(), current_time().mono_ms, 0)) {
     if (wait.is_open) paths.push_back(std::move(wait.path));
   }
   return paths;
@@ -47,7 +47,7 @@ std::vector<std::string> unpublished_in(const LocalFolder& folder, const Replica
     if (is_still_unread(*open->fs, path)) add(path, "cannot be read or synced");
   }
   if (promise == Promise::drain) return found;
-  for (const std::string& path : open_files_of(folder)) add(path, "open for writing");
+  for (const std::string& path : open_files_of(folder, driver)) add(path, "open for writing");
   for (const std::string& path : runner.elsewhere()) add(path, "on another file system");
   if (driver.index().counts(folder.id()).unpublished > 0)
     add("", "has changes that it does not send");
@@ -56,9 +56,9 @@ std::vector<std::string> unpublished_in(const LocalFolder& folder, const Replica
 
 }  // namespace
 
-bool has_open_files(const Folders& folders) {
-  return std::ranges::any_of(folders.all(), [](const auto& folder) {
-    return folder->runner && !open_files_of(*folder).empty();
+bool has_open_files(const Folders& folders, const ReplicaDriver& driver) {
+  return std::ranges::any_of(folders.all(), [&](const auto& folder) {
+    return folder->runner && !open_files_of(*folder, driver).empty();
   });
 }
 

@@ -13,7 +13,7 @@ enum class Promise : std::uint8_t {
 };
 
 // True while a look has found a file open for writing, and waits for its close.
-bool has_open_files(const Folders& folders);
+bool has_open_files(const Folders& folders, const ReplicaDriver& driver);
 
 // Fails with Error::refused if some paths would break the promise. The message counts them and
 // names the first few. Ignored paths, devices, sockets and FIFOs do not count. Blocks for one stat

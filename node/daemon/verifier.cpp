@@ -116,9 +116,10 @@ void Verifier::take_file(const PathKey& key, const DiskState& known, const Obser
   VerifyReply& r = run_.reply;
   const Verdict verdict = verdict_of(known, seen);
   // The look finds the change, or lists the path as a problem.
-  if (FolderRunner* runner = folders_.runner(key.folder);
-      runner && (verdict == Verdict::unreadable || verdict == Verdict::changed))
-    runner->look(key.path, false);
+  if (verdict == Verdict::unreadable || verdict == Verdict::changed) {
+    driver_.replica().read_path(key.folder, key.path, nullptr, current_time());
+    driver_.post(Tick{});
+  }
   if (verdict == Verdict::unreadable) {
     ++r.unreadable_count;
     return list(r.unreadable, key);

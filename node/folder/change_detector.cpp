@@ -20,13 +20,6 @@ constexpr std::chrono::milliseconds kCloseRetry{50}, kForgetRetry{100}, kLongest
 constexpr std::size_t kEventsAtOnce = 512;
 constexpr std::size_t kUnwatchedScansMax = 256;  // a full scan takes care of more
 
-Look look_at(std::string_view path, bool force) {
-  Look look;
-  look.path = path;
-  look.force = force;
-  return look;
-}
-
 // The slot and the caller hold the folder, too.
 bool is_held_by_tasks(const std::shared_ptr<OpenFolder>& folder) { return folder.use_count() > 2; }
 
@@ -56,24 +49,24 @@ ChangeDetector::ChangeDetector(FolderContext context, FolderPlatform& platform)
     : context_(std::move(context)),
       platform_(platform),
       exclusions_(context_),
-      ignore_file_(context_, exclusions_, [this] { look("", true); }),
+      ignore_file_(context_, exclusions_, [this] { scan({.path = "", .is_awaited = true}); }),
       marker_(context_, condition_, [this] { queue_scan("", ""); }),
-      looks_(context_, condition_,
-             {.scan_needed = std::bind_front(&ChangeDetector::request_scan, this),
-              .absence_doubted =
+      events_(context_),
+      reads_(context_, condition_, events_.removals(),
+             {.absence_doubted =
                   [this](bool is_news) {
                     // Only news shows that a job still deletes. The coming scan finds the rest.
                     if (is_news || !marker_.delays_scans()) on_absence_doubted();
                   },
               .stepped_back = [this](std::uint64_t ms) { marker_.restores.on_step_back(ms); },
               .ignore_file_touched = [this] { ignore_file_.reread(); },
-              .progressed = [this] { on_progress(); },
               .drain_events =
                   [this] {
                     if (drains_planned_ == 0) drain_watcher();
                     return drains_planned_ == 0 || !watcher_ || watcher_->is_only_listing();
                   }}),
-      scans_(context_, looks_, exclusions_, std::bind_front(&ChangeDetector::on_slice, this)),
+      scans_(context_, exclusions_, events_.removals(),
+             std::bind_front(&ChangeDetector::on_slice, this)),
       blind_scans_(context_.scheduler, [this] { return scan_unwatched(); }),
       period_timer_(context_.scheduler.add_timer([this] { on_period(); })),
       check_timer_(context_.scheduler.add_timer([this] { check_up(); })),
@@ -157,7 +150,7 @@ void ChangeDetector::reconfigure() {
   folder->folder->configure(options().attributes, options().strict);
   context_.tell(DiskOpened{options().id, folder->folder->traits()});
   spdlog::info("{}: the new attributes are in force", options().path);
-  if (stopped().empty()) look("", true);
+  if (stopped().empty()) scan({.path = "", .is_awaited = true});
 }
 
 // Opens everything anew, because the path may name another directory by now.
@@ -178,7 +171,7 @@ void ChangeDetector::try_open() {
   }
   if (origin == TreeOrigin::ahead) yield_to_tree();
   // Only the old Folder would know the files that its running applies retire. on_period() retries.
-  if (stopped().empty() || !looks_.own_changes().any_under_way()) serve(*std::move(disk));
+  if (stopped().empty() || applies_running_ == 0) serve(*std::move(disk));
 }
 
 // A restored index has forgotten the latest changes, just as a power loss makes it forget them.
@@ -253,8 +246,7 @@ void ChangeDetector::take_out_of_service(const std::string& reason) {
   condition_.stopped = reason;
   condition_.scan_awaited = true;
   condition_.scanning = accept_deletions_ = false;
-  scans_.cancel();
-  looks_.clear_scan_looks();
+  cancel_scans();
   marker_.cancel();
   blind_scans_.on_scans_ended();
   context_.tell(FolderStopped{options().id, reason, is_paused()});
@@ -313,11 +305,9 @@ void ChangeDetector::on_absence_doubted() {
     stop(marked.error().message);
   }
   if (!stopped().empty()) return;
-  if (!condition_.doubts_absences) {
-    scans_.cancel();
-    looks_.clear_scan_looks();
-  }
+  if (!condition_.doubts_absences) cancel_scans();
   marker_.on_absence();
+  report_scans();
 }
 
 // Runs often while a replaced file may still be written to, or a directory waits to be watched.
@@ -326,7 +316,7 @@ void ChangeDetector::check_up() {
   if (folder && !watcher_ && stopped().empty()) start_watching(*folder);
   if (watcher_) watcher_->retry_unwatched();
   if (is_blind()) blind_scans_.plan();
-  looks_.forget_old_removals();
+  if (!scanning()) events_.forget_old_removals();
   const bool watcher_has_work = watcher_ && !watcher_->settled();
   if (watcher_has_work) drain_watcher();
   checks_soon_ = checking_ || watcher_has_work || (folder && folder->folder->retired_count() > 0);
@@ -378,56 +368,42 @@ void ChangeDetector::check_up_soon() {
   if (!std::exchange(checks_soon_, true)) set_timer(check_timer_, kCheckSoon);
 }
 
-// ---- the replica's looks and applies
+// ---- the replica's effects
 
-void ChangeDetector::carry_out(const LookAt& order) {
-  if (order.asked) return look_asked(order.path);
-  const bool trusts_watcher =
-      order.only_attributes && watcher_ && watcher_->reports_writes() && !is_blind();
-  if (order.subtree) return look(order.path, true);
-  if (!looks_.is_deferred(order.path))
-    looks_.add_ordered(order.path, trusts_watcher, order.priority);
+void ChangeDetector::read(ReadPaths reads) {
+  const auto folder = open();
+  has_missed_reads_ |= folder && !stopped().empty();
+  if (!folder || !stopped().empty()) return refuse_reads(reads, context_.tell);
+  // Only a watcher that reports every write can tell that just the attributes have changed.
+  const bool trusts_watcher = watcher_ && watcher_->reports_writes() && !is_blind();
+  for (ReadOrder& order : reads.orders)
+    order.request.only_attributes &= trusts_watcher || order.is_reported;
+  reads_.start(folder, std::move(reads));
 }
 
-void ChangeDetector::look(const std::string& path, bool subtree) {
-  if (subtree) {
-    condition_.scan_awaited |= path.empty();
-    return request_scan(path);
-  }
-  if (!looks_.is_deferred(path)) looks_.add_ordered(path, false);
-}
-
-void ChangeDetector::look_asked(const std::string& path) {
-  looks_.start(look_at(path, false), LookQueue::Cause::question);
-}
-
-void ChangeDetector::look_now(const std::string& path, LookQueue::Done done) {
-  looks_.start(look_at(path, true), LookQueue::Cause::change, std::move(done));
+void ChangeDetector::scan(const ScanSubtree& order) {
+  condition_.scan_awaited |= order.is_awaited;
+  scan_ticket_ = std::max(scan_ticket_, order.ticket);
+  request_scan(order.path, order.moved_from);
 }
 
 void ChangeDetector::flush(const FlushChanges& order) {
   if (watcher_ && !watcher_->catch_up())
     return context_.tell(ChangesFlushed{order.folder, order.round, false});
   if (order.everything) scan_unwatched();
-  looks_.unread().flush(order);
+  flushes_.push_back(order);
   if (!watcher_)
-    looks_.unread().on_watcher_drained();
+    answer_flushes(true);
   else if (drains_planned_ == 0)
     drain_watcher();
 }
 
-void ChangeDetector::applied(const std::vector<std::string>& paths) {
-  looks_.applied(paths);
+void ChangeDetector::applied(const ApplyRequest& request) {
+  --applies_running_;
+  const bool moves_rules = request.moved() && request.moved()->path == kIgnoreFile;
+  if (RULE(ignore_file_is_reread, request.path == kIgnoreFile || moves_rules))
+    ignore_file_.reread();
   if (const auto folder = open(); folder && folder->folder->retired_count() > 0) check_up_soon();
-}
-
-void ChangeDetector::renamed(const std::string& from, const std::string& to, bool done) {
-  drain_watcher();
-  const bool event_was_skipped = !looks_.own_changes().end_rename(from, to);
-  if (done || !event_was_skipped) return;
-  // The skipped event was of an application's rename.
-  request_scan(to, from);
-  request_scan(from);
 }
 
 // ---- the watcher
@@ -446,7 +422,8 @@ void ChangeDetector::start_watching(OpenFolder& folder) {
 void ChangeDetector::stop_watching() {
   if (std::exchange(watcher_, nullptr)) platform_.stop_watching();
   watcher_starting_ = false;
-  looks_.clear_events();
+  events_.forget_removals();
+  answer_flushes(false);
 }
 
 std::size_t ChangeDetector::drain_watcher() {
@@ -464,8 +441,8 @@ std::size_t ChangeDetector::drain_watcher() {
       drain_watcher();
     });
   }
-  if (!has_more || watcher_->is_only_listing()) looks_.unread().on_watcher_drained();
-  looks_.pump();
+  events_.send();
+  if (!has_more || watcher_->is_only_listing()) answer_flushes(true);
   return events;
 }
 
@@ -475,11 +452,13 @@ void ChangeDetector::on_event(WatchEvent event) {
   if (event.path == kOwnDirectory) return check_up_soon();
   if (event.kind == Kind::rescan && event.path.empty() && std::exchange(watcher_starting_, false))
     return request_scan("");
-  // The replica orders a scan after each of its own renames.
-  if (event.kind == Kind::moved && event.subtree &&
-      looks_.own_changes().end_rename(event.from, event.path))
-    return;
-  if (exclusions_.filter(event)) looks_.add_event(event);
+  if (exclusions_.filter(event)) events_.add(std::move(event));
+}
+
+void ChangeDetector::answer_flushes(bool complete) {
+  if (!flushes_.empty()) report_scans();
+  for (const FlushChanges& order : std::exchange(flushes_, {}))
+    context_.tell(ChangesFlushed{order.folder, order.round, complete});
 }
 
 std::string ChangeDetector::watch_problem() const {
@@ -522,11 +501,22 @@ void ChangeDetector::queue_scan(const std::string& subtree, const std::string& m
   condition_.scanning = true;
   if (watcher_starting_ && subtree.empty()) return;  // on_event() asks again
   if (marker_.delays_scans()) return;                // it asks for a full one
-  if (subtree.empty()) looks_.retry_problems();
+  if (stopped().empty()) read_what_scans_skip(subtree.empty());
   const bool has_marker = !condition_.doubts_absences;
   scans_.add({folder, subtree, moved_from, accept_deletions_, has_marker,
               has_marker && has_scanned_ && stopped().empty()});
-  looks_.start(look_at(kRootPath, false), LookQueue::Cause::scan);  // no scan reports the root
+}
+
+void ChangeDetector::cancel_scans() {
+  scans_.cancel();
+  ++condition_.scan_generation;
+}
+
+// No scan reports the root, or a path that had a problem and is unchanged or gone.
+void ChangeDetector::read_what_scans_skip(bool is_full_scan) {
+  std::vector<ReadRequest> reads{{.path = std::string(kRootPath)}};
+  if (is_full_scan) std::ranges::move(reads_.problems_to_retry(), std::back_inserter(reads));
+  context_.tell(ScanFound{options().id, std::move(reads)});
 }
 
 void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
@@ -540,11 +530,15 @@ void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
   if (RULE(full_scan_resumes_folder,
            slice.state == State::done && is_full_scan && !stopped().empty())) {
     back_in_service();
-    if (looks_.take_missed()) request_scan("");
+    read_what_scans_skip(true);
+    if (std::exchange(has_missed_reads_, false)) request_scan("");
   }
   condition_.scan_awaited |= exclusions_.add_mounts(slice.elsewhere);
-  looks_.add_scan_looks(std::move(slice.looks));
-  for (ScanProblem& problem : slice.problems) looks_.report_problem(std::move(problem));
+  for (ReadRequest& read : slice.reads) read.scan_generation = condition_.scan_generation;
+  std::vector<Observation> problems;
+  for (ScanProblem& problem : slice.problems)
+    problems.push_back(reads_.on_problem(std::move(problem)));
+  context_.tell(ScanFound{options().id, std::move(slice.reads), std::move(problems)});
   if (slice.state == State::refused) {
     const auto folder = open();
     const bool lacks_marker = folder && stopped().empty() && !condition_.doubts_absences &&
@@ -557,7 +551,6 @@ void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
   }
   if (RULE(missing_files_stop_folder, slice.state == State::missing)) on_files_missing(slice);
   drain_watcher();  // a rename may explain what the scan has missed
-  looks_.pump();
 }
 
 void ChangeDetector::on_files_missing(const ScanSlice& slice) {
@@ -574,11 +567,17 @@ void ChangeDetector::on_files_missing(const ScanSlice& slice) {
        true);
 }
 
-void ChangeDetector::on_progress() {
+// Only now does the replica's backlog include all that the scans have found.
+void ChangeDetector::on_events_taken() {
+  events_.on_taken();
   scans_.advance();
-  looks_.unread().poll();
-  if (!scanning() || watcher_starting_ || !scans_.empty() || looks_.scan_backlog() > 0) return;
-  if (marker_.delays_scans()) return;
+  if (scanning() && !watcher_starting_ && scans_.empty() && !marker_.delays_scans() &&
+      options().scan_backlog() == 0)
+    end_scans();
+  report_scans();
+}
+
+void ChangeDetector::end_scans() {
   condition_.scanning = accept_deletions_ = index_is_behind_ = false;
   condition_.doubted.clear();
   blind_scans_.on_scans_ended();
@@ -586,7 +585,15 @@ void ChangeDetector::on_progress() {
   if (const Status marked = marker_.on_scans_ended(); !marked) return stop(marked.error().message);
   if (!scanning() && stopped().empty() && std::exchange(condition_.scan_awaited, false))
     context_.tell(ScanFinished{options().id});
-  looks_.unread().poll();
+}
+
+// Deletions that are held back for want of the marker wait for a scan, too.
+void ChangeDetector::report_scans() {
+  const ScansChanged now{options().id, scanning() || condition_.doubts_absences, scan_ticket_};
+  const ScansChanged before = std::exchange(reported_scans_, now);
+  if (now.are_running != before.are_running ||
+      (!now.are_running && now.ordered_upto != before.ordered_upto))
+    context_.tell(now);
 }
 
 }  // namespace syncline

@@ -1,10 +1,11 @@
 #pragma once
 
 #include "node/folder/blind_scans.h"
+#include "node/folder/event_forwarder.h"
 #include "node/folder/exclusions.h"
 #include "node/folder/ignore_follower.h"
-#include "node/folder/look_queue.h"
 #include "node/folder/marker_keeper.h"
+#include "node/folder/read_runner.h"
 #include "node/folder/scan_queue.h"
 
 namespace syncline {
@@ -21,8 +22,9 @@ class FolderPlatform {
   virtual void stop_watching() = 0;
 };
 
-// Finds out what applications change in one folder, and tells the replica. Stops the folder when it
-// is gone, or when most of its files have gone unseen, and goes on when they are back.
+// Watches and scans one folder, tells the replica what may have changed, and runs the reads that
+// the replica then orders. Stops the folder when it is gone, or when most of its files have gone
+// unseen, and goes on when they are back.
 //
 // A deterministic state machine without threads or a clock. Its input is the calls below, watcher
 // events, timers and the results of tasks. Its output is events for the replica, and tasks and
@@ -35,7 +37,7 @@ class ChangeDetector {
 
   // Opens, watches and scans the folder. Errors stop the folder: see stopped().
   void start();
-  // Stops looking, and closes the folder once its jobs have ended and are durable.
+  // Stops watching, and closes the folder once its jobs have ended and are durable.
   void pause();
   // Ends a pause, or retries a stopped folder at once. A full scan follows in any case. With
   // `accept_deletions` that scan believes even a mass deletion.
@@ -60,25 +62,16 @@ class ChangeDetector {
   }
   RestoreDetector& restores() { return marker_.restores; }
 
-  void carry_out(const LookAt& order);
-  // Two kinds of LookAt. look_asked() always leads to an Observed event.
-  void look(const std::string& path, bool subtree);
-  void look_asked(const std::string& path);
-  // Reads `path` without waiting for the watcher. Calls `done` once the result is queued.
-  void look_now(const std::string& path, LookQueue::Done done);
-  // Carries out the replica's FlushChanges effect.
+  // These three carry out the replica's effects.
+  void read(ReadPaths reads);
+  void scan(const ScanSubtree& order);
   void flush(const FlushChanges& order);
-  // To be called when Options::is_ahead or Options::is_paced has become false.
-  void go_on() { looks_.pump(); }
+  // To be called whenever the replica has taken all queued events, and its effects are carried out.
+  void on_events_taken();
 
-  // Bracket an apply. Call applied() after the replica has taken the result.
-  void applying(const std::string& path) { looks_.applying(path); }
-  void applied(const std::vector<std::string>& paths);
-  // Bracket this node's rename of a whole directory. `done` says whether it succeeded.
-  void renaming(const std::string& from, const std::string& to) {
-    looks_.own_changes().begin_rename(from, to);
-  }
-  void renamed(const std::string& from, const std::string& to, bool done);
+  // Bracket an apply.
+  void applying() { ++applies_running_; }
+  void applied(const ApplyRequest& request);
 
   // Returns the folder for a job that starts now; null if it is paused or could not be opened.
   std::shared_ptr<OpenFolder> open() const { return is_paused() ? nullptr : options().slot->get(); }
@@ -90,23 +83,15 @@ class ChangeDetector {
   bool scanning() const { return condition_.scanning; }
   // Returns the number of rules in the ignore file.
   std::size_t rules() const { return exclusions_.file_rules().size(); }
-  // True if a changed path waits for its look, or the ignore file for its second one.
-  bool has_waiting_looks() const { return looks_.has_waiting() || ignore_file_.is_waiting(); }
+  // True while the ignore file waits to be read a second time.
+  bool awaits_ignore_file() const { return ignore_file_.is_waiting(); }
   // Returns the directories on which other file systems are mounted.
   const std::vector<std::string>& elsewhere() const { return exclusions_.mounts(); }
   // Returns why some changes are found by scans only; empty if none are.
   std::string watch_problem() const;
   bool is_at_watch_limit() const { return watcher_ && watcher_->health().is_at_limit; }
-  // See Intake::long_waits().
-  std::vector<Intake::LongWait> long_waits(Clock::time_point before) const {
-    return looks_.intake().long_waits(before);
-  }
-  // See UnreadChanges::growing_file().
-  std::string growing_file() const { return looks_.unread().growing_file(); }
   // See IgnoreFollower::problem().
   const std::string& ignore_problem() const { return ignore_file_.problem(); }
-  // True while a look or a scan is under way that may find a change.
-  bool is_reading() const { return looks_.is_reading() || scanning(); }
   const Options& options() const { return context_.options; }
 
  private:
@@ -135,6 +120,7 @@ class ChangeDetector {
   void stop_watching();
   std::size_t drain_watcher();
   void on_event(WatchEvent event);
+  void answer_flushes(bool complete);
 
   bool is_blind() const;
   bool scan_unwatched();
@@ -143,7 +129,10 @@ class ChangeDetector {
   void queue_scan(const std::string& subtree, const std::string& moved_from);
   void on_slice(ScanSlice slice, bool is_full_scan);
   void on_files_missing(const ScanSlice& slice);
-  void on_progress();
+  void cancel_scans();
+  void read_what_scans_skip(bool is_full_scan);
+  void end_scans();
+  void report_scans();
 
   FolderContext context_;
   FolderPlatform& platform_;
@@ -151,7 +140,8 @@ class ChangeDetector {
   Exclusions exclusions_;
   IgnoreFollower ignore_file_;
   MarkerKeeper marker_;
-  LookQueue looks_;
+  EventForwarder events_;
+  ReadRunner reads_;
   ScanQueue scans_;
   BlindScans blind_scans_;
   bool accept_deletions_ = false;  // until the scans have ended
@@ -159,10 +149,16 @@ class ChangeDetector {
   bool has_scanned_ = false;       // a full scan has ended since the folder was opened
   bool has_missed_files_ = false;  // likewise, one that has missed too many
 
+  bool has_missed_reads_ = false;  // a read was refused while the folder was stopped
+  std::uint64_t scan_ticket_ = 0;  // of the last ScanSubtree
+  ScansChanged reported_scans_;
+  std::size_t applies_running_ = 0;
+
   Watcher* watcher_ = nullptr;
-  std::string watch_error_;         // why there is no watcher
-  std::size_t drains_planned_ = 0;  // for the next turn of the loop
-  bool watcher_starting_ = false;   // a full scan waits until all directories are watched
+  std::vector<FlushChanges> flushes_;  // answered once the watcher is drained
+  std::string watch_error_;            // why there is no watcher
+  std::size_t drains_planned_ = 0;     // for the next turn of the loop
+  bool watcher_starting_ = false;      // a full scan waits until all directories are watched
 
   const WorkScheduler::Timer period_timer_, check_timer_, forget_timer_, configure_timer_;
   std::chrono::seconds reopen_delay_;

@@ -26,17 +26,14 @@ struct FolderOptions {
   AttributeOptions attributes = kOnlyModesAndTimes;
   std::uint32_t missing_percent = 50;  // ScanOptions::missing_percent
   std::chrono::seconds rescan{3600};   // between two full scans
-  // Returns true while the index cannot be written. Observations would only pile up then.
+  // Returns true while the index cannot be written. Events would only pile up then.
   std::function<bool()> is_held_up = [] { return false; };
   // Fails if `path` is no directory that the node may begin to sync: see
   // check_writable_directory().
   std::function<Status()> check_path = [] { return Status{}; };
   // The Replica's methods of these names.
   std::function<bool()> is_disposable = [] { return false; };
-  std::function<std::uint64_t()> looks_as_of;
-  std::function<bool()> is_ahead = [] { return false; };
-  std::function<std::uint64_t()> unconfirmed_versions = [] { return 0U; };
-  std::function<bool(const std::string& path)> is_paced = [](const std::string&) { return false; };
+  std::function<std::size_t()> scan_backlog = [] { return 0U; };  // of its PathTable
   std::function<std::string(const std::string& path)> shown = std::identity{};
   std::function<bool()> is_busy = [] { return false; };
   std::function<std::string(const std::string& after)> forget_disk;
@@ -63,7 +60,10 @@ struct FolderCondition {
   // The marker has gone from the open folder. Perhaps everything is being removed, so only a full
   // scan may report absences.
   bool doubts_absences = false;
-  bool scanning = false;     // a scan is wanted or running, or its looks are
+  // Advances whenever the scans are cancelled. Tells the reads of the present scans from older
+  // ones.
+  std::uint64_t scan_generation = 1;
+  bool scanning = false;     // a scan is wanted or running, or its reads are
   bool scan_awaited = true;  // the replica waits for a ScanFinished
   DoubtedSubtrees doubted;   // until the scans have ended
 };

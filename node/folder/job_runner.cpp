@@ -51,43 +51,25 @@ void JobRunner::start(FileJob job) {
   ChangeDetector* const detector = find_(job.folder);
   const auto folder = detector ? detector->open() : nullptr;
   if (!folder) return tell_(FileDone{job.id, std::visit(ClosedFolder{}, job.work)});
-  std::optional<std::string> directory_strand;
-  if (const auto* apply = std::get_if<ApplyJob>(&job.work)) {
-    const ApplyRequest& request = apply->request;
-    detector->applying(request.path);
-    if (request.moved()) detector->applying(request.moved()->path);
-    if (request.moves_directory()) detector->renaming(request.moved()->path, request.path);
-    directory_strand = new_directories_.strand_above({job.folder, request.path});
-    if (!request.expect.present() && request.content.kind == Kind::directory)
-      new_directories_.begin({job.folder, request.path});
-  }
+  if (std::holds_alternative<ApplyJob>(job.work)) detector->applying();
   const auto shared = std::make_shared<const FileJob>(std::move(job));
   scheduler_.run(
-      directory_strand.value_or(shared->strand), shared->priority,
+      shared->strand, shared->priority,
       [worker = worker_, folder, shared] { return worker->run(*folder->folder, *shared); },
-      [this, shared, unordered = directory_strand.has_value()](FileOutcome outcome) {
-        if (auto* result = std::get_if<ApplyResult>(&outcome)) result->unordered = unordered;
-        finish(*shared, std::move(outcome));
-      });
+      [this, shared](FileOutcome outcome) { finish(*shared, std::move(outcome)); });
+}
+
+void JobRunner::start(ReadPaths reads) {
+  ChangeDetector* const detector = find_(reads.folder);
+  if (!detector) return refuse_reads(reads, tell_);
+  detector->read(std::move(reads));
 }
 
 void JobRunner::finish(const FileJob& job, FileOutcome outcome) {
-  if (const auto* apply = std::get_if<ApplyJob>(&job.work)) {
-    const ApplyRequest& request = apply->request;
-    const bool done = std::get<ApplyResult>(outcome).outcome == ApplyResult::Outcome::applied;
-    if (ChangeDetector* detector = request.moves_directory() ? find_(job.folder) : nullptr)
-      detector->renamed(request.moved()->path, request.path, done);
-    new_directories_.end({job.folder, request.path});
-    applied_[job.folder].push_back(request.path);
-    if (request.moved()) applied_[job.folder].push_back(request.moved()->path);
-  }
   tell_(FileDone{job.id, std::move(outcome)});
-}
-
-void JobRunner::outcomes_taken() {
-  for (const auto& [folder, paths] : std::exchange(applied_, {})) {
-    if (ChangeDetector* detector = find_(folder)) detector->applied(paths);
-  }
+  const auto* apply = std::get_if<ApplyJob>(&job.work);
+  if (ChangeDetector* detector = apply ? find_(job.folder) : nullptr)
+    detector->applied(apply->request);
 }
 
 }  // namespace syncline

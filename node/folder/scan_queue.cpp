@@ -8,18 +8,16 @@
 namespace syncline {
 
 namespace {
-constexpr std::size_t kScanBacklogMax = 8192;  // looks; the scan pauses above this
+constexpr std::size_t kScanBacklogMax = 8192;  // reads; the scan pauses above this
 constexpr std::size_t kSliceEntries = 2000;
 constexpr std::size_t kWaitingScansMax = 16384;
 constexpr std::chrono::milliseconds kIndexRetry{100};
 }  // namespace
 
 struct ScanQueue::Scan {
-  Scan(Request r, Kv& kv, std::uint64_t look)
-      : request(std::move(r)), index(kv), last_earlier_look(look) {}
+  Scan(Request r, Kv& kv) : request(std::move(r)), index(kv) {}
   const Request request;
   const IndexReader index;
-  const std::uint64_t last_earlier_look;
   std::optional<Scanner> scanner;  // set once the scan may start
   bool scheduled = false;          // the scheduler will call back
 };
@@ -52,14 +50,12 @@ void ScanQueue::cancel() {
 void ScanQueue::advance() {
   if (empty()) return;
   if (!current_) {
-    current_ = std::make_shared<Scan>(std::move(waiting_.front()), context_.kv,
-                                      looks_.running().last_number());
+    current_ = std::make_shared<Scan>(std::move(waiting_.front()), context_.kv);
     waiting_.pop_front();
   }
-  if (current_->scheduled || looks_.scan_backlog() >= kScanBacklogMax) return;
+  if (current_->scheduled || context_.options.scan_backlog() >= kScanBacklogMax) return;
   if (current_->scanner) return run_slice();
-  if (!looks_.running().overlaps(current_->request.subtree, current_->last_earlier_look))
-    await_index();
+  await_index();
 }
 
 ScanOptions ScanQueue::options_for(const Request& request) const {
@@ -72,7 +68,7 @@ ScanOptions ScanQueue::options_for(const Request& request) const {
                              RULE(disposable_folder_never_asks, context_.options.is_disposable());
   options.missing_percent = context_.options.missing_percent;
   // What goes together with the marker may be the beginning of an `rm -rf`, reported or not.
-  if (request.needs_marker) options.removals = looks_.removals();
+  if (request.needs_marker) options.removals = removals_;
   options.ignore = exclusions_.rules();
   Folder& folder = *request.folder->folder;
   options.check_marker = [&folder, needs_marker = request.needs_marker] {

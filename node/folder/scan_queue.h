@@ -2,16 +2,11 @@
 #include <deque>
 
 #include "node/folder/exclusions.h"
-#include "node/folder/look_queue.h"
 #include "storage/watch/scanner.h"
 
 namespace syncline {
 
 // Runs the scans of a folder one after the other, a slice at a time. Loop thread.
-//
-// A scan compares the disk with the index. It starts only when the index has the results of all
-// earlier looks in its subtree. Otherwise such a look could enter a file under a directory's old
-// name after the scan has passed, and nothing would ever correct that.
 class ScanQueue {
  public:
   struct Request {
@@ -26,17 +21,17 @@ class ScanQueue {
   // Gets each slice, and whether its scan covers the whole folder. Must lead to advance().
   using SliceDone = std::function<void(ScanSlice slice, bool is_full_scan)>;
 
-  // The first three arguments must outlive the queue.
-  ScanQueue(const FolderContext& context, const LookQueue& looks, const Exclusions& exclusions,
-            SliceDone slice_done)
+  // The first two arguments must outlive the queue.
+  ScanQueue(const FolderContext& context, const Exclusions& exclusions,
+            std::shared_ptr<const Removals> removals, SliceDone slice_done)
       : context_(context),
-        looks_(looks),
         exclusions_(exclusions),
+        removals_(std::move(removals)),
         slice_done_(std::move(slice_done)) {}
 
   // Queues a scan, unless a waiting one covers it. Too many waiting scans become one full scan.
   void add(Request request);
-  // Goes on if that is possible now. To be called whenever looks have ended.
+  // Goes on if that is possible now. To be called whenever the replica has taken its events.
   void advance();
   // Drops all scans. A slice that is running is not reported.
   void cancel();
@@ -49,8 +44,8 @@ class ScanQueue {
   void run_slice();
 
   const FolderContext& context_;
-  const LookQueue& looks_;
   const Exclusions& exclusions_;
+  const std::shared_ptr<const Removals> removals_;
   const SliceDone slice_done_;
   const WorkScheduler::Timer retry_timer_ = context_.scheduler.add_timer([this] { advance(); });
   std::deque<Request> waiting_;

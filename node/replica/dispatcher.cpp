@@ -29,6 +29,7 @@ void Replica::Dispatcher::step(const Event& event, Now now, bool more) {
   positions.tick();
   barriers.tick();
   lookups.flush();
+  for (auto& [id, each] : trees) each.start_reads();
   ask_for_contents();
   ledger.clock.save();
 }
@@ -75,13 +76,6 @@ void Replica::Dispatcher::dispatch(const Event& event) {
         Peer* peer = gossip.peers.find(e.peer);
         if (auto message = peer ? gossip.decode(*peer, e.message) : std::nullopt)
           dispatch(*peer, *message);
-      },
-      [&](const Observed& e) {
-        to_its_tree(e);
-        if (!e.asked) return;
-        deliver_notes();
-        for (const LookupAnswer& answer : lookups.on_look(e.folder, e.observation))
-          gossip.requests.on_answer(env.options.self, answer);
       },
       [&](const KeptFound& e) {
         to_its_tree(e);
@@ -249,7 +243,7 @@ std::uint64_t Replica::Dispatcher::next_tick_ms() const {
 }
 
 void Replica::Dispatcher::add_folder(FolderId folder, const FolderSettings& settings) {
-  trees.try_emplace(folder, env, ledger, gossip.peers, shared, folder, settings);
+  trees.try_emplace(folder, env, ledger, gossip, shared, folder, settings);
   histories.add_folder(trees.at(folder));
   spread_clock_state();
   health.measure_soon();

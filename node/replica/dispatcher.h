@@ -28,16 +28,16 @@ class Replica::Dispatcher {
   core::Health health{env, ledger.members, gossip, trees};
   core::Probes probes{env, trees, shared.durability};
   core::Waits waits{env, ledger.members, gossip, trees, health, shared.durability};
-  core::Lookups lookups{env, ledger, trees};
+  core::Lookups lookups{env, ledger, gossip.requests, trees};
   core::Finds finds{env, ledger.members, gossip, trees, lookups};
   core::Comparisons comparisons{env, gossip, trees};
   core::RecentClients clients{env};
   core::OtherVisitors other_visitors{env, ledger.members, gossip, trees};
-  core::Positions positions{env, ledger, gossip, trees, lookups, clients, other_visitors};
+  core::Positions positions{env, ledger, gossip, trees, clients, other_visitors};
   core::Drain drain{env, ledger, gossip, trees, positions};
   core::OwnVisitors own_visitors{env, gossip, clients, other_visitors, positions};
-  core::Barriers barriers{env,     ledger.members, gossip,         trees,       health,
-                          lookups, clients,        other_visitors, own_visitors};
+  core::Barriers barriers{env,    ledger.members, gossip,         trees,
+                          health, clients,        other_visitors, own_visitors};
 
   // See the methods of Replica with these names.
   void step(const Event& event, Now now, bool more);

@@ -34,15 +34,36 @@ bool Replica::is_full() const {
                                                       : core::Budget::kMaxWritingBytes;
   return core_->shared.budget.writing_bytes > limit && core_->finds.idle();
 }
-std::uint64_t Replica::unconfirmed_versions() const {
-  return core_->gossip.sender.unconfirmed_versions();
+
+void Replica::read_path(FolderId folder, const std::string& path, std::function<void(bool)> done,
+                        Now now) {
+  core::Tree* tree = at(now).tree(folder);
+  if (!tree) return;
+  core::PathTable& table = tree->folder().table;
+  if (!done) return table.mark(path);
+  const auto answer = [done = std::move(done)](const Observation& seen) {
+    done(seen.state != Observation::State::busy && seen.state != Observation::State::failed);
+  };
+  table.mark({.request = {.path = path, .force = true},
+              .cause = core::ReadCause::visitor,
+              .callbacks = {answer}});
 }
-bool Replica::is_ahead(Now now) const { return core_->gossip.sender.is_ahead(now.mono_ms); }
-bool Replica::is_paced(FolderId folder, std::string_view path) const {
-  return core_->gossip.sender.window().is_full_for(folder, path);
+
+const core::PathTable* Replica::path_table(FolderId folder) const {
+  const core::Tree* tree = core_->tree(folder);
+  return tree ? &tree->folder().table : nullptr;
 }
-bool Replica::is_window_full() const { return core_->gossip.sender.window().is_full(); }
-std::uint64_t Replica::looks_as_of() const { return core_->env.look_stamp; }
+
+std::vector<LongWait> Replica::long_waits(FolderId folder, std::uint64_t now_ms,
+                                          std::uint64_t age_ms) const {
+  const core::PathTable* table = path_table(folder);
+  return table && now_ms >= age_ms ? table->long_waits(now_ms - age_ms) : std::vector<LongWait>{};
+}
+
+std::string Replica::growing_file(FolderId folder) const {
+  const core::Tree* tree = core_->tree(folder);
+  return tree ? tree->growing_file() : "";
+}
 
 void Replica::add_folder(FolderId folder, const FolderSettings& settings, Now now) {
   at(now).add_folder(folder, settings);
@@ -317,11 +338,6 @@ std::vector<ProblemView> Replica::problems() const {
     tree.folder().problems.append_to(views);
   }
   return views;
-}
-
-bool Replica::is_look_stale(FolderId folder, const std::string& path, std::uint64_t as_of) const {
-  const core::Tree* tree = core_->tree(folder);
-  return tree && tree->is_look_stale(path, as_of);
 }
 
 std::string Replica::folder_stopped(FolderId folder) const {

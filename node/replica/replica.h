@@ -1,4 +1,5 @@
 #pragma once
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -13,8 +14,9 @@
 namespace syncline {
 
 namespace core {
+class PathTable;
 class Requests;
-}
+}  // namespace core
 
 // The deterministic core of a node. An event and the time go in, the index changes, and effects
 // come out. The replica has no I/O, no clock and no thread; all calls come from one thread. Its
@@ -38,18 +40,18 @@ class Replica {
 
   // Back-pressure: true while messages with contents should stay unread, because the disk is busy.
   bool is_full() const;
-  // Back-pressure: true while no more files should be read, because no peer keeps up.
-  bool is_ahead(Now now) const;
-  // Back-pressure: how many of this node's versions the slowest peer has yet to confirm.
-  std::uint64_t unconfirmed_versions() const;
-  // Back-pressure: true while files at this path should stay unread, because they are part of a
-  // burst that would delay the barriers of a peer. That needs a full window: see PushWindow.
-  bool is_paced(FolderId folder, std::string_view path) const;
-  bool is_window_full() const;
-  // Returns the value of Observed::as_of for a look that is ordered now.
-  std::uint64_t looks_as_of() const;
-  // True if a look that was ordered at `as_of` may have raced with an apply, and been dropped.
-  bool is_look_stale(FolderId folder, const std::string& path, std::uint64_t as_of) const;
+
+  // Has a path read and hashed, whether or not the watcher has reported it. `done`, if any, is
+  // called inside a later step, once the index has the result. It gets false if the file could not
+  // be read, for example because it is being written. It is dropped if the folder is removed.
+  void read_path(FolderId folder, const std::string& path, std::function<void(bool)> done, Now now);
+  // Returns null if this node does not have the folder. Valid until the folder is removed.
+  const core::PathTable* path_table(FolderId folder) const;
+  // Returns a few of the paths that have been open or due for at least `age_ms`.
+  std::vector<LongWait> long_waits(FolderId folder, std::uint64_t now_ms,
+                                   std::uint64_t age_ms) const;
+  // See Debouncer::growing_file().
+  std::string growing_file(FolderId folder) const;
 
   // Begins to sync a folder. The index must have nothing of it on disk: see forget_disk().
   void add_folder(FolderId folder, const FolderSettings& settings, Now now);

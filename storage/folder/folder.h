@@ -33,8 +33,6 @@ struct Observation {
   DiskState disk;
   // Set by the caller: an application closed the file after writing.
   bool written = false;
-  // Set by the caller: the look ran outside the path's queue, and may have raced with an apply.
-  bool unordered = false;
   // The system cannot tell whether somebody is writing this file.
   bool unguarded = false;
   // The bytes, if the file was read and has at most limits::inline_content_bytes.
@@ -65,9 +63,6 @@ enum class Reading : std::uint8_t {
   new_file,    // like `always`, and saves a stat if a regular file is there
   // Nobody has written to the file. Keeps the known hash if inode, size and mtime are the same.
   attributes,
-  // These two are quick, and report State::busy for anything but what they name.
-  small_file,  // at most limits::inline_content_bytes
-  directory,
 };
 
 // Where an apply takes its entry from. A staged file is used up. All but files need no source.
@@ -133,8 +128,6 @@ struct ApplyResult {
   bool locked_out = false;                // Outcome::failed, see FileSystem::is_locked_out_of()
   // With Outcome::applied: the new directory is there, but its chmod has failed. See `problem`.
   bool lacks_mode = false;
-  // Set by the caller: the apply ran outside the path's queue, and may have raced with a look.
-  bool unordered = false;
   std::string problem;
   ProblemKind problem_kind = ProblemKind::stuck_path;  // of Outcome::failed
 };

@@ -17,16 +17,14 @@ namespace {
 
 using State = Observation::State;
 
-class PathReader {
+class PathObserver {
  public:
-  PathReader(Folder::Impl& folder, std::string_view path)
+  PathObserver(Folder::Impl& folder, std::string_view path)
       : fs_(folder.fs), key_(folder.key), attributes_(folder.attributes) {
     out_.path = path;
   }
 
   Observation look(const DiskState& known, Reading reading);
-  Observation look_at_small_file();
-  Observation look_at_directory();
   Observation look_at_attributes(const DiskState& known);
 
  private:
@@ -43,13 +41,12 @@ class PathReader {
   FileSystem& fs_;
   const HashKey& key_;
   AttributeMapper& attributes_;
-  std::uint64_t size_max_ = UINT64_MAX;
   std::int64_t now_ns_ = 0;  // before anything was read, or when nobody could have written since
   Fingerprint print_;        // as the disk has it, also if it is racy
   Observation out_;
 };
 
-Observation& PathReader::refuse(const Error& error) {
+Observation& PathObserver::refuse(const Error& error) {
   out_.state = State::failed;
   if (error.code == Error::Code::not_found) out_.state = State::absent;
   if (error.code == Error::Code::busy) out_.state = State::busy;
@@ -59,7 +56,7 @@ Observation& PathReader::refuse(const Error& error) {
   return out_;
 }
 
-Observation& PathReader::busy(std::string why) {
+Observation& PathObserver::busy(std::string why) {
   out_.state = State::busy;
   out_.problem = std::move(why);
   return out_;
@@ -67,7 +64,7 @@ Observation& PathReader::busy(std::string why) {
 
 // A second write in the same tick of the kernel's clock leaves the same timestamps. Only the ctime
 // counts, because applications can set the mtime.
-bool PathReader::is_racy(const FileStat& stat, std::int64_t now_ns) const {
+bool PathObserver::is_racy(const FileStat& stat, std::int64_t now_ns) const {
   return std::abs(now_ns - stat.print.ctime_ns) < fs_.stamp_tick_ns();
 }
 
@@ -77,7 +74,7 @@ bool has_same_bytes(const FileStat& stat, const DiskState& known) {
 }
 
 // Returns false if the attributes of `file` cannot be read.
-bool PathReader::take(const FileStat& stat, File* file) {
+bool PathObserver::take(const FileStat& stat, File* file) {
   auto state = attributes_.read(stat, file, out_.problem);
   if (!state) {
     refuse(state.error());
@@ -93,7 +90,7 @@ bool PathReader::take(const FileStat& stat, File* file) {
 
 // In the next two functions all attributes come from one descriptor. Otherwise an application that
 // swaps names could have its own ACL published for root's file.
-bool PathReader::take_directory(const FileStat& stat, const DiskState& known) {
+bool PathObserver::take_directory(const FileStat& stat, const DiskState& known) {
   if (!fs_.traits().has_extended()) return take(stat);
   const auto directory = fs_.open_directory(out_.path);
   const auto opened = directory ? (*directory)->stat() : tl::unexpected(directory.error());
@@ -116,7 +113,7 @@ bool PathReader::take_directory(const FileStat& stat, const DiskState& known) {
 }
 
 // For a file that has the bytes of `known`. Returns false if it has to be read after all.
-bool PathReader::take_attributes(const FileStat& stat, const DiskState& known) {
+bool PathObserver::take_attributes(const FileStat& stat, const DiskState& known) {
   const auto file = fs_.traits().has_extended() ? fs_.open(out_.path) : std::unique_ptr<File>();
   if (!file) return false;
   const auto opened = *file ? (*file)->stat() : stat;
@@ -136,11 +133,11 @@ bool is_as_known(const Result<FileStat>& stat, const DiskState& known) {
 
 // The fingerprint of our own apply is young, but not racy. If a look made it racy, bit rot would
 // pass for an edit (tests/regress/rot_read_right_after_a_chmod.txt).
-void PathReader::keep_trust(const DiskState& known) {
+void PathObserver::keep_trust(const DiskState& known) {
   if (out_.state == State::present && print_ == known.print) out_.disk.print = print_;
 }
 
-Observation PathReader::look(const DiskState& known, Reading reading) {
+Observation PathObserver::look(const DiskState& known, Reading reading) {
   now_ns_ = fs_.now_ns();
   if (const auto file =
           reading == Reading::new_file ? fs_.open(out_.path).value_or(nullptr) : nullptr) {
@@ -183,20 +180,7 @@ Observation PathReader::look(const DiskState& known, Reading reading) {
   return out_;
 }
 
-Observation PathReader::look_at_small_file() {
-  now_ns_ = fs_.now_ns();
-  size_max_ = limits::inline_content_bytes;
-  if (const auto file = fs_.open(out_.path)) look_at_file(**file);
-  return std::move(out_.state == State::present ? out_ : busy("not a small file at rest"));
-}
-
-Observation PathReader::look_at_directory() {
-  const auto stat = fs_.stat(out_.path);
-  const bool found = stat && stat->type == FileType::directory && take_directory(*stat, {});
-  return std::move(found ? out_ : busy("not a directory at rest"));
-}
-
-Observation PathReader::look_at_attributes(const DiskState& known) {
+Observation PathObserver::look_at_attributes(const DiskState& known) {
   now_ns_ = fs_.now_ns();
   const auto stat = fs_.stat(out_.path);
   // A write through a hard link is reported under that other name.
@@ -206,7 +190,7 @@ Observation PathReader::look_at_attributes(const DiskState& known) {
   return std::move(out_);
 }
 
-void PathReader::look_at_symlink(const FileStat& stat) {
+void PathObserver::look_at_symlink(const FileStat& stat) {
   auto target = fs_.read_link(out_.path);
   const auto after = fs_.stat(out_.path);
   if (!target) {
@@ -226,13 +210,12 @@ void PathReader::look_at_symlink(const FileStat& stat) {
 }
 
 // Writers are not held back, so what was read counts only if no write came in the meantime.
-void PathReader::look_at_file(File& file) {
+void PathObserver::look_at_file(File& file) {
   const std::optional<bool> writer = file.guard(File::Purpose::read);
   if (writer == true) return void(busy("open for writing"));
   const auto stat = file.stat();
   if (!stat) return void(refuse(stat.error()));
   if (stat->type != FileType::file) return void(busy("changed while it was looked at"));
-  if (stat->print.size > size_max_) return void(busy("too large to be read in a batch"));
   const auto check_unwritten = [&]() -> Status {
     if (!writer.has_value()) return {};
     const std::int64_t asked_ns = fs_.now_ns();
@@ -297,9 +280,7 @@ Observation Folder::observe(std::string_view path, const DiskState& known, Readi
     if (out.state == State::unsupported) out.problem = Impl::path_limits_text();
     return out;
   }
-  PathReader reader(*impl_, path);
-  if (reading == Reading::small_file) return reader.look_at_small_file();
-  if (reading == Reading::directory) return reader.look_at_directory();
+  PathObserver reader(*impl_, path);
   if (reading == Reading::attributes && known.content.kind == Kind::file)
     return reader.look_at_attributes(known);
   return reader.look(known, reading);

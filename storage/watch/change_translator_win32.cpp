@@ -9,7 +9,7 @@ namespace {
 using EventKind = WatchEvent::Kind;
 using Change = DirectoryChanges::Change;
 
-constexpr std::size_t kUnclosedMax = 4096;  // Intake polls any further ones, more slowly
+constexpr std::size_t kUnclosedMax = 4096;  // the replica polls any further ones, more slowly
 constexpr std::chrono::milliseconds kProbeIntervalMax{1000};
 
 // A move between directories is reported as a removal and an addition. A wrong guess does no harm:

@@ -222,15 +222,13 @@ void Scanner::met(const WalkEntry& entry, const PathEntry* known, ScanSlice& sli
   if (!differs(known, entry.stat, fs_.traits())) return;
   ++totals_.changed;
   if (counting_) return;
-  Look look;
-  look.path = entry.path;
-  look.directory = entry.stat.type == FileType::directory;
-  look.file = entry.stat.type == FileType::file;
-  if (!options_.moved_from.empty()) {
-    look.moved_from = options_.moved_from + entry.path.substr(options_.subtree.size());
-    look.leads = entry.path == options_.subtree;
-  }
-  slice.looks.push_back(std::move(look));
+  ReadRequest read{.path = entry.path,
+                   .directory = entry.stat.type == FileType::directory,
+                   .file = entry.stat.type == FileType::file};
+  if (read.file) read.file_bytes = entry.stat.print.size;
+  if (!options_.moved_from.empty())
+    read.moved_from = options_.moved_from + entry.path.substr(options_.subtree.size());
+  slice.reads.push_back(std::move(read));
 }
 
 void Scanner::missing(const Indexed& item) {
@@ -251,11 +249,7 @@ void Scanner::missing(const Indexed& item) {
     }
   }
   if (counting_) return;
-  Look look;
-  look.path = item.first;
-  look.directory = directory;
-  look.missing = true;
-  absences_.push_back(std::move(look));
+  absences_.push_back({.path = item.first, .directory = directory, .missing = true});
 }
 
 void Scanner::report(const WalkEntry& entry, std::string reason, ScanSlice& slice) {
@@ -270,13 +264,13 @@ void Scanner::report(const WalkEntry& entry, std::string reason, ScanSlice& slic
 void Scanner::give_absences(std::size_t budget, ScanSlice& slice) {
   if (!absences_.empty()) {
     if (std::exchange(absences_mixed_, false))
-      std::ranges::sort(absences_, preorder_less, &Look::path);
+      std::ranges::sort(absences_, preorder_less, &ReadRequest::path);
     if (Status marker = options_.check_marker(); !marker) {
       return end(slice, ScanSlice::State::refused, marker.error().message);
     }
   }
   for (; budget > 0 && !absences_.empty(); --budget) {
-    slice.looks.push_back(std::move(absences_.back()));
+    slice.reads.push_back(std::move(absences_.back()));
     absences_.pop_back();
   }
   if (!absences_.empty()) return;

@@ -10,8 +10,8 @@
 #include "protocol/error.h"
 #include "protocol/ignore.h"
 #include "storage/index/index.h"
-#include "storage/watch/look.h"
 #include "storage/watch/missing_contents.h"
+#include "storage/watch/read_request.h"
 #include "storage/watch/removals.h"
 #include "storage/watch/scanner_walk.h"
 
@@ -20,7 +20,7 @@ namespace syncline {
 struct ScanOptions {
   FolderId folder = 1;
   std::string subtree;     // "" = the whole folder; else this path and all below it
-  std::string moved_from;  // The old path of a renamed `subtree`; sets Look::moved_from.
+  std::string moved_from;  // The old path of a renamed `subtree`; sets ReadRequest::moved_from.
   // Ignored paths are not entered, compared or reported missing. Null ignores nothing.
   std::shared_ptr<const IgnoreRules> ignore;
   // Folder::check_marker. Called between finding a path missing and reporting it.
@@ -55,7 +55,7 @@ struct ScanSlice {
     refused,  // ended: the marker is missing or foreign, or the root cannot be read
   };
   State state = State::more;
-  std::vector<Look> looks;
+  std::vector<ReadRequest> reads;
   std::vector<ScanProblem> problems;
   std::vector<std::string> elsewhere;  // directories of other file systems, which were not entered
   std::string reason;                  // missing, refused
@@ -112,9 +112,9 @@ class Scanner {
   std::size_t page_at_ = 0;
   bool index_begun_ = false, index_ended_ = false;
   std::string index_after_;
-  std::string blocked_;          // An unreadable directory that is being skipped, or empty.
-  std::vector<Look> absences_;   // held back
-  bool absences_mixed_ = false;  // not in preorder
+  std::string blocked_;                // An unreadable directory that is being skipped, or empty.
+  std::vector<ReadRequest> absences_;  // held back
+  bool absences_mixed_ = false;        // not in preorder
   bool giving_absences_ = false;
   bool believed_ = false;  // The mass-deletion check has passed.
   bool counting_ = false;  // This walk only counts missing paths.

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -37,6 +38,8 @@ struct WatchEvent {
   bool file = false;  // Known to be a regular file.
   // Of `attributes` and `closed_write`: a write() would have had an event of its own.
   bool writes_reported = false;
+  // The size of a regular file soon after the event. The watcher itself does not set it.
+  std::optional<std::uint64_t> file_bytes{};
 };
 
 struct WatchHealth {

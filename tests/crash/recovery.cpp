@@ -79,7 +79,7 @@ class Recovery {
     Scanner scanner(*disk_, reader, std::move(options));
     while (true) {
       ScanSlice slice = scanner.step(1000);
-      for (Look& look : slice.looks) looks_[look.path] = look;
+      for (ReadRequest& look : slice.reads) looks_[look.path] = look;
       if (slice.state == ScanSlice::State::more) continue;
       if (slice.state != ScanSlice::State::done) fault("the scan ended: " + slice.reason);
       return;
@@ -247,7 +247,7 @@ class Recovery {
   std::unique_ptr<Folder> folder_;
   std::set<Hash128> wanted_;
   std::vector<OrphanedWrite> late_;
-  std::map<std::string, Look> looks_;
+  std::map<std::string, ReadRequest> looks_;
   Verdict verdict_;
 };
 

@@ -20,8 +20,8 @@ MAY_INCLUDE = {
     "storage/watch": ["storage/disk", "storage/index"],
     "node/loop": [],
     "node/link": ["node/loop"],
-    # The replica uses the value types of storage/folder, never a Folder: it does no IO.
-    "node/replica": ["storage/disk", "storage/index", "storage/folder"],
+    # The replica uses their value types, never a Folder or a Watcher: it does no IO.
+    "node/replica": ["storage/disk", "storage/index", "storage/folder", "storage/watch"],
     # No IO either: the simulator runs it.
     "node/membership": ["storage/index", "node/replica"],
     "node/folder": [*STORAGE, "node/loop", "node/replica"],

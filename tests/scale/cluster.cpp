@@ -121,22 +121,30 @@ void Cluster::feed(std::size_t n, const Event& event) {
 }
 
 void Cluster::carry_out(std::size_t n, std::vector<Effect> effects) {
+  std::vector<Observed> found;
   for (Effect& effect : effects) {
     if (auto* s = std::get_if<Send>(&effect)) {
       send(n, *s);
     } else if (const auto* job = std::get_if<StartJob>(&effect)) {
       start_job(n, job->job);
-    } else if (const auto* look = std::get_if<LookAt>(&effect); look && !look->subtree) {
-      Observation unchanged;
-      unchanged.path = look->path;
-      unchanged.state = Observation::State::unchanged;
-      later(n, 0, [this, n, unchanged, folder = look->folder, asked = look->asked] {
-        feed(n, Observed{folder, unchanged, UINT64_MAX, asked});
-      });
+    } else if (const auto* reads = std::get_if<ReadPaths>(&effect)) {
+      for (const ReadOrder& order : reads->orders) {
+        auto changed = machines_[n].changes.extract(order.request.path);
+        if (changed) {
+          found.push_back({reads->folder, std::move(changed.mapped())});
+          continue;
+        }
+        Observed unchanged{reads->folder, {}};
+        unchanged.observation.path = order.request.path;
+        unchanged.observation.state = Observation::State::unchanged;
+        unchanged.observation.disk = order.known;
+        later(n, 0, [this, n, unchanged] { feed(n, unchanged); });
+      }
     } else if (std::holds_alternative<FlushIndex>(effect)) {
       later(n, 0, [this, n] { feed(n, Durable{machines_[n].kv->applied()}); });
     }
   }
+  for (const Observed& each : found) feed(n, each);
 }
 
 void Cluster::send(std::size_t from, Send& effect) {
@@ -173,6 +181,15 @@ void Cluster::plan_tick(std::size_t n) {
 
 // ---- applications, and how it stands
 
+void Cluster::change(std::size_t node, Observation seen) {
+  Machine& m = machines_[node];
+  const std::string path = seen.path;
+  m.changes[path] = std::move(seen);
+  m.replica->read_path(
+      kFirstFolder, path, [](bool) {}, now());
+  feed(node, Tick{});
+}
+
 void Cluster::write(std::size_t node, const std::string& path, std::uint64_t version,
                     std::uint64_t size) {
   Observation seen;
@@ -181,13 +198,13 @@ void Cluster::write(std::size_t node, const std::string& path, std::uint64_t ver
   seen.disk = file_on_disk(path, version, size);
   if (size <= limits::inline_content_bytes)
     seen.content = SharedBytes(content_of(seen.disk.content.hash, 0, size));
-  feed(node, Observed{kFirstFolder, std::move(seen)});
+  change(node, std::move(seen));
 }
 
 void Cluster::remove(std::size_t node, const std::string& path) {
   Observation seen;
   seen.path = path;
-  feed(node, Observed{kFirstFolder, std::move(seen)});
+  change(node, std::move(seen));
 }
 
 bool Cluster::is_level(std::size_t silent) const {

@@ -60,6 +60,7 @@ class Cluster {
     std::unique_ptr<Replica> replica;
     std::size_t starts = 0;
     std::uint64_t life = 0;
+    std::map<std::string, Observation> changes;  // what the next read of each path finds
     std::uint64_t tick_at_us = UINT64_MAX;
     std::uint64_t sent_bytes = 0;
   };
@@ -72,6 +73,7 @@ class Cluster {
   Now now() const { return {queue_.now_us() / 1000, wall_ms()}; }
   void start(std::size_t node);
   void later(std::size_t node, std::uint64_t us, std::function<void()> what);
+  void change(std::size_t node, Observation seen);
   void carry_out(std::size_t node, std::vector<Effect> effects);
   void send(std::size_t from, Send& effect);
   void start_job(std::size_t node, const FileJob& job);

@@ -267,8 +267,9 @@ void ElasticServer::carry_out(Effect& effect) {
     later(world_.conditions.job_us_max, [this, job = std::move(start->job)] {
       feed(FileDone{job.id, run_job(*process_->folder, job)});
     });
-  } else if (auto* at = std::get_if<LookAt>(&effect); at && !at->subtree) {
-    later(world_.conditions.job_us_max, [this, at = *at] { look(at.path, at.asked); });
+  } else if (auto* reads = std::get_if<ReadPaths>(&effect)) {
+    std::ranges::move(reads->orders, std::back_inserter(p.reads));
+    later(world_.conditions.job_us_max, [this] { do_reads(); });
   } else if (std::holds_alternative<FlushIndex>(effect)) {
     later(1000, [this] {
       (void)process_->folder->sync();
@@ -294,11 +295,19 @@ void ElasticServer::carry_out(Effect& effect) {
   }
 }
 
-void ElasticServer::look(const std::string& path, bool asked) {
-  const auto entry = index().get(kFirstFolder, path);
-  const DiskState known = entry && entry->disk ? entry->disk->state : DiskState{};
-  feed(Observed{kFirstFolder, process_->folder->observe(path, known, Reading::if_changed),
-                UINT64_MAX, asked});
+void ElasticServer::look(const std::string& path) {
+  process_->replica->read_path(
+      kFirstFolder, path, [](bool) {}, shared_.now());
+  feed(Tick{});
+  do_reads();
+}
+
+void ElasticServer::do_reads() {
+  while (process_ && !process_->reads.empty()) {
+    const ReadOrder order = std::move(process_->reads.front());
+    process_->reads.pop_front();
+    feed(Observed{kFirstFolder, process_->folder->observe(order.request.path, order.known)});
+  }
 }
 
 void ElasticServer::plan_tick(std::uint64_t due_us) {

@@ -93,6 +93,7 @@ class ElasticServer {
     std::map<std::uint64_t, std::function<void(BarrierResult)>> barriers;
     std::uint64_t tick_at_us = UINT64_MAX;
     std::optional<std::uint64_t> ready_since_us, sigterm_us;
+    std::deque<ReadOrder> reads;
     bool members_changed = false;
     const std::shared_ptr<void> alive = std::make_shared<char>();
   };
@@ -103,7 +104,8 @@ class ElasticServer {
   void step_members(const MemberEvent& event);
   void feed(const Event& event);
   void carry_out(Effect& effect);
-  void look(const std::string& path, bool asked = false);
+  void look(const std::string& path);
+  void do_reads();
   void plan_tick(std::uint64_t due_us);
   void go_on_leaving();
   void end(End how);

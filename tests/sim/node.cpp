@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "node/folder/file_jobs.h"
+#include "node/replica/base/path_table.h"
 #include "storage/disk/attributes.h"
 #include "storage/folder/marker.h"
 #include "storage/folder/version_files.h"
@@ -128,7 +129,9 @@ void Node::feed(const Event& event) {
   if (crash_armed_ && random_.chance(100)) return die();  // between the commit and the effects
   if (kv_->applied() > kv_->durable()) plan_group(world_.conditions.sync_ms * 1000);
   carry_out(std::move(effects));
-  if (process_.get() == &p) plan_tick();  // an effect may have crashed the node
+  if (process_.get() != &p) return;  // an effect may have crashed the node
+  if (p.detector && p.events.empty()) p.detector->on_events_taken();
+  plan_tick();
 }
 
 void Node::carry_out(std::vector<Effect> effects) {
@@ -143,8 +146,10 @@ void Node::carry_out(std::vector<Effect> effects) {
       send(*s);
     } else if (auto* job = std::get_if<StartJob>(&effect)) {
       start_job(std::move(job->job));
-    } else if (auto* at = std::get_if<LookAt>(&effect); at && p->detector) {
-      p->detector->carry_out(*at);
+    } else if (auto* reads = std::get_if<ReadPaths>(&effect)) {
+      process_->jobs->start(std::move(*reads));
+    } else if (const auto* scan = std::get_if<ScanSubtree>(&effect); scan && p->detector) {
+      p->detector->scan(*scan);
     } else if (const auto* flush = std::get_if<FlushChanges>(&effect); flush && p->detector) {
       p->detector->flush(*flush);
     } else if (const auto* over = std::get_if<BarrierOver>(&effect)) {
@@ -359,7 +364,9 @@ bool Node::idle() const {
          !has_replaced_files() && process_->replica->idle();
 }
 bool Node::has_waiting_looks() const {
-  return process_->detector && process_->detector->has_waiting_looks();
+  const core::PathTable* table = process_->replica->path_table(1);
+  return (table && table->has_waiting_reads()) ||
+         (process_->detector && process_->detector->awaits_ignore_file());
 }
 
 std::set<std::string> Node::unholdable() const {

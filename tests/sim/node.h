@@ -73,6 +73,8 @@ class Node {
   void rescan();
   // Has every path looked at, even those that a scan skips because their stamps are unchanged.
   void look_at_everything();
+  // Has the path read, as `verify` does; with `is_awaited`, as `wait` does.
+  void order_read(const std::string& path, bool is_awaited);
   void heal();
 
   // Membership (node_members.cpp). set_home() comes before the first start; the rest need a

@@ -38,7 +38,7 @@ void Node::rot(const std::string& path, const Whole& is_elsewhere) {
   rotten_[path] = world_.history.content(bytes);
   world_.trace(fmt::format("{}   {} rots", name_, path));
   // Now and then `syncline wait` is called for the file, which reads it again.
-  if (process_->detector && random_.chance(250)) process_->detector->look_now(path, nullptr);
+  if (process_->detector && random_.chance(250)) order_read(path, true);
 }
 
 bool Node::is_rotten(const std::string& path) {
@@ -119,8 +119,7 @@ void Node::verify() {
 
 void Node::verified(const std::string& path, const DiskState& known, bool rotten, Verdict verdict,
                     const Hash128& found) {
-  if (verdict == Verdict::changed)
-    return process_->detector ? process_->detector->look(path, false) : void();
+  if (verdict == Verdict::changed) return order_read(path, false);
   if (verdict == Verdict::unreadable) return;
   // Skips a file whose repair has already begun.
   if (rotten && world_.rotten.contains(known.content.hash)) return;

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "node/folder/tree_origin.h"
+#include "node/replica/base/path_table.h"
 #include "tests/sim/node.h"
 
 namespace syncline::sim {
@@ -12,10 +13,10 @@ void Node::open_folder() {
   options.identity = folder_identity();
   options.key = &world_.hash_key;
   if (world_.conditions.windows != 0) options.attributes.owners = Owners::number;
-  options.looks_as_of = [&p] { return p.replica->looks_as_of(); };
-  options.is_ahead = [this, &p] { return p.replica->is_ahead(now()); };
-  options.unconfirmed_versions = [&p] { return p.replica->unconfirmed_versions(); };
-  options.is_paced = [&p](const std::string& path) { return p.replica->is_paced(1, path); };
+  options.scan_backlog = [&p] {
+    const core::PathTable* table = p.replica->path_table(1);
+    return table ? table->scan_backlog() : 0;
+  };
   options.is_busy = [&p] { return p.replica->is_busy(1); };
   options.forget_disk = [&p](const std::string& after) { return p.replica->forget_disk(1, after); };
   p.detector = p.detectors
@@ -43,7 +44,6 @@ void Node::feed_queued() {
     feed(event);
     if (process_ && first_scan) network_.node_up(number_);
   }
-  if (process_) process_->jobs->outcomes_taken();
 }
 
 // Records what the checkers need to know of an event.
@@ -83,6 +83,13 @@ void Node::notice(const std::vector<WatchEvent>& events) {
 void Node::lose_events(std::uint64_t ms) {
   events_lost_until_us_ = world_.queue.now_us() + ms * 1000;
   world_.queue.at(events_lost_until_us_, [this] { rescan(); });
+}
+
+void Node::order_read(const std::string& path, bool is_awaited) {
+  std::function<void(bool)> done;
+  if (is_awaited) done = [](bool) {};
+  process_->replica->read_path(1, path, std::move(done), now());
+  tell(Tick{});
 }
 
 void Node::rescan() {

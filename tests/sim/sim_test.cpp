@@ -310,10 +310,6 @@ TEST(ExpectedFailure, ANewVisitorWaitsAgainIfOneOfTwoAnswersIsLost) {
   expect_failure("barrier_second_request_finds_a_dead_link", "staying visitor");
 }
 
-TEST(ExpectedFailure, AJobMissesAFileThatARelayedLogLeavesOut) {
-  expect_failure("job_reads_a_relayed_log_with_a_gap", "job");
-}
-
 TEST(ExpectedFailure, AnEmptyFileOfAFirstScanLosesWithoutAConflict) {
   expect_failure("first_scan_finds_an_empty_rival", "no lost write");
 }
@@ -336,7 +332,6 @@ TEST(ExpectedFailure, RotInARetiredFilePassesForAWriteAfterAKill) {
 
 TEST(ExpectedFailure, ARewindOnAFullDiskMayNeedHelp) {
   expect_failure("hostile_dry_run_promises_room", "the way back is exact");
-  expect_failure("hostile_server_holds_a_change", "the way back is exact");
 }
 
 TEST(ExpectedFailure, WindowsKeepsATornFileThatASymlinkHasReplaced) {

@@ -235,6 +235,25 @@ std::string to_text(const Event& event, const World&) {
     std::string operator()(const LaneWritable& e) const {
       return "lane writable " + peer_text(e.peer);
     }
+    std::string operator()(const PathsChanged& e) const {
+      constexpr std::array kinds{"created",  "arrived", "modified", "closed",   "attributes",
+                                 "vanished", "moved",   "rescan",   "root lost"};
+      std::string text = "watcher:";
+      for (const WatchEvent& each : e.events) {
+        text += fmt::format(" {} {}{}{};", kinds.at(static_cast<std::size_t>(each.kind)), each.from,
+                            each.from.empty() ? "" : " to ", each.path);
+      }
+      return text;
+    }
+    std::string operator()(const ScanFound& e) const {
+      std::string text = "scan found:";
+      for (const ReadRequest& read : e.reads) text += ' ' + read.path;
+      for (const Observation& problem : e.problems) text += " unreadable " + problem.path;
+      return text;
+    }
+    std::string operator()(const ScansChanged& e) const {
+      return e.are_running ? "scans are running" : "scans have ended";
+    }
     std::string operator()(const Observed& e) const {
       const Observation& o = e.observation;
       return fmt::format("observed {} {} {} inode {} ctime {} {}", o.path, state_text(o.state),
@@ -273,9 +292,12 @@ std::string to_text(const Effect& effect, const World&) {
     std::string operator()(const StartJob& e) const {
       return fmt::format("job {} {}", e.job.id, std::visit(JobText{}, e.job.work));
     }
-    std::string operator()(const LookAt& e) const {
-      return fmt::format("look at {}{}", e.path, e.subtree ? " and below" : "");
+    std::string operator()(const ReadPaths& e) const {
+      std::string text = "read";
+      for (const ReadOrder& order : e.orders) text += ' ' + order.request.path;
+      return text;
     }
+    std::string operator()(const ScanSubtree& e) const { return "scan below " + e.path; }
     std::string operator()(const LogLine& e) const { return "log: " + e.text; }
     std::string operator()(const FlushChanges& e) const {
       return fmt::format("flush the changes for round {}", e.round);

@@ -15,6 +15,8 @@
 #include "protocol/priority.h"
 #include "protocol/record.h"
 #include "storage/folder/folder.h"
+#include "storage/watch/read_request.h"
+#include "storage/watch/watcher.h"
 
 namespace syncline {
 
@@ -127,8 +129,7 @@ using JobId = std::uint64_t;
 struct FileJob {
   JobId id = 0;
   FolderId folder = 0;
-  // Jobs of one strand run in order, others in parallel. The exception: an apply below a directory
-  // that is being created takes the directory's strand, and may cross a look at its own path.
+  // Jobs of one strand run in order, others in parallel.
   std::string strand;
   Priority priority = Priority::ordinary;
   std::variant<ApplyJob, CheckNameJob, ReadJob, StageProgressJob, StageWriteJob, StageFinishJob,
@@ -171,13 +172,29 @@ struct LaneWritable {
   NodeId peer;
   Lane lane;
 };
-// The result of a look.
+// What the watcher has reported, in order. Ignored paths and WatchEvent::Kind::root_lost are left
+// out.
+struct PathsChanged {
+  FolderId folder = 0;
+  std::vector<WatchEvent> events;
+};
+// Where a slice of a scan has found the disk to differ from the index.
+struct ScanFound {
+  FolderId folder = 0;
+  std::vector<ReadRequest> reads;
+  std::vector<Observation> problems{};  // paths that cannot be listed or synced
+};
+// Scans have begun, or all scans have ended and their reads are done.
+struct ScansChanged {
+  FolderId folder = 0;
+  bool are_running = false;
+  std::uint64_t ordered_upto = 0;  // the last ScanSubtree::ticket that has been carried out
+};
+// Must follow every ReadOrder.
 struct Observed {
   FolderId folder = 0;
   Observation observation;
-  std::uint64_t as_of = UINT64_MAX;  // Replica::looks_as_of() when the look was ordered
-  bool asked = false;                // see LookAt::asked
-  bool doubted = false;              // an absence while the marker is gone: it is no deletion yet
+  bool doubted = false;  // an absence while the marker is gone: it is no deletion yet
 };
 // Must follow every StartJob, with the outcome type of that job.
 struct FileDone {
@@ -197,12 +214,12 @@ struct FolderStopped {
 struct ScanFinished {
   FolderId folder = 0;
 };
-// Says what the folder can keep on this node. Comes before the first look.
+// Says what the folder can keep on this node. Comes before the first read.
 struct DiskOpened {
   FolderId folder = 0;
   DiskTraits traits;
 };
-// Comes before the first look, and whenever the rules change. ScanFinished follows.
+// Comes before the first read, and whenever the rules change. ScanFinished follows.
 struct IgnoreChanged {
   FolderId folder = 0;
   std::shared_ptr<const IgnoreRules> rules;
@@ -217,17 +234,18 @@ struct KeptFound {
   FolderId folder = 0;
   std::vector<Hash128> contents;
 };
-// Answers FlushChanges. The Observed events of the changes have come before it.
+// Answers FlushChanges. The PathsChanged events of the changes have come before it.
 struct ChangesFlushed {
   FolderId folder = 0;
   std::uint64_t round = 0;
-  bool complete = true;  // false: some changes have not been read in time
+  bool complete = true;  // false: the watcher may not have reported all of them
 };
 struct Tick {};
 
-using Event = std::variant<LinkUp, LinkPath, LinkDown, Received, SendRefused, LaneWritable,
-                           Observed, FileDone, Durable, FolderStopped, ScanFinished, DiskOpened,
-                           IgnoreChanged, OrphanedWriteFound, KeptFound, Tick, ChangesFlushed>;
+using Event =
+    std::variant<LinkUp, LinkPath, LinkDown, Received, SendRefused, LaneWritable, PathsChanged,
+                 ScanFound, ScansChanged, Observed, FileDone, Durable, FolderStopped, ScanFinished,
+                 DiskOpened, IgnoreChanged, OrphanedWriteFound, KeptFound, Tick, ChangesFlushed>;
 
 // Effects. The caller commits the index first, and then carries them out in order.
 
@@ -240,15 +258,24 @@ struct Send {
 struct StartJob {
   FileJob job;
 };
-// Orders a look that reads the file even if its fingerprint is unchanged.
-struct LookAt {
+struct ReadOrder {
+  ReadRequest request;
+  DiskState known;           // what the index has at ReadRequest::moved_from, or else at the path
+  bool is_reported = false;  // by the watcher
+};
+// Orders one worker to read these paths, one after the other.
+struct ReadPaths {
+  FolderId folder = 0;
+  Priority priority = Priority::ordinary;
+  std::vector<ReadOrder> orders;  // never empty
+};
+// Orders a scan of a directory; "" is the whole folder.
+struct ScanSubtree {
   FolderId folder = 0;
   std::string path;
-  bool subtree = false;
-  bool asked = false;  // for a reader: reads only a changed file, and always reports its result
-  // Only new attributes are suspected. If the watcher has reported no write, nothing is read.
-  bool only_attributes = false;
-  Priority priority = Priority::ordinary;  // of the version that waits for the look
+  std::string moved_from{};  // the directory's name before a rename
+  std::uint64_t ticket = 0;  // see ScansChanged; 0: no flush waits for the scan
+  bool is_awaited = false;   // ScanFinished must follow
 };
 // Somebody waits for durability.
 struct FlushIndex {};
@@ -262,15 +289,12 @@ struct WaitOver {
 struct FindOver {
   std::uint64_t find = 0;
 };
-// Orders the changes to be read that applications have finished by now, as far as the role waits
-// for them. ChangesFlushed must follow.
+// Orders the watcher to report all that applications have finished by now. ChangesFlushed must
+// follow.
 struct FlushChanges {
   FolderId folder = 0;
   std::uint64_t round = 0;
-  ClientRole role = ClientRole::reader;
-  std::string path{};  // if set: all changes at, above and below it, and no others
-  // Also covers attributes, unwatched directories and held deletions, however long that takes.
-  bool everything = false;
+  bool everything = false;  // also scans the directories that cannot be watched
 };
 // The end of Replica::start_barrier().
 struct BarrierOver {
@@ -290,7 +314,8 @@ struct LogLine {
   std::string text;
 };
 
-using Effect = std::variant<Send, StartJob, LookAt, FlushIndex, MembersChanged, WaitOver, FindOver,
-                            LogLine, FlushChanges, BarrierOver, PathWaits, StartAnew>;
+using Effect =
+    std::variant<Send, StartJob, ReadPaths, ScanSubtree, FlushIndex, MembersChanged, WaitOver,
+                 FindOver, LogLine, FlushChanges, BarrierOver, PathWaits, StartAnew>;
 
 }  // namespace syncline

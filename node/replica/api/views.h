@@ -94,6 +94,13 @@ struct PathView {
 };
 
 // A path that differs from the cluster because of the folder's mode.
+// A changed path that has not been read for a long time.
+struct LongWait {
+  std::string path;
+  std::uint64_t since_ms = 0;  // monotonic
+  bool is_open = false;        // otherwise its read is overdue
+};
+
 struct HeldView {
   std::string path;
   Held held = Held::no;  // unapplied or unpublished

@@ -20,12 +20,16 @@ constexpr std::size_t kMaxPromptLightJobs = 16;
 
 using Outcome = ApplyResult::Outcome;
 
+static std::optional<Dot> dot_on_disk(const PathEntry& entry) {
+  return entry.disk ? std::optional(entry.disk->dot) : std::nullopt;
+}
+
 Applier::Applier(FolderScope& folder, Tasks& tasks, Budget& budget, Contents& contents,
                  Observer& observer, IntentLog& intents, Durability& durability, const Peers& peers)
     : backlog(folder, budget),
       retries(folder, tasks, backlog),
       space(folder, tasks, contents, backlog, retries),
-      renames(folder, tasks, observer, intents, durability),
+      renames(folder, tasks, observer.crash, intents, durability),
       folder_(folder),
       tasks_(tasks),
       budget_(budget),
@@ -41,6 +45,7 @@ void Applier::begin(const Record& version, Payload payload, TransferGrant grant,
   Task& task =
       tasks_.try_emplace(version.path, budget_, version, std::move(payload), grant, since_ms)
           .first->second;
+  task.began_on = dot_on_disk(folder_.peek(version.path));
   if (folder_.problems.is_name_taken(version.path)) {
     check_name(task);
   } else {
@@ -181,7 +186,7 @@ void Applier::cancel_fetch(const std::string& path, const Content& wanted) {
 bool Applier::is_move_source(const std::string& path, const Content& content) {
   const PathEntry entry = folder_.get(path);
   return entry.pending() && !exists(entry) && entry.disk->state.content == content &&
-         !observer_.is_busy(path) && !renames.covers(path) &&
+         !tasks_.contains(path) && !observer_.is_publishing(path) && !renames.covers(path) &&
          !folder_.index.conflict_needs(content.hash) && !folder_.paths.update_hold(path);
 }
 
@@ -204,6 +209,7 @@ bool Applier::try_move(Task& task) {
   Task& removal =
       tasks_.try_emplace(source, budget_, *entry.live, Payload{}, TransferGrant{}, since_ms)
           .first->second;
+  removal.began_on = dot_on_disk(entry);
   removal.applying = true;
   removal.expected = entry.disk->state;
   removal.intent = intent;
@@ -212,18 +218,40 @@ bool Applier::try_move(Task& task) {
   return true;
 }
 
+// True if a read has changed the path since the task began. Its version may have lost then.
+bool Applier::is_outdated(const Task& task) const {
+  const PathEntry& entry = folder_.peek(task.target.path);
+  return !entry.behind() || dot_on_disk(entry) != task.began_on;
+}
+
+void Applier::on_turn(const std::string& path) {
+  const auto task = tasks_.find(path);
+  if (task == tasks_.end()) return renames.on_turn(path);
+  apply(task->second);
+}
+
 void Applier::apply(Task& task) {
   const Record& target = task.target;
+  if (RULE(outdated_task_begins_again,
+           is_outdated(task) ||
+               (!task.moved_from.empty() && is_outdated(tasks_.at(task.moved_from))))) {
+    folder_.post(target.path, PathChanged{});
+    return end(task);
+  }
   const PathEntry entry = folder_.get(target.path);
   if (RULE(hold_stops_apply, folder_.paths.update_hold(target.path) ||
                                  folder_.policy.ignores(target.path, target.content.kind)))
     return end(task);
   const bool has_waited = task.intent.has_value();
-  if (has_waited || !needs_sync(task, entry)) return start_job(task, entry);
-  await_sync(task, entry);
+  if (!has_waited && needs_sync(task, entry)) return await_sync(task, entry);
+  const bool keeps_directory =
+      disk_kind(entry) == Kind::directory && target.content.kind == Kind::directory;
+  if (folder_.table.begin_apply(target.path, task.moved_from, keeps_directory))
+    start_job(task, entry);
 }
 
 void Applier::await_sync(Task& task, const PathEntry& entry) {
+  folder_.table.end_apply(task.target.path);  // it may have waited for its turn already
   const Content &content = task.target.content, old = disk_state(entry).content;
   if (task.payload.bytes && needs_bytes(content) && !same_bytes(old, content))
     return stage_payload(task);
@@ -319,12 +347,12 @@ void Applier::start_job(Task& task, const PathEntry& entry) {
 
 void Applier::on_job_done(Task& task, const ApplyResult& result) {
   if (is_light(task)) --light_jobs_;
+  folder_.table.end_apply(task.target.path);
   const std::string source = std::exchange(task.moved_from, {});
   if (source.empty()) return finish(task, result);
   if (result.outcome == Outcome::applied) {
     ApplyResult removed;
     removed.outcome = Outcome::applied;
-    removed.unordered = true;
     finish(task, result);
     return finish(tasks_.at(source), removed);
   }
@@ -343,7 +371,6 @@ void Applier::on_not_moved(const std::string& source,
   if (RULE(failed_move_refreshes_source,
            given_back && known.present() && known.print.inode == given_back->inode))
     folder_.paths.refresh(source, {known.content, *given_back, known.local});
-  observer_.races.note_change(source, true);
   retry(tasks_.at(source));
 }
 
@@ -364,7 +391,6 @@ static void record_vacated(FolderScope& folder, Contents& contents, const Task& 
 
 void Applier::finish(Task& task, const ApplyResult& result) {
   const std::string& path = task.target.path;
-  observer_.races.note_change(path, result.outcome == Outcome::applied && result.unordered);
   record_parents(task, result);
   switch (result.outcome) {
     case Outcome::applied:
@@ -386,7 +412,7 @@ void Applier::finish(Task& task, const ApplyResult& result) {
       on_not_empty(path);
       break;
     case Outcome::blocked:
-      if (!parent_path(path).empty()) folder_.look_at(parent_of(path));
+      if (!parent_path(path).empty()) folder_.table.mark(parent_of(path));
       on_obstacle(path,
                   "cannot be written here: something in the place of its directory is not synced, "
                   "or keeps changing");
@@ -426,16 +452,24 @@ void Applier::on_changed(const Task& task) {
                                task.target.revision && task.target.cause == Cause::edit;
   const unsigned failures = retries.failures(path);
   const bool needs_no_read = is_light(task) && task.expected.content.kind == Kind::file;
-  // The look begins the next attempt. An earlier one would fail again, and spoil that look.
+  // The read begins the next attempt. An earlier one would fail again.
   if (only_attributes ? failures < kFailuresUntilStuck : needs_no_read && failures == 0) {
-    folder_.look_at_attributes(path);
+    read_attributes(path);
     return retries.add(path, kMaxRetryMs);
   }
-  folder_.look_at(path);
+  folder_.table.mark(path);
   std::string problem(folder_.problems.text(path));
   if (problem.empty())
     problem = "cannot be written here: something at this path is not synced, or keeps changing";
   on_obstacle(path, std::move(problem), folder_.problems.kind(path));
+}
+
+// Reads a file that is about to lose its bytes in any case: the watcher may be late with a write.
+void Applier::read_attributes(const std::string& path) {
+  const PathEntry& entry = folder_.peek(path);
+  if (entry.pending() && !same_bytes(disk_state(entry).content, entry.live->content))
+    return folder_.table.mark(path);
+  folder_.table.mark({{.path = path, .only_attributes = true}});
 }
 
 void Applier::record_parents(const Task& task, const ApplyResult& result) {
@@ -444,13 +478,10 @@ void Applier::record_parents(const Task& task, const ApplyResult& result) {
     // No peer will send a record for the directory of our own version. A rewind has written one.
     const bool is_restored = entry.pending() && entry.live->cause == Cause::restore;
     if (task.target.dot.actor == folder_.env.options.actor && !is_restored) {
-      folder_.look_at(parent);
+      folder_.table.mark(parent);
       continue;
     }
-    if (const auto other = tasks_.find(parent); other != tasks_.end())
-      other->second.recreated = true;
-    else if (RULE(file_under_made_directory_was_removed,
-                  shows_version(entry) && is_leaf_on_disk(entry)))
+    if (RULE(file_under_made_directory_was_removed, shows_version(entry) && is_leaf_on_disk(entry)))
       observer_.publisher.remove(parent, entry, {!folder_.scanned});  // no look can see that now
     folder_.paths.record_implicit_directory(parent);
   }
@@ -465,13 +496,8 @@ void Applier::record_success(const Task& task, const ApplyResult& result) {
   const std::string& path = target.path;
   const bool deleted = target.content.kind == Kind::deleted;
   const PathEntry before{.disk = folder_.peek(path).disk};
-  if (deleted && task.recreated) {
-    folder_.paths.record_recreated(path);
-    retries.add(path);  // nobody knows which job came last
-  } else {
-    folder_.paths.record_applied(target, result.disk);
-    retries.erase(path);
-  }
+  folder_.paths.record_applied(target, result.disk);
+  retries.erase(path);
   folder_.ledger.replace_signature(folder_.id, path, task.expected.content, target.content.hash,
                                    task.signature.get());
   if (task.keep_displaced) contents_.kept.drop_later(task.expected.content.hash);
@@ -481,9 +507,10 @@ void Applier::record_success(const Task& task, const ApplyResult& result) {
   folder_.progress_ms = folder_.now_ms();
   folder_.problems.clear_stuck(path);
   // A directory that was made in the tree has no fingerprint yet.
-  if (target.content.kind == Kind::directory && result.disk.print.inode == 0) folder_.look_at(path);
+  if (target.content.kind == Kind::directory && result.disk.print.inode == 0)
+    folder_.table.mark(path);
   if (folder_.policy.traits.keeps_access && is_closed_directory(task.expected)) {
-    folder_.look_below(path);  // nothing in it could be read or changed
+    folder_.scan(path);  // nothing in it could be read or changed
     retries.expedite_all();
   }
   if (deleted) folder_.post(parent_of(path), ChildRemoved{});
@@ -502,7 +529,7 @@ void Applier::on_unsupported(const Record& version, const std::string& why, bool
 // The directory has entries that are not known to go: new files, or files that are not synced.
 void Applier::on_not_empty(const std::string& path) {
   const unsigned failures = retries.failures(path);
-  if (failures >= kFailuresUntilScan) folder_.look_below(path);
+  if (failures >= kFailuresUntilScan) folder_.scan(path);
   if (failures < kFailuresUntilStuck || !folder_.policy.has_only_held(path))
     return on_obstacle(
         path, "deleted on another server, but here it still holds files that are not synced");
@@ -548,7 +575,7 @@ void Applier::end(Task& task) {
     const PathEntry& entry = folder_.peek(path);
     if (!entry.live || entry.live->content.hash != hash) contents_.fetcher.drop_staged(hash);
   }
-  observer_.races.on_free(path);
+  folder_.table.end_apply(path);
   renames.on_task_ended(path);
   folder_.post(path, TaskEnded{task.target.dot});
 }

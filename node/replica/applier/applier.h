@@ -4,6 +4,7 @@
 #include "node/replica/applier/disk_space.h"
 #include "node/replica/applier/renames.h"
 #include "node/replica/contents/contents.h"
+#include "node/replica/observer/observer.h"
 
 namespace syncline::core {
 
@@ -26,6 +27,7 @@ class Applier {
   // The path must have no task. See Task for the arguments.
   void begin(const Record& version, Payload payload, TransferGrant grant, std::uint64_t since_ms);
   void on_lock_granted(const std::string& path) { find_content(tasks_.at(path)); }
+  void on_turn(const std::string& path);
   void on_durable();
   // Ends the path's task if it is fetching another content than `wanted`.
   void cancel_fetch(const std::string& path, const Content& wanted);
@@ -53,6 +55,7 @@ class Applier {
   void retry(Task& task, std::uint64_t min_delay_ms = kMinRetryMs);
   void end(Task& task);
 
+  bool is_outdated(const Task& task) const;
   bool is_undoable(const Task& task, const PathEntry& entry) const;
   bool needs_sync(const Task& task, const PathEntry& entry) const;
   bool is_move_source(const std::string& path, const Content& content);
@@ -62,6 +65,7 @@ class Applier {
   void on_unsupported(const Record& version, const std::string& why, bool name_taken);
   bool lacks_logs() const;
   void on_changed(const Task& task);
+  void read_attributes(const std::string& path);
   void on_not_empty(const std::string& path);
   void on_obstacle(const std::string& path, std::string what,
                    ProblemKind kind = ProblemKind::stuck_path);

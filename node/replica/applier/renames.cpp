@@ -28,7 +28,7 @@ bool Renames::is_worthwhile(const std::string& from, const std::string& to) {
   }
   if (RULE(rename_needs_a_settled_folder, !folder_.scanned || folder_.policy.send_only() ||
                                               folder_.policy.receive_only() || folder_.recovering ||
-                                              observer_.crash.has_intents()))
+                                              crash_.has_intents()))
     return false;
   const PathEntry source = folder_.get(from);
   const std::size_t enough = folder_.env.options.whole_from_paths;
@@ -55,20 +55,6 @@ bool Renames::defers_task(const Record& live) {
     if (SHORTCUT(!rename->has_tombstone)) end(*rename);
   }
   return rename != nullptr;
-}
-
-bool Renames::defers_look(const std::string& path) {
-  Rename* rename = find(path);
-  if (!rename || rename->phase < Phase::moving) return false;
-  rename->dropped_looks = true;
-  return true;
-}
-
-bool Renames::is_moving_below(const std::string& directory) const {
-  return std::ranges::any_of(renames_, [&](const Rename& rename) {
-    return rename.phase >= Phase::moving &&
-           (is_at_or_below(rename.from, directory) || is_at_or_below(rename.to, directory));
-  });
 }
 
 void Renames::on_task_ended(const std::string& path) {
@@ -98,9 +84,7 @@ bool Renames::has_moved(const PathEntry& source, const PathEntry& target) const 
            !source.pending() || exists(source) || !target.pending() || is_on_disk(target)))
     return false;
   for (const PathEntry* entry : {&source, &target}) {
-    if (observer_.is_publishing(entry->live->path) ||
-        folder_.problems.is_unreadable(entry->live->path))
-      return false;
+    if (folder_.problems.is_unreadable(entry->live->path)) return false;
   }
   if (!folder_.policy.traits.refusal(target.live->path, target.live->content).empty()) return false;
   const Content& content = source.disk->state.content;
@@ -142,6 +126,7 @@ bool Renames::start_job(Rename& rename) {
   const PathEntry source = folder_.get(rename.from), target = folder_.get(rename.to);
   if (!has_moved(source, target)) return false;
   rename.phase = Phase::moving;
+  if (!folder_.table.begin_apply(rename.to, rename.from, false)) return true;
   ApplyJob job{{.path = rename.to,
                 .content = target.live->content,
                 .expect = {},
@@ -152,10 +137,12 @@ bool Renames::start_job(Rename& rename) {
   return true;
 }
 
+void Renames::on_turn(const std::string& path) {
+  Rename& rename = *find(path);
+  if (!start_job(rename)) end(rename);
+}
+
 void Renames::on_moved(Rename& rename, const ApplyResult& result) {
-  Races& races = observer_.races;
-  races.note_change(rename.to);
-  races.note_change(rename.from, true);
   if (RULE(failed_rename_is_not_recorded, result.outcome != ApplyResult::Outcome::applied))
     return end(rename);
   rename.phase = Phase::recording;
@@ -168,16 +155,10 @@ void Renames::record(const Rename& rename, const std::string& path, OnDisk resul
 }
 
 void Renames::end(Rename& rename) {
-  const bool moved = rename.phase == Phase::recording;
   if (rename.intent) intents_.end_rename(*rename.intent);
-  if (moved || rename.dropped_looks) folder_.look_below(rename.to);
-  if (rename.dropped_looks) folder_.look_below(rename.from);
+  if (rename.phase >= Phase::moving) folder_.table.end_apply(rename.to);
   folder_.post(rename.to, RenameEnded{rename.from});
-  if (moved) {
-    observer_.races.note_change(rename.from);  // looks at the parents have waited for this
-    observer_.races.note_change(rename.to);
-    folder_.post(parent_of(rename.from), ChildRemoved{});
-  }
+  if (rename.phase == Phase::recording) folder_.post(parent_of(rename.from), ChildRemoved{});
   renames_.remove_if([&](const Rename& other) { return &other == &rename; });
 }
 

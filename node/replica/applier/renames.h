@@ -2,7 +2,8 @@
 #include <list>
 
 #include "node/replica/base/durability.h"
-#include "node/replica/observer/observer.h"
+#include "node/replica/base/tasks.h"
+#include "node/replica/observer/crash_recovery.h"
 
 namespace syncline::core {
 
@@ -14,25 +15,20 @@ namespace syncline::core {
 // directory moves. Otherwise its paths are applied one by one. Posts RenameEnded in both cases.
 class Renames {
  public:
-  Renames(FolderScope& folder, const Tasks& tasks, Observer& observer, IntentLog& intents,
+  Renames(FolderScope& folder, const Tasks& tasks, const CrashRecovery& crash, IntentLog& intents,
           Durability& durability)
-      : folder_(folder),
-        tasks_(tasks),
-        observer_(observer),
-        intents_(intents),
-        durability_(durability) {}
+      : folder_(folder), tasks_(tasks), crash_(crash), intents_(intents), durability_(durability) {}
 
   void on(const std::string& path, const VersionArrived& arrival);
   void on_task_ended(const std::string& path);
   void on_durable();
+  // Goes on with the rename to `path`, which has waited for the PathTable.
+  void on_turn(const std::string& path);
 
   // True if the path is below the old or new name of a rename.
   bool covers(const std::string& path) { return find(path) != nullptr; }
   // Returns true if no task may begin for the version now.
   bool defers_task(const Record& live);
-  // Returns true if a look at the path must be dropped. Another look follows the rename.
-  bool defers_look(const std::string& path);
-  bool is_moving_below(const std::string& directory) const;
 
   void tick();
   std::uint64_t next_tick_ms() const;
@@ -43,7 +39,7 @@ class Renames {
   enum class Phase : std::uint8_t {
     waiting,    // for records, for older tasks, or for a sync
     checking,   // whether everything has moved
-    moving,     // the job is running
+    moving,     // the job is running, or waits for its turn
     recording,  // the index follows, a slice per tick
   };
   struct Rename {
@@ -51,7 +47,7 @@ class Renames {
     std::uint64_t deadline_ms = 0, last_record_ms = 0;
     Phase phase = Phase::waiting;
     std::size_t records = 0;
-    bool has_tombstone = false, dropped_looks = false;
+    bool has_tombstone = false;
     std::string cursor{};  // of the check
     // By old names. The job shares the list.
     std::shared_ptr<std::vector<KnownFile>> inside = std::make_shared<std::vector<KnownFile>>();
@@ -77,7 +73,7 @@ class Renames {
 
   FolderScope& folder_;
   const Tasks& tasks_;
-  Observer& observer_;
+  const CrashRecovery& crash_;
   IntentLog& intents_;
   Durability& durability_;
   std::list<Rename> renames_;

@@ -14,6 +14,7 @@ bool Scheduler::schedule(const std::string& path, Payload payload) {
   if (!cached.pending()) {
     applier_.retries.erase(path);
     parked_.erase(path);
+    if (tasks_.contains(path)) applier_.cancel_fetch(path, {});
     return true;
   }
   const PathEntry entry = cached;
@@ -31,7 +32,9 @@ void Scheduler::await_look(const std::string& path, Payload payload) {
              folder_.stopped() || awaiting_look_.size() >= Budget::kMaxTasks + extra))
       return applier_.backlog.defer();
     awaiting_look_.insert(path);
-    folder_.env.emit(LookAt{.folder = folder_.id, .path = path, .priority = priority});
+    folder_.table.mark(path, priority == Priority::awaited    ? ReadCause::visitor
+                             : priority == Priority::ordinary ? ReadCause::retry
+                                                              : ReadCause::backlog);
   }
   park(path, std::move(payload));
 }
@@ -76,10 +79,7 @@ PathReason Scheduler::try_to_begin(const PathEntry& entry, Payload payload) {
     applier_.cancel_fetch(path, live.content);
     return PathReason::applying;
   }
-  if (RULE(apply_waits_for_publishing,
-           observer_.is_publishing(path) || folder_.paths.update_hold(path)))
-    return observer_.is_publishing(path) ? PathReason::making_delta
-                                         : folder_.policy.reason_of_hold(folder_.peek(path));
+  if (folder_.paths.update_hold(path)) return folder_.policy.reason_of_hold(folder_.peek(path));
   if (auto why = folder_.policy.traits.refusal(path, live.content);
       !why.empty() && !same_data(disk_state(entry).content, live.content)) {
     folder_.problems.report_unholdable(live, std::move(why));
@@ -96,7 +96,7 @@ PathReason Scheduler::try_to_begin(const PathEntry& entry, Payload payload) {
     payload = {.sender = payload.sender};
   if (observer_.crash.has_intent(path) ||
       (is_on_disk(entry) && folder_.problems.is_unreadable(path))) {
-    folder_.look_at(path);
+    folder_.table.mark(path);
     applier_.retries.add(path);
     return PathReason::checking;
   }

@@ -19,7 +19,7 @@ using ChangeTicket = std::uint64_t;
 
 enum class ChangeSize : std::uint8_t {
   small,
-  burst,  // small, but one of so many that the PushWindow holds it back
+  burst,  // small, but one of so many that its read waits behind those of uploads
   large,
 };
 inline constexpr std::array kChangeSizes{ChangeSize::small, ChangeSize::burst, ChangeSize::large};
@@ -54,9 +54,12 @@ class ChangeQueue {
   };
   using Changes = std::map<ChangeTicket, Change>;
 
+  // `max`: how many changes of each size the queue holds.
+  explicit ChangeQueue(std::size_t max = limits::barrier_changes) : max_(max) {}
+
   // Tickets and times must ascend. A full queue overflows instead of taking the change.
   void add(ChangeTicket ticket, ChangeSize size, Change change) {
-    if (of(size).size() >= limits::barrier_changes) return overflow(size);
+    if (of(size).size() >= max_) return overflow(size);
     by_path_.emplace(change.path, ticket);
     edit(size).emplace_hint(of(size).end(), ticket, std::move(change));
   }
@@ -100,13 +103,14 @@ class ChangeQueue {
   void make_burst(std::string_view path) {
     for (auto at = first_of(path); at != by_path_.end() && at->first == path; ++at)
       edit(ChangeSize::burst).insert(edit(ChangeSize::small).extract(at->second));
-    if (of(ChangeSize::burst).size() <= limits::barrier_changes) return;
+    if (of(ChangeSize::burst).size() <= max_) return;
     overflow(ChangeSize::burst);
     finish(path,
            [this](ChangeTicket ticket, Goal&) { return size_of(ticket) == ChangeSize::burst; });
   }
 
   bool empty() const { return by_path_.empty(); }
+  std::size_t size() const { return by_path_.size(); }
   const Changes& of(ChangeSize size) const { return changes_[static_cast<std::size_t>(size)]; }
   // Returns the ticket of the path's oldest or latest change; 0 if it has none.
   ChangeTicket first_ticket(std::string_view path) const {
@@ -213,6 +217,7 @@ class ChangeQueue {
     return {Obstacle::Kind::awaited, young->second.path};
   }
 
+  std::size_t max_;
   std::array<Changes, kChangeSizes.size()> changes_;  // by ChangeSize
   std::array<bool, kChangeSizes.size()> overflowed_{};
   ChangeTicket latest_small_finished_ = 0;

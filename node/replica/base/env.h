@@ -39,8 +39,7 @@ class Env {
   Now now;
   std::uint64_t started_ms = 0;   // of the first step
   std::uint64_t ticked_ms = 0;    // of the last tick
-  std::uint64_t look_stamp = 0;   // see Replica::looks_as_of() and Races
-  std::uint64_t last_change = 0;  // the latest ticket of any tree's OutstandingChanges
+  std::uint64_t last_change = 0;  // the latest ChangeTicket of any tree
   std::set<FolderId> disposable;  // see Replica::set_disposable()
 
   // Returns the path as a message may show it.

@@ -1,6 +1,7 @@
 #pragma once
 // A part of the core never calls a part above it. It posts a note, and the replica delivers all
 // notes in order at the end of the event. Tree::deliver() shows what follows from each note.
+#include <functional>
 #include <optional>
 #include <string>
 #include <variant>
@@ -47,6 +48,14 @@ struct TaskEnded {
 };
 // The path's task holds the staging lock that it has waited for.
 struct LockGranted {};
+// The job that has waited for the path may try to start again: see PathTable.
+struct TurnCame {
+  bool is_read = false;
+};
+// Somebody has asked for the path to be read, and gets the result.
+struct ReadAnswered {
+  std::function<void()> answer;
+};
 // The rename of directory `from` to the path is done or given up.
 struct RenameEnded {
   std::string from;
@@ -69,9 +78,10 @@ struct LoserArrived {
 struct LagChanged {};
 
 struct Note {
-  using Body = std::variant<PathChanged, VersionArrived, VersionReplaced, ChildRemoved,
-                            PathInspected, TaskEnded, LockGranted, RenameEnded, ContentSuperseded,
-                            ConflictChanged, LoserArrived, LagChanged>;
+  using Body =
+      std::variant<PathChanged, VersionArrived, VersionReplaced, ChildRemoved, PathInspected,
+                   TaskEnded, LockGranted, TurnCame, ReadAnswered, RenameEnded, ContentSuperseded,
+                   ConflictChanged, LoserArrived, LagChanged>;
   FolderId folder = 0;
   std::string path;
   Body body;

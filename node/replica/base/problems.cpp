@@ -79,11 +79,10 @@ std::uint64_t Problems::reread_ms() const {
   return kRereadMs * std::max<std::size_t>(1, unreadable_.size() / kPathsPerReread);
 }
 
-void Problems::tick() {
-  for (const std::string& path : unreadable_.take_due(env_.now.mono_ms)) {
-    unreadable_.set(path, env_.now.mono_ms + reread_ms());
-    env_.emit(LookAt{folder_, path});
-  }
+std::vector<std::string> Problems::take_due_rereads() {
+  std::vector<std::string> due = unreadable_.take_due(env_.now.mono_ms);
+  for (const std::string& path : due) unreadable_.set(path, env_.now.mono_ms + reread_ms());
+  return due;
 }
 
 void Problems::report_stuck(const std::string& path, std::string why, ProblemKind kind,

@@ -47,7 +47,8 @@ class Problems {
   // The paths that report_unreadable() has named, until mark_read(). See Replica::unread_paths().
   const std::set<std::string>& unread() const { return unread_; }
   void mark_read(const std::string& path) { unread_.erase(path); }
-  void tick();
+  // Returns the unreadable paths that are to be read again now.
+  std::vector<std::string> take_due_rereads();
   std::uint64_t next_tick_ms() const { return unreadable_.next_ms(); }
 
   // Reports a problem that keeps a path pending. Stuck paths do not count as lag.

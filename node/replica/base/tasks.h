@@ -75,6 +75,9 @@ struct Task {
   Charge slot, payload_bytes, writing_bytes;
   std::optional<Charge> transfer_bytes;
 
+  // What the index showed on disk when the task began. Reads may change that until the job starts.
+  std::optional<Dot> began_on;
+
   // The search for the content.
   std::optional<std::vector<std::string>> local_copies;  // not tried yet; nullopt: not listed yet
   bool tried_move = false, tried_kept = false, tried_delta = false;
@@ -86,7 +89,6 @@ struct Task {
   bool keep_displaced = false;  // a conflict needs the replaced bytes
   bool to_history = false;      // the history does
   std::string moved_from;       // the path whose file the job moves here
-  bool recreated = false;       // another job has made the directory that this job deletes
   std::optional<unsigned> intent;
 };
 

@@ -4,6 +4,7 @@
 
 #include "node/replica/base/damaged_files.h"
 #include "node/replica/base/jobs.h"
+#include "node/replica/base/path_table.h"
 #include "node/replica/base/problems.h"
 #include "node/replica/ledger/ledger.h"
 
@@ -31,7 +32,8 @@ class FolderScope {
         paths(all.transitions(folder)),
         problems(env, folder),
         damaged(env, folder),
-        jobs(env, folder) {}
+        jobs(env, folder),
+        table(env, folder) {}
   FolderScope(const FolderScope&) = delete;
   ~FolderScope() { ledger.remove_policy(id); }
 
@@ -45,6 +47,7 @@ class FolderScope {
   Problems problems;
   DamagedFiles damaged;
   Jobs jobs;
+  PathTable table;
 
   // Only the Tree changes these four.
   std::string stop_reason;            // empty while the folder is synced
@@ -87,15 +90,10 @@ class FolderScope {
   }
 
   void post(const std::string& path, Note::Body note) { env.post(id, path, std::move(note)); }
-  void look_at(const std::string& path) { env.emit(LookAt{id, path}); }
-  // Reads a file that is about to lose its bytes in any case: the watcher may be late with a write.
-  void look_at_attributes(const std::string& path) {
-    const PathEntry& entry = peek(path);
-    const bool stays =
-        !entry.pending() || same_bytes(disk_state(entry).content, entry.live->content);
-    env.emit(LookAt{.folder = id, .path = path, .only_attributes = stays});
+  // Has a subtree scanned. No flush waits for that.
+  void scan(const std::string& path) {
+    env.emit(ScanSubtree{.folder = id, .path = path, .is_awaited = path.empty()});
   }
-  void look_below(const std::string& path) { env.emit(LookAt{id, path, true}); }
 
   Location locate(const std::string& path) const {
     if (peek(path).held != Held::no || policy.ignores(path, Kind::file)) return Location::withheld;

@@ -76,12 +76,6 @@ void Transitions::record_applied(const Record& version, const DiskState& result)
   store_and_post(version.path, std::move(entry));
 }
 
-void Transitions::record_recreated(const std::string& path) {
-  PathEntry entry = get(path);
-  drop_local_tombstone(entry);
-  store(path, std::move(entry));
-}
-
 void Transitions::record_moved(const std::string& from, const std::string& to, OnDisk shown) {
   PathEntry source = get(from), target = get(to);
   CHECK(target.live, to);

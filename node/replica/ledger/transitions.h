@@ -30,8 +30,6 @@ class Transitions {
 
   // An apply has made the disk show `version`, which may be a tombstone.
   void record_applied(const Record& version, const DiskState& result);
-  // The same for a tombstone, but another apply may have made the directory again.
-  void record_recreated(const std::string& path);
   // What was at `from` is now `shown` at the vacant `to`.
   void record_moved(const std::string& from, const std::string& to, OnDisk shown);
   // An apply has made the directory to hold something below it.

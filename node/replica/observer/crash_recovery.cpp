@@ -109,7 +109,7 @@ void CrashRecovery::forget_all() {
 // The scan reports neither unchanged nor busy paths.
 void CrashRecovery::on_scan_finished() {
   for (const auto& rename : std::exchange(open_.renames, {})) log_.end_rename(rename.slot);
-  for (const auto& [path, intent] : open_.applies) folder_.look_at(path);
+  for (const auto& [path, intent] : open_.applies) folder_.table.mark(path);
 }
 
 }  // namespace syncline::core

@@ -1,7 +1,7 @@
 #pragma once
+#include "node/replica/ledger/folder_scope.h"
 #include "node/replica/observer/finding.h"
 #include "node/replica/observer/intent_log.h"
-#include "node/replica/observer/races.h"
 
 namespace syncline::core {
 

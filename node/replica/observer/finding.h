@@ -14,7 +14,6 @@ struct Finding {
   PathEntry entry;
   // Found by the first scan: the change happened at an unknown time, while nobody watched.
   bool offline = false;
-  std::uint64_t as_of = UINT64_MAX;  // see Races
   // Set if a crash interrupted an apply here, and the path shows neither the old nor the new
   // version. The writer may have seen either. The value is the new version's time.
   std::optional<Hlc> interrupted{};

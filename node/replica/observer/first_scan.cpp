@@ -4,32 +4,12 @@
 
 namespace syncline::core {
 
-// Repetitions queue up with the scan's own looks, of which far fewer run at once.
-constexpr std::size_t kMaxRepeatedLooks = 16'384;
 constexpr std::size_t kMaxPrivateDirectories = 1 << 18;
 
 bool FirstScan::reads_old_copy() const {
   return folder_.was_never_scanned() &&
          (RULE(restored_folder_yields, folder_.index.is_old_copy(folder_.id)) ||
           RULE(image_yields, folder_.env.options.ephemeral));
-}
-
-void FirstScan::on_dropped(const Observation& seen) {
-  if (RULE(dropped_look_stays_in_first_scan, !folder_.scanned &&
-                                                 repeated_.size() < kMaxRepeatedLooks &&
-                                                 seen.state != Observation::State::unchanged &&
-                                                 seen.disk != disk_state(folder_.peek(seen.path))))
-    repeated_.insert(seen.path);
-}
-
-void FirstScan::on_judged(const std::string& path) {
-  if (RULE(last_repeated_look_ends_first_scan, repeated_.erase(path) > 0)) finish_if_complete();
-}
-
-// A repetition is lost if the folder stops, and no scan reports a path that is unchanged by then.
-void FirstScan::on_scan_finished() {
-  for (const std::string& path : repeated_) folder_.look_at(path);
-  finish_if_complete();
 }
 
 const DiskState* FirstScan::private_directory(std::uint64_t inode) {
@@ -48,8 +28,7 @@ const DiskState* FirstScan::private_directory(std::uint64_t inode) {
   return found == private_directories_->end() ? nullptr : &found->second;
 }
 
-void FirstScan::finish_if_complete() {
-  if (RULE(first_scan_waits_for_repeated_looks, !is_complete())) return;
+void FirstScan::on_scan_finished() {
   private_directories_.reset();
   if (!folder_.was_never_scanned()) return;
   folder_.env.save(FolderScope::scanned_key(folder_.id), "1");

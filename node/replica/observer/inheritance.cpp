@@ -56,7 +56,7 @@ Content completed_content(const FolderScope& folder, const CrashRecovery& crash,
     if (auto before = state_before_rename(folder, found)) states.push_back(*std::move(before));
   }
   if (RULE(renamed_directory_stays_private,
-           found.content.kind == Kind::directory && !traits.modes && first_scan.covers(seen.path) &&
+           found.content.kind == Kind::directory && !traits.modes && !folder.scanned &&
                found.print.inode != disk_state(entry).print.inode)) {
     if (const auto* before = first_scan.private_directory(found.print.inode))
       states.insert(states.begin(), *before);

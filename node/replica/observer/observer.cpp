@@ -6,73 +6,40 @@
 
 namespace syncline::core {
 
-Observer::Observer(FolderScope& folder, const Tasks& tasks, const Peers& peers, DeltaCache& deltas,
-                   IntentLog& intents)
-    : races(folder),
-      first_scan(folder),
+Observer::Observer(FolderScope& folder, const Peers& peers, DeltaCache& deltas, IntentLog& intents)
+    : first_scan(folder),
       crash(folder, intents),
-      power_loss(folder, first_scan),
-      publisher(folder, tasks, races, crash, power_loss),
+      power_loss(folder),
+      publisher(folder, crash, power_loss),
       holds(folder, publisher),
       folder_(folder),
-      tasks_(tasks),
       peers_(peers),
       deltas_(deltas) {}
 
-void Observer::observe(const Observation& seen, std::uint64_t as_of, bool renaming_below) {
-  if (judge(seen, as_of, renaming_below)) {
-    first_scan.on_judged(seen.path);
-  } else {
-    first_scan.on_dropped(seen);
-  }
-  power_loss.end_if_scanned();
+void Observer::observe(const Observation& seen) {
+  const std::string& path = seen.path;
+  Finding finding{seen, folder_.get(path), !folder_.scanned};
+  finding.in_old_copy = finding.offline && first_scan.reads_old_copy();
+  if (power_loss.covers(path)) finding.offline = finding.may_be_torn = true;
+  PathEntry& entry = finding.entry;
+  // A path that vanished while it was ignored was not deleted.
+  if (finding.is_absent() && entry.held == Held::ignored && entry.disk &&
+      !folder_.policy.ignores(path, entry))
+    entry = folder_.paths.vacate(path);
+  inspect(finding);
+  power_loss.on_judged(finding);
 }
 
-// A look that is dropped here comes again with the apply's next failure.
-void Observer::observe_doubted(const Observation& seen, std::uint64_t as_of) {
+void Observer::observe_doubted(const Observation& seen) {
   const std::string& path = seen.path;
   const PathEntry entry = folder_.get(path);
   if (!folder_.scanned || !entry.pending() || !is_on_disk(entry) || crash.has_intent(path)) return;
   // A change of attributes must not undo a deletion.
   if (entry.live->revision && same_data(disk_state(entry).content, entry.live->content)) return;
-  if (is_busy(path) || any_task_below(tasks_, path, std::mem_fn(&Task::applying)) ||
-      races.is_stale(seen, as_of))
-    return;
   folder_.ledger.replace_signature(folder_.id, path, disk_state(entry).content, {}, nullptr);
   folder_.paths.vacate(path);
   folder_.problems.clear_stuck(path);
   folder_.post(path, PathInspected{.changed = true});
-}
-
-// Returns false if the look may have raced with a change of ours. Another look follows then.
-bool Observer::judge(const Observation& seen, std::uint64_t as_of, bool renaming_below) {
-  const std::string& path = seen.path;
-  if (is_busy(path)) {
-    races.look_again_when_free(seen);
-    return false;
-  }
-  Finding finding{seen, folder_.get(path), first_scan.covers(path), as_of};
-  finding.in_old_copy = finding.offline && first_scan.reads_old_copy();
-  if (power_loss.covers(path)) finding.offline = finding.may_be_torn = true;
-  PathEntry& entry = finding.entry;
-  // A path that vanished while it was ignored was not deleted. Note that even if this look is
-  // dropped below: the next look may come after the scan's end has released the path.
-  if (finding.is_absent() && entry.held == Held::ignored && entry.disk &&
-      !folder_.policy.ignores(path, entry))
-    entry = folder_.paths.vacate(path);
-  if (may_be_side_effect(finding) &&
-      (renaming_below || any_task_below(tasks_, path, std::mem_fn(&Task::applying)))) {
-    races.look_after_change_below(path);
-    return false;
-  }
-  if (races.is_stale(seen, as_of)) {
-    races.look_again(seen);
-    return false;
-  }
-  races.on_believed(path);
-  inspect(finding);
-  power_loss.on_judged(finding);
-  return true;
 }
 
 void Observer::inspect(Finding& finding) {
@@ -91,12 +58,6 @@ void Observer::inspect(Finding& finding) {
   else if (!is_left_by_crash(finding))
     compare(finding);
   if (!is_publishing(path)) folder_.post(path, PathInspected{changed});
-}
-
-// True for what an apply below the path can cause: a new directory, or a brief absence.
-bool Observer::may_be_side_effect(const Finding& finding) const {
-  if (!finding.is_directory()) return finding.is_absent();
-  return !finding.entry.disk || finding.has_other_inode();
 }
 
 void Observer::on_ignored(Finding& finding) {
@@ -168,8 +129,7 @@ void Observer::compare(Finding& finding) {
   const PathEntry& entry = finding.entry;
   switch (finding.seen.state) {
     case Seen::unchanged:
-      // An earlier look found the path absent after this one was ordered: it has come back.
-      if (!entry.disk) folder_.look_at(path);
+      if (!entry.disk) folder_.table.mark(path);  // the index was told to forget the path meanwhile
       return;
     case Seen::busy:  // another look follows its close
       return;
@@ -178,56 +138,27 @@ void Observer::compare(Finding& finding) {
       return folder_.problems.report_unreadable(path, finding.seen.problem,
                                                 finding.seen.problem_kind, is_on_disk(entry));
     case Seen::absent:
-      if (path == kRootPath || !is_on_disk(entry)) return;
-      if (is_leaf_on_disk(entry) || is_directory_gone(finding)) publisher.remove_tree(finding);
+      if (path != kRootPath && is_on_disk(entry)) publisher.remove_tree(finding);
       return;
     case Seen::present:
       return on_present(finding);
   }
 }
 
-// Returns whether to believe a look that found no directory. The directory may have been made again
-// since, and its new entries reported first. If in doubt, orders a second look and returns false.
-bool Observer::is_directory_gone(const Finding& finding) {
-  const std::string& path = finding.path();
-  const bool gone =
-      races.confirms(path, finding.as_of) || finding.offline || !folder_.has_live_child(path);
-  if (gone) {
-    races.close_question(path);
-  } else {
-    folder_.look_at(path);
-  }
-  return gone;
-}
-
-// If the index has a file above the finding, that file is gone, or the finding is out of date.
-// Returns false if a second look has to decide. The first scan gets no second look, which would
-// date an old change as new.
-bool Observer::remove_files_above(const Finding& finding) {
+// If the index has a file above the finding, a directory has taken that file's place.
+void Observer::remove_files_above(const Finding& finding) {
   for (auto above = parent_of(finding.path()); !above.empty(); above = parent_of(above)) {
-    const Kind kind = disk_kind(folder_.peek(above));
-    if (tasks_.contains(above) || kind == Kind::deleted) continue;
-    if (kind == Kind::directory) {
-      races.close_question(above);  // it was there just now: no running look can prove it gone
-      continue;
-    }
-    if (RULE(late_look_below_a_file_is_repeated,
-             !races.confirms(above, finding.as_of) && !finding.offline)) {
-      folder_.look_at(finding.path());
-      return false;
-    }
-    publisher.remove(above, folder_.get(above), {finding.offline}, finding.interrupted);
+    if (is_leaf_on_disk(folder_.peek(above)))
+      publisher.remove(above, folder_.get(above), {finding.offline}, finding.interrupted);
   }
-  return true;
 }
 
 void Observer::on_present(Finding& finding) {
   const std::string& path = finding.path();
   PathEntry& entry = finding.entry;
   const bool replaces_directory = disk_kind(entry) == Kind::directory && !finding.is_directory();
-  if (RULE(late_look_keeps_directory, replaces_directory && !is_directory_gone(finding))) return;
-  races.close_question(path);
-  if (!remove_files_above(finding) || (is_on_disk(entry) && is_no_news(finding))) return;
+  remove_files_above(finding);
+  if (is_on_disk(entry) && is_no_news(finding)) return;
   // A link that was synced before safe_links was turned on stays synced.
   if (auto why = folder_.policy.traits.refusal(path, finding.content());
       !why.empty() && !same_data(disk_state(entry).content, finding.content())) {
@@ -295,7 +226,7 @@ bool Observer::start_delta(const Finding& finding) {
   const Hash128 base = finding.entry.disk->state.content.hash;
   const auto signature = base == content.hash ? nullptr : folder_.index.signature(base);
   if (!signature || signature->file_bytes == 0) return false;
-  publishing_.insert(seen.path);
+  folder_.table.begin_publishing(seen.path);
   const auto max_bytes = std::min<std::size_t>(content.size / 2, DeltaCache::kMaxDeltaBytes);
   MakeDeltaJob job{seen.path, seen.disk.print, signature, seen.signature,
                    base,      content.hash,    max_bytes};
@@ -309,9 +240,8 @@ bool Observer::start_delta(const Finding& finding) {
 void Observer::on_delta(const Observation& seen, bool offline, const Hash128& base,
                         const Result<SharedBytes>& delta) {
   const std::string& path = seen.path;
-  publishing_.erase(path);
   const Finding finding{seen, folder_.get(path), offline};
-  // The file has changed meanwhile, or is gone with its directory.
+  // The file has changed meanwhile, or the index was told to forget it.
   const bool outdated = !finding.entry.disk || (!delta && delta.error().code == Error::Code::busy);
   if (RULE(edit_is_published_after_delta, !outdated)) {
     std::optional<Entries::Attachment> attachment;
@@ -319,10 +249,11 @@ void Observer::on_delta(const Observation& seen, bool offline, const Hash128& ba
     if (RULE(small_delta_travels_inline, delta && delta->size() <= limits::inline_content_bytes))
       attachment = {Encoding::delta, *delta};
     publisher.publish(finding, std::move(attachment));
+    folder_.post(path, PathInspected{.changed = true});
   }
-  if (RULE(outdated_delta_is_read_again, outdated || finding.entry.pending()))
-    races.look_when_free(path);
-  races.on_free(path);
+  const bool reads_again = RULE(outdated_delta_is_read_again, outdated);
+  folder_.table.end_read(seen,
+                         reads_again ? PathTable::ReadEnd::outdated : PathTable::ReadEnd::done);
 }
 
 std::optional<Entries::Attachment> Observer::attachment_for(const Finding& finding) {
@@ -353,12 +284,11 @@ bool Observer::do_peers_have(const Finding& finding) {
   return false;
 }
 
-// A later look may have found a new file under the old name already. The inode tells.
-bool Observer::proves_vacated(const Observation& moved, std::uint64_t as_of) const {
+// The index may have another file under the old name than the one that has moved. The inode tells.
+bool Observer::proves_vacated(const Observation& moved) const {
   return !moved.vacated.empty() && moved.disk.content.kind == Kind::file &&
-         disk_state(folder_.peek(moved.path)) == moved.disk && !is_publishing(moved.path) &&
-         disk_state(folder_.peek(moved.vacated)).print.inode == moved.disk.print.inode &&
-         !is_busy(moved.vacated) && !races.has_changed_since(moved.vacated, as_of);
+         disk_state(folder_.peek(moved.path)) == moved.disk &&
+         disk_state(folder_.peek(moved.vacated)).print.inode == moved.disk.print.inode;
 }
 
 }  // namespace syncline::core

@@ -7,8 +7,7 @@ namespace syncline::core {
 
 constexpr std::size_t kMaxUnreadPaths = 16'384;
 
-PowerLoss::PowerLoss(FolderScope& folder, const FirstScan& first_scan)
-    : folder_(folder), first_scan_(first_scan) {
+PowerLoss::PowerLoss(FolderScope& folder) : folder_(folder) {
   for (auto& [name, path] : folder.index.metas(unread_prefix())) {
     if (!path.empty()) unread_.emplace(std::move(path), name);
   }
@@ -73,12 +72,10 @@ void PowerLoss::add_unread(const std::string& path) {
 
 // No scan reports a path that is as the index knows it, or one that it never knew and that is gone.
 void PowerLoss::on_scan_finished() {
-  if (folder_.recovering) return end_if_scanned();
-  for (const auto& [path, name] : unread_) folder_.look_at(path);
-}
-
-void PowerLoss::end_if_scanned() {
-  if (!folder_.recovering || !first_scan_.is_complete()) return;
+  if (!folder_.recovering) {
+    for (const auto& [path, name] : unread_) folder_.table.mark(path);
+    return;
+  }
   end();
   folder_.env.info("the scan after the power loss has ended");
 }

@@ -1,8 +1,8 @@
 #pragma once
 #include <map>
 
+#include "node/replica/ledger/folder_scope.h"
 #include "node/replica/observer/finding.h"
-#include "node/replica/observer/first_scan.h"
 
 namespace syncline::core {
 
@@ -16,11 +16,11 @@ namespace syncline::core {
 // that the index had not known. The merge keeps it as a conflict then.
 class PowerLoss {
  public:
-  PowerLoss(FolderScope& folder, const FirstScan& first_scan);
+  explicit PowerLoss(FolderScope& folder);
 
   // True if a look at the path may find what the power loss has left.
   bool covers(const std::string& path) const {
-    return (folder_.recovering && first_scan_.covers(path)) || unread_.contains(path);
+    return (folder_.recovering && !folder_.scanned) || unread_.contains(path);
   }
   // Returns the version for a finding at such a path.
   Draft draft_of(const Finding& finding) const;
@@ -30,7 +30,6 @@ class PowerLoss {
   // Call for each look that the observer has believed.
   void on_judged(const Finding& finding);
   void on_scan_finished();
-  void end_if_scanned();
   // Call when the folder is given up.
   void forget_all();
 
@@ -41,7 +40,6 @@ class PowerLoss {
   void end();
 
   FolderScope& folder_;
-  const FirstScan& first_scan_;
   VersionVector survived_;  // what the index held after the power loss
   // The paths that the scan found busy or unreadable, each with its name among the saved values.
   std::map<std::string, std::string> unread_;

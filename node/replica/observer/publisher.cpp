@@ -116,8 +116,8 @@ std::optional<std::uint64_t> Publisher::written_ms(const Finding& finding,
   return ms < folder_.env.now.wall_ms ? std::optional(ms) : std::nullopt;
 }
 
-// Records the directories above `child` as being on disk, where no look has reported them yet.
-// Looks end in any order, but a path that was seen proves its directories. Without these records
+// Records the directories above `child` as being on disk, where no read has reported them yet.
+// Their events may have been lost, but a path that was seen proves them. Without these records
 // Ledger::revive_directories() would order the directories to be made, perhaps after the
 // application has removed them. A look follows, which finds their real attributes or their removal.
 void Publisher::publish_parents(const std::string& child) {
@@ -128,14 +128,13 @@ void Publisher::publish_parents(const std::string& child) {
     unknown.emplace_back(above);
   }
   for (auto path = unknown.rbegin(); path != unknown.rend(); ++path) {
-    if (tasks_.contains(*path)) return;
     PathEntry entry = folder_.get(*path);
     Draft draft(folder_.id, *path, implicit_directory());
     draft.on_disk = {implicit_directory(), {}};
     if (RULE(guessed_directory_follows_tombstone, entry.live)) draft.follow(*entry.live);
     draft.written_ms = Draft::kEarliest;
     folder_.ledger.write(std::move(draft), std::move(entry));
-    folder_.look_at(*path);
+    folder_.table.mark(*path);
   }
 }
 
@@ -173,10 +172,7 @@ void Publisher::remove_below(const std::string& directory, const RemovalTime& ti
   std::vector<std::string> gone;
   any_below(folder_.index, folder_.id, directory,
             [&](const std::string& path, const PathEntry& entry) {
-              if (RULE(removal_below_waits_for_apply, tasks_.contains(path)))
-                races_.look_when_free(path);
-              else if (is_on_disk(entry))
-                gone.push_back(path);
+              if (is_on_disk(entry)) gone.push_back(path);
               return false;
             });
   std::ranges::sort(gone, preorder_less);  // the index orders very long paths differently

@@ -1,5 +1,4 @@
 #pragma once
-#include "node/replica/base/tasks.h"
 #include "node/replica/observer/crash_recovery.h"
 #include "node/replica/observer/power_loss.h"
 
@@ -14,9 +13,8 @@ struct RemovalTime {
 // Turns an application's changes into versions. In a receive-only folder, holds them instead.
 class Publisher {
  public:
-  Publisher(FolderScope& folder, const Tasks& tasks, Races& races, CrashRecovery& crash,
-            const PowerLoss& power_loss)
-      : folder_(folder), tasks_(tasks), races_(races), crash_(crash), power_loss_(power_loss) {}
+  Publisher(FolderScope& folder, CrashRecovery& crash, const PowerLoss& power_loss)
+      : folder_(folder), crash_(crash), power_loss_(power_loss) {}
 
   // Publishes a file, link or directory.
   void publish(const Finding& finding, std::optional<Entries::Attachment> attachment = {});
@@ -41,8 +39,6 @@ class Publisher {
   void hold_unpublished(const Finding& finding);
 
   FolderScope& folder_;
-  const Tasks& tasks_;
-  Races& races_;
   CrashRecovery& crash_;
   const PowerLoss& power_loss_;
 };

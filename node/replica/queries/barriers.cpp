@@ -330,8 +330,8 @@ void Barriers::finish(std::uint64_t id, Barrier& barrier, BarrierResult result) 
 void Barriers::tick() {
   for (auto& [id, tree] : trees_) {
     if (barriers_.empty() || tree.folder().stopped()) continue;
-    for (std::string& path : tree.changes().take_failed_paths())
-      lookups_.ask_disk({id, std::move(path)}, 0);
+    for (const std::string& path : tree.changes().take_failed_paths())
+      tree.folder().table.mark(path, ReadCause::visitor);
   }
   for (auto& [node, debt] : debts_) {
     if (!debt.position || !holds(*debt.position)) continue;

@@ -21,13 +21,12 @@ namespace syncline::core {
 class Barriers {
  public:
   Barriers(Env& env, const MemberIds& members, Gossip& gossip, Trees& trees, const Health& health,
-           Lookups& lookups, RecentClients& clients, OtherVisitors& others, OwnVisitors& own)
+           RecentClients& clients, OtherVisitors& others, OwnVisitors& own)
       : env_(env),
         members_(members),
         gossip_(gossip),
         trees_(trees),
         health_(health),
-        lookups_(lookups),
         clients_(clients),
         others_(others),
         own_(own) {}
@@ -108,7 +107,6 @@ class Barriers {
   Gossip& gossip_;
   Trees& trees_;
   const Health& health_;
-  Lookups& lookups_;
   RecentClients& clients_;
   OtherVisitors& others_;
   OwnVisitors& own_;

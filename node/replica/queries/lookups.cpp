@@ -3,9 +3,9 @@
 namespace syncline::core {
 
 constexpr std::size_t kMaxQuestions = 4096;
-// A look is dropped if it has raced with another change, such as a chmod of a directory above. The
-// next one mostly succeeds, whereas "unsure" hands a visitor's request to the application.
-constexpr unsigned kMaxUnsureLooks = 3;
+// A read fails if the file changes meanwhile. The next one mostly succeeds, whereas "unsure" hands
+// a visitor's request to the application.
+constexpr unsigned kMaxUnsureReads = 3;
 
 using What = LookupAnswer::What;
 
@@ -23,31 +23,34 @@ void Lookups::on_lookup(const NodeId& peer, const Lookup& lookup) {
 }
 
 void Lookups::enqueue(const PathKey& key, Question question) {
-  const auto [look, fresh] = looks_.try_emplace(key);
-  question.precedes_look |= fresh;
-  look->second.push_back(question);
+  const auto [read, is_first] = reads_.try_emplace(key);
+  question.precedes_read |= is_first;
+  read->second.push_back(question);
   ++questions_;
-  if (fresh) env_.emit(LookAt{.folder = key.folder, .path = key.path, .asked = true});
+  if (!is_first) return;
+  trees_.at(key.folder)
+      .folder()
+      .table.mark({.request = {.path = key.path},
+                   .cause = ReadCause::visitor,
+                   .callbacks = {std::bind_front(&Lookups::on_read, this, key.folder)}});
 }
 
-std::vector<LookupAnswer> Lookups::on_look(FolderId folder, const Observation& seen) {
-  std::vector<LookupAnswer> own;
-  const auto look = looks_.extract({folder, seen.path});
-  if (!look) return own;
-  questions_ -= look.mapped().size();
+void Lookups::on_read(FolderId folder, const Observation& seen) {
+  const auto read = reads_.extract({folder, seen.path});
+  if (!read) return;
+  questions_ -= read.mapped().size();
   LookupAnswer answer = judge(trees_.at(folder), seen);
-  for (const Question& question : look.mapped()) {
+  for (const Question& question : read.mapped()) {
     answer.id = question.id;
-    if (!question.precedes_look && answer.what != What::live)
-      enqueue(look.key(), {question.asker, question.id, true, question.unsure_looks});
-    else if (answer.what == What::unsure && question.unsure_looks + 1 < kMaxUnsureLooks)
-      enqueue(look.key(), {question.asker, question.id, true, question.unsure_looks + 1});
+    if (!question.precedes_read && answer.what != What::live)
+      enqueue(read.key(), {question.asker, question.id, true, question.unsure_reads});
+    else if (answer.what == What::unsure && question.unsure_reads + 1 < kMaxUnsureReads)
+      enqueue(read.key(), {question.asker, question.id, true, question.unsure_reads + 1});
     else if (question.asker == env_.options.self)
-      own.push_back(answer);
+      requests_.on_answer(question.asker, answer);
     else
       unsent_.emplace_back(question.asker, answer);
   }
-  return own;
 }
 
 LookupAnswer Lookups::judge(const Tree& tree, const Observation& seen) const {
@@ -57,23 +60,22 @@ LookupAnswer Lookups::judge(const Tree& tree, const Observation& seen) const {
     return {.what = What::unsure};
   if (seen.state == Seen::absent || seen.state == Seen::unsupported) return {.what = What::none};
   // Either a tombstone has yet to remove the file, or it could not become a version just now.
-  const bool deleted =
-      entry.disk && entry.disk->state.content == seen.disk.content && !tree.has_task(seen.path);
+  const bool deleted = entry.disk && entry.disk->state.content == seen.disk.content;
   return {.what = deleted ? What::none : What::unsure};
 }
 
 // The peer may use its ids again on the next link.
 void Lookups::on_link_down(const NodeId& peer) {
-  for (auto& [key, questions] : looks_)
+  for (auto& [key, questions] : reads_)
     questions_ -= std::erase_if(questions, [&](const Question& q) { return q.asker == peer; });
   std::erase_if(unsent_, [&](const auto& answer) { return answer.first == peer; });
 }
 
 void Lookups::on_folder_removed(FolderId folder) {
-  std::erase_if(looks_, [&](const auto& look) {
-    if (look.first.folder != folder) return false;
-    questions_ -= look.second.size();
-    for (const Question& question : look.second) {
+  std::erase_if(reads_, [&](const auto& read) {
+    if (read.first.folder != folder) return false;
+    questions_ -= read.second.size();
+    for (const Question& question : read.second) {
       if (question.asker != env_.options.self)
         unsent_.push_back({question.asker, {question.id, What::unsure}});
     }

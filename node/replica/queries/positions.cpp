@@ -50,7 +50,7 @@ void Positions::begin_round(const Scope& scope, std::vector<Query> queries) {
   for (const auto& [id, tree] : trees_) {
     if (tree.folder().stopped() || !scope.has(id)) continue;
     round.unflushed.insert(id);
-    env_.emit(FlushChanges{id, last_round_, scope.role, scope.path, scope.everything});
+    env_.emit(FlushChanges{id, last_round_, scope.everything});
   }
 }
 
@@ -63,26 +63,18 @@ void Positions::on(const ChangesFlushed& event) {
 }
 
 bool Positions::is_published(Tree& tree, Round& round) {
-  const FolderScope& folder = tree.folder();
+  FolderScope& folder = tree.folder();
   if (folder.stopped() || !gossip_.clock.problem().empty()) {
     round.coverage = Coverage::none;
     return true;
   }
-  if (round.scope.needs_scan && !folder.scanned) {
-    round.upto.reset();  // the scan's own looks may have to be repeated
-    return false;
-  }
-  const ClientRole role = round.scope.role;
-  const ChangeTicket upto = round.upto.value_or(env_.last_change);
-  if (!round.scope.path.empty() && !tree.changes().has_unpublished(round.scope.path, upto))
-    return true;
-  const Obstacle::Kind obstacle = tree.changes().unpublished(role, upto).kind;
+  const Scope& scope = round.scope;
+  const Obstacle::Kind obstacle = folder.table.flush(scope.role, *round.upto, scope.path);
+  if (scope.everything && !folder.table.has_read_everything(*round.upto)) return false;
+  if (obstacle == Obstacle::Kind::awaited || (scope.needs_scan && !folder.scanned)) return false;
   if (obstacle == Obstacle::Kind::overdue)
     round.coverage = std::max(round.coverage, Coverage::partial);
-  if (obstacle == Obstacle::Kind::none) return true;
-  for (std::string& path : tree.changes().take_paths_to_look_at(role, upto))
-    lookups_.ask_disk({folder.id, std::move(path)}, 0);
-  return obstacle == Obstacle::Kind::overdue;
+  return true;
 }
 
 // Returns true if the round can be answered.

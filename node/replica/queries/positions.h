@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "node/replica/peers/gossip.h"
-#include "node/replica/queries/lookups.h"
 #include "node/replica/queries/other_visitors.h"
 
 namespace syncline::core {
@@ -15,20 +14,22 @@ namespace syncline::core {
 // node's log.
 class Positions {
  public:
-  Positions(Env& env, const Ledger& ledger, Gossip& gossip, Trees& trees, Lookups& lookups,
-            RecentClients& clients, const OtherVisitors& others)
+  Positions(Env& env, const Ledger& ledger, Gossip& gossip, Trees& trees, RecentClients& clients,
+            const OtherVisitors& others)
       : env_(env),
         ledger_(ledger),
         gossip_(gossip),
         trees_(trees),
-        lookups_(lookups),
         clients_(clients),
         others_(others) {}
 
   void on_query(const Peer& peer, const PositionQuery& query);
   void on_query(const Peer& peer, const ChangesQuery& query);
   // The same for this node itself, and for all folders. `done` gets no error.
-  enum class Extent : std::uint8_t { visitors_files, everything };  // see FlushChanges
+  enum class Extent : std::uint8_t {
+    visitors_files,
+    everything
+  };  // see PathTable::has_read_everything()
   [[nodiscard]] Request flush(Extent extent, Requests::Handler<PositionReply> done);
   void on(const ChangesFlushed& event);
   void on_link_down(const NodeId& peer);
@@ -75,7 +76,6 @@ class Positions {
   const Ledger& ledger_;
   Gossip& gossip_;
   Trees& trees_;
-  Lookups& lookups_;
   RecentClients& clients_;
   const OtherVisitors& others_;
   std::map<Scope, std::vector<Query>> arrived_;  // in this step

@@ -31,7 +31,9 @@ PathView Tree::explain_pending(const std::string& path) {
   }
   const auto task = tasks_.find(path);
   PathView view{PathReason::queued};
-  if (task != tasks_.end())
+  if (observer_.is_publishing(path))
+    view = {PathReason::making_delta};
+  else if (task != tasks_.end())
     view = explain_task(task->second);
   else if (!folder_.scanned)
     view = {PathReason::first_scan};
@@ -71,11 +73,11 @@ PathView Tree::explain(const std::string& path, Kind on_disk) {
   if (entry.held != Held::no) return {folder_.policy.reason_of_hold(entry)};
   if (folder_.policy.ignores(path, exists(entry) ? live_kind(entry) : on_disk))
     return {PathReason::ignored};
-  if (observer_.is_publishing(path)) return {PathReason::making_delta};
   if (entry.pending()) return explain_pending(path);
   if (folder_.problems.has_problem(path))
     return {PathReason::unreadable, std::string(folder_.problems.text(path)),
             folder_.problems.since_ms(path)};
+  if (const auto reason = folder_.table.why_unread(path)) return {*reason};
   if (has_tombstone(entry))
     return {PathReason::deleted, "", arrival_ms(*entry.live, folder_.env.now.wall_ms)};
   if (live_kind(entry) == Kind::directory) return explain_entries(path);

@@ -4,71 +4,29 @@
 
 namespace syncline::core {
 
-// After this many further looks, the Observer has its reasons not to publish what is there.
-constexpr unsigned kMaxLooksAtUnpublished = 4;
-constexpr std::size_t kLookedAtOnce = 8;
+constexpr std::size_t kFailedPathsAtOnce = 8;
 constexpr std::size_t kMaxAwaitedWriters = 32;
 constexpr std::size_t kMaxGivenUpOfAWriter = 1024;
 constexpr unsigned kAttemptsAfterReturn = 2;  // the first may have begun before the link
 
 OutstandingChanges::OutstandingChanges(FolderScope& folder, const Peers& peers, const Tasks& tasks,
-                                       const Observer& observer, const Retries& retries,
-                                       Renames& renames)
-    : folder_(folder),
-      peers_(peers),
-      tasks_(tasks),
-      observer_(observer),
-      retries_(retries),
-      renames_(renames) {
+                                       const Retries& retries, Renames& renames)
+    : folder_(folder), peers_(peers), tasks_(tasks), retries_(retries), renames_(renames) {
   // The queue does not have what was pending before this start.
   if (folder_.counts().pending > 0) unapplied_.overflow(ChangeSize::large);
 }
 
 // A change that comes after a large one at the same path cannot end before it.
-template <class Goal>
-static void add_change(ChangeQueue<Goal>& queue, Env& env, const std::string& path,
-                       std::uint64_t file_bytes, Goal goal) {
+void OutstandingChanges::add(const std::string& path, std::uint64_t file_bytes, Version version) {
   ChangeSize size = size_of_change(file_bytes);
   if (size == ChangeSize::large)
-    queue.make_large(path);
+    unapplied_.make_large(path);
   else
-    size = queue.size_of(queue.last_ticket(path));
-  queue.add(++env.last_change, size, {path, env.now.mono_ms, std::move(goal)});
-}
-
-bool OutstandingChanges::is_in_index(const std::string& path, const Content& content) const {
-  const PathEntry& entry = folder_.peek(path);
-  return same_data(entry.disk ? entry.disk->state.content : Content{}, content);
-}
-
-void OutstandingChanges::on_look(const Observation& seen) {
-  const std::string& path = seen.path;
-  const Content& content = seen.disk.content;
-  const bool is_conclusive =
-      seen.state == Seen::present || seen.state == Seen::unchanged || seen.state == Seen::absent;
-  if (!is_conclusive || is_in_index(path, content) || folder_.problems.has_problem(path) ||
-      folder_.policy.ignores(seen, folder_.get(path))) {
-    if (!observer_.is_publishing(path))
-      return unpublished_.finish(path, [](ChangeTicket, const SeenData&) { return true; });
-  } else if (const ChangeTicket last = unpublished_.last_ticket(path);
-             last == 0 || !same_data(unpublished_.goal(last).content, content)) {
-    add_change(unpublished_, folder_.env, path, content.size, SeenData{content});
-  }
-  unpublished_.finish(path, [](ChangeTicket, SeenData& data) {
-    data.is_looking = false;
-    return data.looks >= kMaxLooksAtUnpublished;
-  });
+    size = unapplied_.size_of(unapplied_.last_ticket(path));
+  unapplied_.add(++folder_.env.last_change, size, {path, folder_.now_ms(), std::move(version)});
 }
 
 void OutstandingChanges::on_entry(const std::string& path) {
-  ChangeTicket published = 0;
-  unpublished_.finish(path, [&](ChangeTicket ticket, const SeenData& data) {
-    if (is_in_index(path, data.content)) published = ticket;
-    return false;
-  });
-  unpublished_.finish(path,
-                      [&](ChangeTicket ticket, const SeenData&) { return ticket <= published; });
-
   const bool is_behind = lacks_data(path);
   const PathEntry& entry = folder_.peek(path);
   unapplied_.finish(path, [&](ChangeTicket, const Version& version) {
@@ -78,7 +36,7 @@ void OutstandingChanges::on_entry(const std::string& path) {
   const Origin version = origin_of(*entry.live);
   const ChangeTicket last = unapplied_.last_ticket(path);
   if (last == 0 || unapplied_.goal(last).origin != version)
-    add_change(unapplied_, folder_.env, path, entry.live->content.size, Version{version});
+    add(path, entry.live->content.size, Version{version});
 }
 
 // A deleted path that is not on disk may still appear: an older version may be on its way there.
@@ -122,9 +80,9 @@ void OutstandingChanges::await_returned_writers() {
     for (const std::string& path : paths) {
       if (!lacks_data(path)) continue;
       const Record live = *folder_.peek(path).live;
-      add_change(unapplied_, folder_.env, path, live.content.size,
-                 Version{.origin = origin_of(live),
-                         .hope_below = retries_.failures(path) + kAttemptsAfterReturn});
+      add(path, live.content.size,
+          Version{.origin = origin_of(live),
+                  .hope_below = retries_.failures(path) + kAttemptsAfterReturn});
     }
     return true;
   });
@@ -132,12 +90,6 @@ void OutstandingChanges::await_returned_writers() {
 
 void OutstandingChanges::tick() {
   await_returned_writers();
-  unpublished_.sweep([this](const auto& change) {
-    return folder_.stopped() || is_in_index(change.path, change.goal.content);
-  });
-  if (unpublished_.has_overflowed() && unpublished_.of(ChangeSize::small).empty() &&
-      !observer_.is_publishing())
-    unpublished_.end_overflow();
   unapplied_.sweep([this](const auto& change) {
     if (!lacks_data(change.path)) return true;
     if (!is_hopeless(change.path, change.goal)) return false;
@@ -148,48 +100,21 @@ void OutstandingChanges::tick() {
     unapplied_.end_overflow();
 }
 
-Obstacle OutstandingChanges::unpublished(ClientRole role, ChangeTicket upto) const {
-  return unpublished_.obstacle(role, upto, folder_.now_ms());
-}
-
 Obstacle OutstandingChanges::unapplied(ClientRole role, ChangeTicket upto) const {
   return unapplied_.obstacle(role, upto, folder_.now_ms());
-}
-
-std::vector<std::string> OutstandingChanges::take_paths_to_look_at(ClientRole role,
-                                                                   ChangeTicket upto) {
-  std::vector<std::string> paths;
-  for (const ChangeSize size : kChangeSizes) {
-    std::size_t count = 0;
-    for (const auto& [ticket, change] : unpublished_.of(size)) {
-      if (!waits_for(role, size) || ticket > upto || ++count > kLookedAtOnce) break;
-      if (change.goal.is_looking || observer_.is_busy(change.path) ||
-          ticket != unpublished_.first_ticket(change.path))
-        continue;
-      SeenData& data = unpublished_.goal(ticket);
-      data.is_looking = true;
-      ++data.looks;
-      paths.push_back(change.path);
-    }
-  }
-  return paths;
 }
 
 std::vector<std::string> OutstandingChanges::take_failed_paths() {
   std::vector<std::string> paths;
   std::size_t count = 0;
   for (const auto& [ticket, change] : unapplied_.of(ChangeSize::small)) {
-    if (++count > kLookedAtOnce) break;
+    if (++count > kFailedPathsAtOnce) break;
     const unsigned failures = retries_.failures(change.path);
-    if (ticket != unapplied_.first_ticket(change.path) || observer_.is_busy(change.path)) continue;
+    if (ticket != unapplied_.first_ticket(change.path) || tasks_.contains(change.path)) continue;
     if (std::exchange(unapplied_.goal(ticket).failures, failures) < failures)
       paths.push_back(change.path);
   }
   return paths;
-}
-
-bool OutstandingChanges::has_unpublished(const std::string& path, ChangeTicket upto) const {
-  return unpublished_.concerns(path, upto);
 }
 
 bool OutstandingChanges::has_unapplied(const std::string& path, ChangeTicket upto) const {

@@ -1,22 +1,22 @@
 #include "node/replica/tree/tree.h"
 
 #include "node/replica/observer/displaced_writes.h"
-#include "node/replica/observer/inheritance.h"
 #include "protocol/rule.h"
 
 namespace syncline::core {
 
-Tree::Tree(Env& env, Ledger& ledger, const Peers& peers, TreeResources& shared, FolderId id,
+Tree::Tree(Env& env, Ledger& ledger, const Gossip& gossip, TreeResources& shared, FolderId id,
            const FolderSettings& settings)
     : folder_(env, ledger, id, settings),
       transfers_(folder_, shared.budget),
-      contents_(folder_, peers, shared.wants, shared.deltas, tasks_),
-      observer_(folder_, tasks_, peers, shared.deltas, shared.intents),
+      contents_(folder_, gossip.peers, shared.wants, shared.deltas, tasks_),
+      observer_(folder_, gossip.peers, shared.deltas, shared.intents),
+      reader_(folder_, observer_, gossip.sender),
       applier_(folder_, tasks_, shared.budget, contents_, observer_, shared.intents,
-               shared.durability, peers),
+               shared.durability, gossip.peers),
       scheduler_(folder_, tasks_, shared.budget, transfers_, contents_.locks, observer_, applier_,
-                 peers),
-      changes_(folder_, peers, tasks_, observer_, applier_.retries, applier_.renames) {
+                 gossip.peers),
+      changes_(folder_, gossip.peers, tasks_, applier_.retries, applier_.renames) {
   contents_.kept.recheck();
 }
 
@@ -52,6 +52,11 @@ void Tree::deliver(Note& note) {
         changes_.on_entry(path);
       },
       [&](LockGranted&) { applier_.on_lock_granted(path); },
+      [&](TurnCame& body) {
+        if (body.is_read) return reader_.on_turn(path);
+        applier_.on_turn(path);
+      },
+      [](ReadAnswered& body) { body.answer(); },
       [&](RenameEnded& body) { scheduler_.on(path, body); },
       [&](ContentSuperseded& body) {
         if (!has_task(path)) contents_.fetcher.drop_staged(body.hash);
@@ -64,33 +69,19 @@ void Tree::deliver(Note& note) {
   std::visit(handlers, note.body);
 }
 
-void Tree::on(const Observed& event) {
-  if (RULE(stopped_folder_ignores_looks, folder_.stopped() || clock_wrong_)) return;
-  std::optional<Observation> completed;
-  if (event.observation.state == Seen::present) {
-    Content content =
-        completed_content(folder_, observer_.crash, observer_.first_scan, event.observation);
-    if (RULE(look_inherits_attributes, content != event.observation.disk.content))
-      completed.emplace(event.observation).disk.content = std::move(content);
+void Tree::on(const ScanFound& event) {
+  for (const Observation& problem : event.problems) {
+    if (!is_out_of_service()) observer_.observe(problem);
   }
-  const Observation& seen = completed ? *completed : event.observation;
-  if (event.doubted) {
-    if (!applier_.renames.covers(seen.path)) observer_.observe_doubted(seen, event.as_of);
-    return;
-  }
-  observe(seen, event.as_of);
-  // Both paths of a renamed file go out in one message, so that the peers can move their file.
-  if (!observer_.proves_vacated(seen, event.as_of)) return;
-  Observation vacancy = observation_of(seen.vacated);
-  vacancy.removed_ms = seen.removed_ms;
-  observe(vacancy, event.as_of);
+  for (const ReadRequest& request : event.reads) folder_.table.mark({request, ReadCause::scan});
 }
 
-void Tree::observe(const Observation& seen, std::uint64_t as_of) {
-  Renames& renames = applier_.renames;
-  if (!renames.defers_look(seen.path))
-    observer_.observe(seen, as_of, renames.is_moving_below(seen.path));
-  changes_.on_look(seen);
+void Tree::on(const Observed& event) {
+  const Observation& seen = event.observation;
+  // The read may be that of an earlier folder with this id.
+  if (folder_.table.step_of(seen.path) != PathTable::Step::reading) return;
+  if (RULE(stopped_folder_ignores_looks, is_out_of_service())) return reader_.discard(seen);
+  reader_.on(event);
 }
 
 void Tree::on(const DiskOpened& event) {
@@ -113,7 +104,7 @@ void Tree::on(const FolderStopped& event) {
 }
 
 void Tree::on(const ScanFinished&) {
-  if (folder_.stopped() || clock_wrong_) return;
+  if (is_out_of_service()) return;
   folder_.scanned = true;
   observer_.first_scan.on_scan_finished();
   observer_.power_loss.on_scan_finished();
@@ -148,12 +139,12 @@ void Tree::set_clock_wrong(bool wrong) {
   if (wrong) {
     scheduler_.defer_awaited();
   } else {
-    folder_.look_below("");
+    folder_.scan("");
   }
 }
 
 void Tree::tick() {
-  folder_.problems.tick();
+  for (const std::string& path : folder_.problems.take_due_rereads()) folder_.table.mark(path);
   folder_.damaged.tick();
   contents_.fetcher.tick();
   contents_.kept.tick(folder_.recovering || folder_.index.after_power_loss() || is_store_restored_);
@@ -168,7 +159,7 @@ std::uint64_t Tree::next_tick_ms() const {
   if (!observer_.holds.idle()) return 0;
   return std::min({folder_.problems.next_tick_ms(), transfers_.next_tick_ms(),
                    applier_.retries.next_tick_ms(), applier_.backlog.next_tick_ms(),
-                   applier_.renames.next_tick_ms()});
+                   applier_.renames.next_tick_ms(), reader_.next_tick_ms()});
 }
 
 Status Tree::repair(const std::string& path, const DiskState& known, const Hash128& found) {

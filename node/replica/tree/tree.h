@@ -2,6 +2,8 @@
 #include <map>
 
 #include "node/replica/applier/scheduler.h"
+#include "node/replica/observer/path_reader.h"
+#include "node/replica/peers/gossip.h"
 #include "node/replica/tree/outstanding_changes.h"
 
 namespace syncline::core {
@@ -21,7 +23,7 @@ struct TreeResources {
 // event and note to the part that it concerns.
 class Tree {
  public:
-  Tree(Env& env, Ledger& ledger, const Peers& peers, TreeResources& shared, FolderId id,
+  Tree(Env& env, Ledger& ledger, const Gossip& gossip, TreeResources& shared, FolderId id,
        const FolderSettings& settings);
   // Call before the folder is given up. Returns the jobs that are still running.
   std::vector<JobId> close();
@@ -32,6 +34,9 @@ class Tree {
   const Contents& contents() const { return contents_; }
   OutstandingChanges& changes() { return changes_; }
 
+  void on(const PathsChanged& event) { reader_.debouncer.on(event.events); }
+  void on(const ScanFound& event);
+  void on(const ScansChanged& event) { folder_.table.on(event); }
   void on(const Observed& event);
   void on(const FolderStopped& event);
   void on(const ScanFinished& event);
@@ -46,13 +51,15 @@ class Tree {
   // attempts so far say nothing about that peer, so they no longer count towards a stuck path.
   void on_new_source();
   void on_link_down(const NodeId& peer);
-  // While the node's clock is wrong, looks are dropped. A scan makes up for them.
+  // While the node's clock is wrong, the results of reads are dropped. A scan makes up for them.
   void set_clock_wrong(bool wrong);
 
   void deliver(Note& note);
   // Call when all notes are delivered.
   void schedule_arrived() { scheduler_.schedule_arrived(); }
   void tick();
+  // Call at the end of each step, after everything that can mark a path.
+  void start_reads() { reader_.start_reads(); }
   std::uint64_t next_tick_ms() const;
 
   // See the methods of Replica with these names.
@@ -70,11 +77,11 @@ class Tree {
 
   bool has_task(const std::string& path) const { return tasks_.contains(path); }
   // True while the index may lag behind the disk at the path.
-  bool is_changing(const std::string& path) const { return observer_.is_busy(path); }
-  bool is_look_stale(const std::string& path, std::uint64_t as_of) const {
-    return observer_.races.is_stale(observation_of(path, disk_state(folder_.peek(path))), as_of);
+  bool is_changing(const std::string& path) const {
+    return has_task(path) || observer_.is_publishing(path);
   }
-  bool is_publishing() const { return observer_.is_publishing(); }
+  bool is_publishing() const { return folder_.table.is_publishing(); }
+  std::string growing_file() const { return reader_.debouncer.growing_file(); }
   // True if a version that `vector` covers, or a successor of one, may be pending. With
   // `count_stuck` only the files that an absent member has taken with it are left out.
   bool has_pending(const VersionVector& vector, bool count_stuck) const;
@@ -85,7 +92,7 @@ class Tree {
   std::string disk_refusal() const { return applier_.space.refusal(); }
 
  private:
-  void observe(const Observation& seen, std::uint64_t as_of);
+  bool is_out_of_service() const { return folder_.stopped() || clock_wrong_; }
   PathView explain_pending(const std::string& path);
   PathView explain_entries(const std::string& directory);
   PathView explain_task(const Task& task) const;
@@ -96,6 +103,7 @@ class Tree {
   Tasks tasks_;
   Contents contents_;
   Observer observer_;
+  PathReader reader_;
   Applier applier_;
   Scheduler scheduler_;
   OutstandingChanges changes_;

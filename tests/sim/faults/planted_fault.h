@@ -77,7 +77,7 @@ enum class Fault : std::uint8_t {
   grace_skipped,           // a replaced file is removed though somebody may still write to it
   directory_emptied,       // a remote directory deletion removes new local files
   half_written_published,  // a file is read while an application writes it
-  path_not_dirty,          // a write is forgotten at its first look, even if that is dropped
+  path_not_dirty,          // a write is forgotten at its first read, even if that is outdated
   base_not_compared,       // a delta is applied without checking its base or result
 };
 

@@ -14,7 +14,10 @@
 #include <thread>
 
 #include "node/folder/failed_sync.h"
+#include "node/replica/base/path_table.h"
+#include "node/replica/event_batch.h"
 #include "protocol/content_hash.h"
+#include "protocol/log_head.h"
 #include "storage/folder/marker.h"
 #include "storage/folder/staging.h"
 #include "storage/folder/version_files.h"
@@ -33,17 +36,23 @@ class FolderRunnerTest : public ::testing::Test {
     ASSERT_TRUE(fs);
     ASSERT_TRUE(create_marker(**fs, {}));
     prepare(**fs);
+    ReplicaOptions lone;
+    lone.actor = LogSigner(lone.self, lone.actor_secret).actor();
+    lone.folders[1] = {};
+    replica_ = std::make_unique<Replica>(*index_, std::move(lone));
     std::memset(place_, 0, sizeof place_);
     FolderRunner::Options options;
     options.path = path_;
     options.key = &key_;
-    options.looks_as_of = [] { return std::uint64_t{0}; };
+    options.scan_backlog = [this] { return replica_->path_table(1)->scan_backlog(); };
     options.slot = slot_;
     options.is_disposable = [this] { return is_disposable_; };
     options.is_held_up = [this] { return held_up_; };
     options.forget_disk = [this](const std::string& after) { return forget_disk_(after); };
     runner_ = new (place_)
         FolderRunner(std::move(options), loop_, executor_, *index_, *kv_, [this](Event e) {
+          events_.push_back(e);
+          turn_.set(Clock::now());
           if (told_) told_(std::move(e));
         });
     runner_->start();
@@ -54,6 +63,28 @@ class FolderRunnerTest : public ::testing::Test {
   void destroy() {
     runner_->~FolderRunner();
     std::memset(place_, 0xff, sizeof place_);
+    runner_ = nullptr;
+  }
+  // Does the daemon's part: a replica without peers takes the events, and orders reads and scans.
+  void turn() {
+    if (!runner_) return;
+    turn_.set(Clock::now() + std::chrono::milliseconds(10));
+    if (held_up_) return;
+    const auto now = [] {
+      const auto ms = [](auto time) {
+        return static_cast<std::uint64_t>(time.time_since_epoch() / std::chrono::milliseconds(1));
+      };
+      return Now{ms(Clock::now()), ms(std::chrono::system_clock::now())};
+    };
+    for (events_.push_back(Tick{}); !events_.empty();) {
+      auto effects = step_batch(*replica_, *index_, events_, now);
+      replica_->committed(index_->commit().value());
+      for (Effect& effect : effects) {
+        if (auto* reads = std::get_if<ReadPaths>(&effect)) runner_->read(std::move(*reads));
+        if (const auto* scan = std::get_if<ScanSubtree>(&effect)) runner_->scan(*scan);
+      }
+    }
+    runner_->on_events_taken();
   }
 
   std::string path_;
@@ -62,6 +93,9 @@ class FolderRunnerTest : public ::testing::Test {
   std::unique_ptr<Index> index_ = *Index::open(*kv_);
   std::shared_ptr<FolderSlot> slot_ = std::make_shared<FolderSlot>();
   Loop loop_;
+  Loop::Alarm& turn_ = loop_.alarm([this] { turn(); });
+  std::unique_ptr<Replica> replica_;
+  std::deque<Event> events_;
   Executor executor_{2};
   FolderRunner* runner_ = nullptr;
   std::function<void(Event)> told_;
@@ -73,7 +107,7 @@ class FolderRunnerTest : public ::testing::Test {
 TEST_F(FolderRunnerTest, a_look_may_outlive_it) {
   std::promise<void> go, done;
   executor_.run("a", Priority::ordinary, [&] { go.get_future().wait(); });
-  runner_->look("a", false);
+  runner_->read({1, Priority::ordinary, {{{.path = "a"}, {}}}});
   executor_.run("a", Priority::ordinary, [&] { done.set_value(); });
   destroy();
   go.set_value();
@@ -158,8 +192,8 @@ TEST_F(FolderRunnerTest, all_of_a_burst_is_told) {
   destroy();
 }
 
-// The index takes nothing: what was told would gather in memory.
-TEST_F(FolderRunnerTest, nothing_is_told_while_it_is_held_up) {
+// The index takes nothing: what was read would gather in memory.
+TEST_F(FolderRunnerTest, nothing_is_read_while_it_is_held_up) {
   constexpr std::size_t kFiles = 1000;
   std::set<std::string> heard;
   Loop::Alarm& soon = loop_.alarm([&] {
@@ -197,6 +231,9 @@ TEST_F(FolderRunnerTest, one_that_cannot_be_synced_stays_closed_until_its_disk_i
     held_up_ = false;
   });
   forget_disk_ = [&](const std::string& after) {
+    if (after.empty()) {
+      EXPECT_TRUE(index_->is_old_copy(1)) << "its files must lose to the cluster's";
+    }
     forgotten.push_back(after);
     held_up_ = after.empty();
     if (held_up_) soon.set(Clock::now() + std::chrono::milliseconds(50));
@@ -223,7 +260,6 @@ TEST_F(FolderRunnerTest, one_that_cannot_be_synced_stays_closed_until_its_disk_i
   EXPECT_EQ(reason, "");
   EXPECT_EQ(forgotten, (std::vector<std::string>{"", "a"}))
       << "like a copy that was put in its place";
-  EXPECT_TRUE(index_->is_old_copy(1)) << "its files must lose to the cluster's";
   EXPECT_TRUE(slot_->get());
   destroy();
 }
@@ -385,7 +421,7 @@ TEST_F(MissingFilesTest, are_deletions_in_a_disposable_folder) {
 TEST_F(MissingFilesTest, are_deletions_if_the_folder_was_watched) {
   ASSERT_EQ(scan(), 0u);
   lose_files();
-  runner_->look("", true);
+  runner_->scan({.path = "", .is_awaited = true});
   EXPECT_EQ(scan(), 200u);
   destroy();
 }
@@ -418,32 +454,6 @@ TEST_F(FolderRunnerTest, what_is_known_below_a_directory_is_looked_at_when_that_
   destroy();
 }
 
-// The look has read the file under its directory's old name. Only the scan can correct that.
-TEST_F(FolderRunnerTest, a_scan_waits_for_earlier_looks_in_its_subtree) {
-  std::promise<void> go;
-  int looks = 0;
-  Loop::Alarm& release = loop_.alarm([&] { go.set_value(); });
-  told_ = [&](Event e) {
-    if (std::get_if<ScanFinished>(&e)) {
-      executor_.run("old/file", Priority::ordinary, [&] { go.get_future().wait(); });
-      runner_->look("old/file", false);
-      runner_->look("old", true);
-      release.set(Clock::now() + std::chrono::milliseconds(100));
-    }
-    const auto* o = std::get_if<Observed>(&e);
-    if (!o || o->observation.path != "old/file") return;
-    if (++looks == 2) return loop_.stop();
-    PathEntry entry;
-    entry.disk.emplace().state.content.kind = Kind::file;
-    index_->put(1, "old/file", entry);
-    ASSERT_TRUE(index_->commit());
-  };
-  loop_.alarm([this] { loop_.stop(); }).set(Clock::now() + std::chrono::seconds(20));
-  loop_.run();
-  EXPECT_EQ(looks, 2);
-  destroy();
-}
-
 // The index knows old/file. A scan of `old` runs into the renaming of that directory.
 class RenameDuringAScanTest : public FolderRunnerTest {
  protected:
@@ -464,14 +474,7 @@ class RenameDuringAScanTest : public FolderRunnerTest {
       if (!o || o->observation.path == kRootPath) return;
       const Observation& seen = o->observation;
       paths.push_back(seen.path);
-      if (seen.state != Observation::State::present) {
-        if (seen.path == "old") loop_.stop();
-        return;
-      }
-      PathEntry entry;
-      entry.disk.emplace().state = seen.disk;
-      index_->put(1, seen.path, entry);
-      ASSERT_TRUE(index_->commit());
+      if (seen.state == Observation::State::absent && seen.path == "old") loop_.stop();
     };
     loop_.alarm([this] { loop_.stop(); }).set(Clock::now() + std::chrono::seconds(20));
     loop_.run();
@@ -482,7 +485,7 @@ class RenameDuringAScanTest : public FolderRunnerTest {
 
 TEST_F(RenameDuringAScanTest, the_new_name_is_told_before_the_old_one_is_missed) {
   const auto paths = told_after([&] {
-    runner_->look("old", true);
+    runner_->scan({.path = "old"});
     std::filesystem::rename(path_ + "/old", path_ + "/new");
   });
   ASSERT_FALSE(paths.empty());
@@ -550,8 +553,7 @@ TEST(FolderRunner, a_file_that_nobody_has_closed_may_be_half_written_where_no_le
   fs.without_leases();
   const Observation seen = folder->observe("file", {});
   EXPECT_TRUE(may_be_half_written(fs, {}, {}, seen));
-  Look closed, renamed;
-  closed.written = renamed.whole = true;
+  const ReadRequest closed{.closed = true}, renamed{.whole = true};
   EXPECT_FALSE(may_be_half_written(fs, closed, {}, seen));
   EXPECT_FALSE(may_be_half_written(fs, renamed, {}, seen)) << "to its place, complete";
   EXPECT_FALSE(may_be_half_written(fs, {}, seen.disk, seen)) << "these bytes were there before";

@@ -102,12 +102,15 @@ TEST_F(BarrierTest, AnApplyThatMeetsALocalChmodGetsItsLookAtOnce) {
   farm_.run();
   farm_.advance(1000);
   Farm::Machine& machine = farm_.machines[1];
+  std::vector<ReadRequest> scanned;
+  for (int n = 0; n < 100; ++n) scanned.push_back({.path = "scanned" + std::to_string(n)});
+  farm_.feed(1, ScanFound{1, scanned});
+  machine.looks.clear();  // these never end
   machine.blind = true;
   machine.disk->app_chmod("session", 0600);
   farm_.upload(0, "session", "2");
   farm_.run();
   ASSERT_EQ(farm_.shown(1, "session"), "1");
-  machine.looks.clear();  // the ordinary look is far back in a queue
   machine.blind = false;
   EXPECT_EQ(ask(1, {kAnn, Kind::read}), Outcome::current);
   EXPECT_EQ(farm_.shown(1, "session"), "2");

@@ -9,7 +9,7 @@ namespace {
 using Farm = testing::ReplicaFarm;
 
 // What a look at the file says, when its bytes are others and all stamps as they were.
-Observed looked(Farm& farm, bool written) {
+Observation looked(Farm& farm, bool written) {
   const auto entry = farm.machines[0].index->get(1, "picture");
   Observation o;
   o.state = Observation::State::present;
@@ -17,7 +17,7 @@ Observed looked(Farm& farm, bool written) {
   o.disk = entry->disk->state;
   o.disk.content.hash.bytes[0] ^= 1;
   o.written = written;
-  return {1, o, UINT64_MAX, false};
+  return o;
 }
 
 class RotTest : public ::testing::Test {
@@ -39,7 +39,7 @@ class RotTest : public ::testing::Test {
 };
 
 TEST_F(RotTest, NobodyHasWrittenItSoItIsNoVersion) {
-  farm.feed(0, looked(farm, false));
+  farm.tell(0, looked(farm, false));
   EXPECT_EQ(now_live(), live);
   ASSERT_EQ(farm.machines[0].replica->problems().size(), 1u);
   EXPECT_EQ(farm.machines[0].replica->problems().front().path, "picture");
@@ -56,10 +56,10 @@ TEST_F(RotTest, ItIsAProblemThroughRestartsAndChmodsUntilItIsReplaced) {
   farm.advance(2000);
   farm.restart(0);
   farm.feed(0, ScanFinished{1});
-  Observed chmod = looked(farm, false);
-  chmod.observation.disk = known;
-  chmod.observation.disk.content.mode = 0600;
-  farm.feed(0, chmod);
+  Observation chmod = looked(farm, false);
+  chmod.disk = known;
+  chmod.disk.content.mode = 0600;
+  farm.tell(0, chmod);
   farm.advance(2000);
   EXPECT_EQ(kinds(), std::vector{ProblemKind::damaged_file});
   farm.upload(0, "picture", "as it was");
@@ -67,7 +67,7 @@ TEST_F(RotTest, ItIsAProblemThroughRestartsAndChmodsUntilItIsReplaced) {
 }
 
 TEST_F(RotTest, AnApplicationHasClosedItSoItIsOne) {
-  farm.feed(0, looked(farm, true));
+  farm.tell(0, looked(farm, true));
   EXPECT_NE(now_live(), live) << "a write may leave no trace in the stamps";
   EXPECT_TRUE(farm.machines[0].replica->problems().empty());
 }

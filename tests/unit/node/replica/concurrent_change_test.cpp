@@ -77,17 +77,18 @@ TEST_F(ConcurrentChangeTest, AChownSurvivesALaterChmod) {
 }
 
 TEST_F(ConcurrentChangeTest, ALateLookBelowAFileDoesNotRemoveTheFile) {
-  ReplicaFarm::Machine& m = farm_.machines[0];
   disk(0).app_make_directory("a");
   disk(0).app_write("a/b", "below");
-  const Observed late{1, m.folder->observe("a/b", {}), m.replica->looks_as_of()};
+  const Observed late = farm_.begin_read(0, "a/b");
   disk(0).app_remove("a/b");
   disk(0).app_remove("a");
   upload(0, "a file");
-  const Dot file = live(0, "a").dot;
   farm_.feed(0, late);
   farm_.run();
-  EXPECT_EQ(live(0, "a").dot, file);
+  EXPECT_EQ(farm_.shown(0, "a"), "a file");
+  EXPECT_EQ(live(0, "a").content.kind, Kind::file);
+  EXPECT_EQ(live(0, "a/b").content.kind, Kind::deleted);
+  EXPECT_EQ(farm_.machines[0].index->counts(1).open_conflicts, 0u);
 }
 
 TEST_F(ConcurrentChangeTest, ADirectoryMadeAgainForAnUploadFollowsItsTombstone) {
@@ -108,9 +109,8 @@ TEST_F(ConcurrentChangeTest, ALoserThatWasRemovedBeforeADirectoryCameIsNoConflic
   farm_.observe(0, "a");
   farm_.machines[1].blind = true;
   disk(1).app_remove("a");
-  farm_.link(0, 1);
-  farm_.run();
   farm_.upload(0, "a/b", "below");
+  farm_.link(0, 1);
   farm_.run();
   farm_.machines[1].blind = false;
   for (int i = 0; i < 10; ++i) farm_.advance(1000);

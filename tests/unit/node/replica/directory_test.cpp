@@ -62,22 +62,22 @@ TEST_F(DirectoryTest, ItsTimeMakesNoVersion) {
   for (auto& machine : farm_.machines) EXPECT_EQ(machine.index->get(1, "d")->live->dot, before);
 }
 
-TEST_F(DirectoryTest, ALookSurvivesANewTimeOfItsDirectoryButNotANewMode) {
+TEST_F(DirectoryTest, AReadAndNewAttributesOfItsDirectoryDoNotWaitForEachOther) {
   Farm::Machine& other = farm_.machines[1];
-  other.blind = true;  // no second look
+  other.blind = true;  // no second read
   const auto upload_during = [&](const std::string& path, const auto& change) {
     other.disk->app_write(path, "large");
-    const Observed look{1, other.folder->observe(path, {}, Reading::always),
-                        other.replica->looks_as_of()};
+    const Observed look = farm_.begin_read(1, path);
     change(*farm_.machines[0].disk);
     farm_.observe(0, "d");
     farm_.run();
+    EXPECT_EQ(other.index->counts(1).pending, 0u);
     farm_.feed(1, look);
     farm_.run();
     return farm_.shown(0, path);
   };
   EXPECT_EQ(upload_during("d/a", [](auto& disk) { disk.app_set_mtime("d", 1000); }), "large");
-  EXPECT_EQ(upload_during("d/b", [](auto& disk) { disk.app_chmod("d", 0700); }), "(nothing)");
+  EXPECT_EQ(upload_during("d/b", [](auto& disk) { disk.app_chmod("d", 0700); }), "large");
 }
 
 TEST_F(DirectoryTest, ALaterLookAtTheRootDoesNotOutvoteItsMode) {
@@ -85,7 +85,7 @@ TEST_F(DirectoryTest, ALaterLookAtTheRootDoesNotOutvoteItsMode) {
   const auto see_root = [&](std::size_t n, std::uint32_t mode, std::int64_t ctime_ns) {
     const Content content{.kind = Kind::directory, .mode = mode};
     farm_.advance(1000);
-    farm_.feed(n, Observed{1, core::observation_of(root, {content, {.ctime_ns = ctime_ns}})});
+    farm_.tell(n, core::observation_of(root, {content, {.ctime_ns = ctime_ns}}));
   };
   farm_.cut(0, 1);
   see_root(1, 0777, 1);

@@ -147,11 +147,12 @@ TEST_F(Room, a_file_held_open_makes_no_node_unready) {
 // As a FIFO does, which no look can take for a version.
 TEST_F(Room, what_stays_in_the_place_of_a_file_makes_no_node_unready) {
   start();
-  farm_.machines[1].blind = true;
+  farm_.machines[1].fifo = "a";
   disk().app_write("a", "in its place");
   farm_.upload(0, "a", "from elsewhere");
   farm_.run();
   stays_ready();
+  EXPECT_EQ(replica(1).explain(1, "a", Kind::file, farm_.now()).reason, PathReason::stuck);
   ASSERT_THAT(replica(1).problems(), SizeIs(1));
   EXPECT_EQ(replica(1).problems().front().path, "a");
 }

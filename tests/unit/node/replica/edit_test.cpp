@@ -71,7 +71,7 @@ TEST_F(EditTest, AFileThatChangesBeforeItsDeltaIsMadeIsReadAgain) {
   scramble(100);
   writer.disk->app_write("film", bytes_);
   farm_.now_ms += 100;
-  const Observed look{1, writer.folder->observe("film", {})};
+  const Observed look = farm_.begin_read(0, "film");
   scramble(100);
   writer.disk->app_write("film", bytes_);
   farm_.feed(0, look);

@@ -20,7 +20,7 @@ TEST(EventBatch, LargeSignaturesAreCommittedInSeveralBatches) {
     const std::string path = "video" + std::to_string(i);
     machine.disk->app_write(path, path);
     farm.advance(1000);
-    Observation seen = machine.folder->observe(path, {});
+    Observation seen = farm.begin_read(0, path).observation;
     contents.push_back(seen.disk.content.hash);
     seen.signature = std::make_shared<const Signature>(
         Signature{.file_bytes = kBlocks * limits::delta_block_bytes,

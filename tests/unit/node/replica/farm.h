@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "node/folder/file_jobs.h"
+#include "node/replica/base/path_table.h"
 #include "node/replica/replica.h"
 #include "protocol/member.h"
 #include "protocol/messages.h"
@@ -34,19 +35,24 @@ class ReplicaFarm {
       return m && std::holds_alternative<M>(*m);
     }
   };
+  struct Read : ReadOrder {
+    Priority priority = Priority::ordinary;
+  };
   struct Machine {
     std::unique_ptr<MemoryFileSystem> disk;
     std::unique_ptr<MemoryKv> kv = make_memory_kv();
     std::unique_ptr<Folder> folder;
     std::unique_ptr<Index> index;
     std::unique_ptr<Replica> replica;
-    std::deque<LookAt> looks;
+    std::deque<Read> looks;
+    std::vector<ScanSubtree> scans;  // never carried out
     std::deque<FileJob> stalled_applies;
     std::deque<FileDone> done;
     std::set<std::uint64_t> over;
     std::deque<FlushChanges> flushes;  // answered after the looks
     std::map<std::uint64_t, BarrierResult> barriers;
     std::size_t asked_looks = 0;
+    std::string fifo;           // the file that reads take for a FIFO
     bool blind = false;         // looks are not made
     bool slow = false;          // job results are held back
     bool stalls = false;        // applies do not begin
@@ -214,20 +220,66 @@ class ReplicaFarm {
     run();
   }
 
-  // Performs the oldest pending look.
+  // Performs the oldest pending read.
   void look_once(std::size_t n) {
-    const LookAt at = std::move(machines[n].looks.front());
+    const Read read = std::move(machines[n].looks.front());
     machines[n].looks.pop_front();
-    observe(n, at.path, at.asked);
+    const bool hashes = read.request.force || read.request.only_attributes;
+    Observation seen = machines[n].folder->observe(read.request.path, read.known,
+                                                   hashes ? Reading::always : Reading::if_changed);
+    if (seen.path == machines[n].fifo) {
+      seen.state = Observation::State::unsupported;
+      seen.problem = "a FIFO";
+    }
+    feed(n, Observed{1, std::move(seen)});
   }
-  // Looks at `path`, as after a watch event.
-  void observe(std::size_t n, const std::string& path, bool asked = false) {
+  // Takes the order to read `path` out of the queue, so that the test can answer it.
+  std::optional<Read> take_read(std::size_t n, const std::string& path) {
+    std::deque<Read>& reads = machines[n].looks;
+    const auto found =
+        std::ranges::find_if(reads, [&](const Read& read) { return read.request.path == path; });
+    if (found == reads.end()) return std::nullopt;
+    Read read = std::move(*found);
+    reads.erase(found);
+    return read;
+  }
+  // Has `path` read now, and returns the result. The path stays claimed until the test feeds that.
+  Observed begin_read(std::size_t n, const std::string& path) {
+    machines[n].replica->read_path(
+        1, path, [](bool) {}, now(n));
+    feed(n, Tick{});
+    EXPECT_TRUE(take_read(n, path)) << path << " is claimed";
+    return {1, machines[n].folder->observe(path, {})};
+  }
+  // Has a path read with this result. If a held job has the path, a real read follows that job.
+  void tell(std::size_t n, const Observation& seen) {
+    const auto is_answered = std::make_shared<bool>(false);
+    machines[n].replica->read_path(
+        1, seen.path, [=](bool) { *is_answered = true; }, now(n));
+    feed(n, Tick{});
+    while (!*is_answered) {
+      if (take_read(n, seen.path)) {
+        feed(n, Observed{1, seen});
+      } else if (machines[n].blind || machines[n].looks.empty() ||
+                 !machines[n].replica->path_table(1)->waiting(seen.path)) {
+        return;
+      } else {
+        look_once(n);  // that read may be in the way
+      }
+    }
+  }
+  // Reads `path`, as after a watch event.
+  void observe(std::size_t n, const std::string& path, bool trusts_index = false) {
     const auto entry = machines[n].index->get(1, path);
-    Observation o =
-        machines[n].folder->observe(path, entry && entry->disk ? entry->disk->state : DiskState{},
-                                    asked ? Reading::if_changed : Reading::always);
-    if (o.state == Observation::State::busy && !asked) return;
-    feed(n, Observed{1, std::move(o), UINT64_MAX, asked});
+    tell(n,
+         machines[n].folder->observe(path, entry && entry->disk ? entry->disk->state : DiskState{},
+                                     trusts_index ? Reading::if_changed : Reading::always));
+  }
+  // Reports a small file at `path` as closed. Returns whether its read has to wait.
+  bool holds_back(std::size_t n, const std::string& path) {
+    feed(n, PathsChanged{1, {{WatchEvent::Kind::closed_write, path, {}, false, false, {}}}});
+    return std::ranges::none_of(machines[n].looks,
+                                [&](const Read& read) { return read.request.path == path; });
   }
   void upload(std::size_t n, const std::string& path, const std::string& bytes) {
     machines[n].disk->app_write(path, bytes);
@@ -309,9 +361,13 @@ class ReplicaFarm {
         lookups += packets.back().is<Lookup>();
       } else if (auto* job = std::get_if<StartJob>(&effect)) {
         start_job(m, std::move(job->job));
-      } else if (auto* look = std::get_if<LookAt>(&effect)) {
-        m.asked_looks += look->asked;
-        if (!look->subtree) m.looks.push_back(std::move(*look));
+      } else if (auto* reads = std::get_if<ReadPaths>(&effect)) {
+        for (ReadOrder& order : reads->orders) {
+          m.asked_looks += reads->priority == Priority::awaited && !order.request.force;
+          m.looks.push_back({std::move(order), reads->priority});
+        }
+      } else if (auto* scan = std::get_if<ScanSubtree>(&effect)) {
+        m.scans.push_back(std::move(*scan));
       } else if (std::holds_alternative<FlushIndex>(effect)) {
         m.flushing = true;
       } else if (std::holds_alternative<StartAnew>(effect)) {

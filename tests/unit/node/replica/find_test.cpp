@@ -297,12 +297,13 @@ TEST_F(FindTest, a_stopped_folder_cannot_say) {
 // A look that was under way when the question came may have been made before the upload.
 TEST_F(FindTest, an_old_look_answers_no_question) {
   farm_.machines[0].blind = true;
+  const Observed nothing = farm_.begin_read(0, "p");
+  farm_.machines[0].disk->app_write("p", "bytes");
   const auto find = farm_.find(1, "p");
   farm_.run();
-  farm_.observe(0, "p");  // the watcher's: it finds nothing
+  farm_.feed(0, nothing);
   farm_.run();
   EXPECT_EQ(farm_.state(1, find), State::under_way);
-  farm_.machines[0].disk->app_write("p", "bytes");
   farm_.machines[0].blind = false;
   farm_.run();
   EXPECT_EQ(farm_.state(1, find), State::here);
@@ -319,7 +320,7 @@ TEST_F(FindTest, a_look_for_one_member_is_not_the_answer_to_a_later_one) {
   farm_.machines[0].disk->app_write("p", "bytes");
   const auto second = farm_.find(2, "p");
   farm_.run();
-  farm_.feed(0, Observed{1, nothing, UINT64_MAX, true});
+  farm_.feed(0, Observed{1, nothing});
   farm_.machines[0].blind = false;
   farm_.run();
   EXPECT_EQ(farm_.state(2, second), State::here);

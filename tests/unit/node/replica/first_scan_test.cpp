@@ -1,4 +1,4 @@
-// What a new member brings along is an old copy, even if its look is repeated after the scan.
+// What a new member brings along is an old copy, even if an apply runs beside its reads.
 #include "tests/unit/node/replica/farm.h"
 
 namespace syncline::testing::first_scan_cases {
@@ -24,20 +24,18 @@ class FirstScanTest : public ::testing::Test {
   }
   MemoryFileSystem& disk(std::size_t n) { return *farm_.machines[n].disk; }
 
-  // The chmod of d is applied while the scan reads the files. The scan ends before their next look.
+  // The chmod of d is applied while the scan reads the files. The scan ends after that.
   void scan_across_an_apply() {
     ReplicaFarm::Machine& late = farm_.machines[1];
     late.blind = true;
     std::vector<Observed> looks;
-    for (const char* path : kFiles)
-      looks.push_back({1, late.folder->observe(path, {}), late.replica->looks_as_of()});
     farm_.observe(1, "d");
+    for (const char* path : kFiles) looks.push_back(farm_.begin_read(1, path));
     farm_.link_all();
     farm_.observe(1, "d");
     farm_.run();
     ASSERT_EQ(disk(1).stat("d")->mode, 0700u);
     for (const Observed& look : looks) farm_.feed(1, look);
-    ASSERT_FALSE(late.index->get(1, "d/removed")->disk) << "the look was not dropped";
     farm_.feed(1, ScanFinished{1});
     late.blind = false;
   }
@@ -53,7 +51,7 @@ class FirstScanTest : public ::testing::Test {
   ReplicaFarm farm_{2, true};
 };
 
-TEST_F(FirstScanTest, ARepeatedLookStillFindsAnOldCopy) {
+TEST_F(FirstScanTest, AReadBesideAnApplyStillFindsAnOldCopy) {
   scan_across_an_apply();
   expect_that_the_copy_loses();
 
@@ -73,7 +71,7 @@ TEST_F(FirstScanTest, SoDoesTheScanAfterAKill) {
   expect_that_the_copy_loses();
 }
 
-TEST_F(FirstScanTest, TheLastRepeatedLookEndsIt) {
+TEST_F(FirstScanTest, AFileThatIsFoundAfterTheNextStartIsNews) {
   scan_across_an_apply();
   expect_that_the_copy_loses();
   farm_.restart(1);
@@ -90,9 +88,11 @@ TEST_F(FirstScanTest, ACopyOfTheLiveVersionIsNoNewVersion) {
   farm_.machines[1].blind = true;
   farm_.link_all();
   disk(1).app_write("d/edited", "newer");
-  farm_.observe(1, "d/edited");
+  farm_.machines[1].blind = false;
   farm_.run();
+  EXPECT_EQ(farm_.machines[1].index->get(1, "d/edited")->disk->dot, live);
   EXPECT_EQ(farm_.machines[0].index->get(1, "d/edited")->live->dot, live);
+  EXPECT_TRUE(farm_.machines[1].index->conflicts_of(1, "d/edited").empty());
 }
 
 // Even a conflict that a peer resolves at once would run the hook, for each file of a backup.

@@ -252,6 +252,16 @@ TEST_F(IgnoreTest, what_is_ignored_while_its_bytes_travel_is_not_made) {
   EXPECT_FALSE(farm_.machines[1].disk->stat("a.tmp"));
 }
 
+TEST_F(IgnoreTest, what_is_ignored_while_its_bytes_are_copied_is_not_made) {
+  upload(farm_, 0, "original", std::string(300'000, 'x'));
+  farm_.machines[1].slow = true;
+  upload(farm_, 0, "a.tmp", std::string(300'000, 'x'));
+  rule(farm_, 1, "*.tmp\n");
+  farm_.machines[1].slow = false;
+  farm_.run();
+  EXPECT_FALSE(farm_.machines[1].disk->stat("a.tmp"));
+}
+
 TEST_F(IgnoreTest, an_ignored_file_that_is_removed_is_no_source_of_its_bytes) {
   upload(farm_, 0, "a.tmp", "bytes");
   rule(farm_, 1, "*.tmp\n");

@@ -106,11 +106,13 @@ TEST_F(HostileMember, CanRelayARecordAsItIs) {
 
 TEST_F(HostileMember, FindsEveryRecordOfABurstSignedInTheIndex) {
   auto& writer = farm_.machines[kWriter];
-  for (int i = 0; i < 20; ++i) {
-    const std::string path = std::to_string(i % 15);
-    writer.disk->app_write(path, std::to_string(i));
-    writer.replica->step(Observed{1, writer.folder->observe(path, {}, Reading::always), UINT64_MAX},
-                         farm_.now(), true);
+  for (const int count : {15, 5}) {
+    std::vector<Observed> results;
+    for (int i = 0; i < count; ++i) {
+      writer.disk->app_write(std::to_string(i), std::to_string(count + i));
+      results.push_back(farm_.begin_read(kWriter, std::to_string(i)));
+    }
+    for (const Observed& each : results) writer.replica->step(each, farm_.now(), true);
   }
   farm_.advance(1);
   for (int i = 0; i < 15; ++i)

@@ -28,7 +28,7 @@ class MoveTest : public ::testing::Test {
     Farm::Machine& m = farm_.machines[0];
     const DiskState known = m.index->get(1, from)->disk->state;
     m.disk->app_rename(from, to);
-    farm_.feed(0, Observed{1, m.folder->observe_moved(to, from, known), m.replica->looks_as_of()});
+    farm_.tell(0, m.folder->observe_moved(to, from, known));
   }
 
   Farm farm_{2};
@@ -64,12 +64,12 @@ TEST_F(MoveTest, WhatAnApplicationIsWritingThereStays) {
   EXPECT_EQ(inode("old"), inode_);
 }
 
-// A look that was made before the file was taken away says nothing of what is there now.
+// The move waits for the read of the old name.
 TEST_F(MoveTest, AnOldLookBringsNothingBack) {
-  Farm::Machine& m = farm_.machines[1];
-  const Observed before{1, m.folder->observe("old", {}), m.replica->looks_as_of()};
+  const Observed before = farm_.begin_read(1, "old");
   rename("old", "new");
   farm_.run();
+  EXPECT_EQ(inode("old"), inode_);
   farm_.feed(1, before);
   farm_.run();
   farm_.advance(1000);
@@ -77,13 +77,11 @@ TEST_F(MoveTest, AnOldLookBringsNothingBack) {
   EXPECT_EQ(farm_.shown(1, "old"), "(nothing)");
 }
 
-// The same of one that did not wait for the apply of another's version.
-TEST_F(MoveTest, AnOldLookOutOfTurnUndoesNothing) {
-  Farm::Machine& m = farm_.machines[1];
+// So does the apply of another server's version.
+TEST_F(MoveTest, AnOldLookUndoesNothing) {
   farm_.upload(1, "p", "older");
   farm_.run();
-  Observed before{1, m.folder->observe("p", {}), m.replica->looks_as_of()};
-  before.observation.unordered = true;
+  const Observed before = farm_.begin_read(1, "p");
   farm_.upload(0, "p", "newer");
   farm_.run();
   farm_.feed(1, before);
@@ -97,8 +95,9 @@ TEST_F(MoveTest, AStepThatAnotherFollowsSpeaksWithThat) {
   Farm::Machine& m = farm_.machines[0];
   m.disk->app_write("a", "a");
   m.disk->app_write("b", "b");
-  EXPECT_TRUE(m.replica->step(Observed{1, m.folder->observe("a", {})}, farm_.now(), true).empty());
-  farm_.observe(0, "b");
+  const Observed a = farm_.begin_read(0, "a"), b = farm_.begin_read(0, "b");
+  EXPECT_TRUE(m.replica->step(a, farm_.now(), true).empty());
+  farm_.feed(0, b);
   EXPECT_EQ(farm_.packets.size(), 1u);
   farm_.run();
   EXPECT_EQ(farm_.shown(1, "a") + farm_.shown(1, "b"), "ab");
@@ -141,8 +140,10 @@ TEST_F(MoveTest, ARenameThatAwaitedItsLooksWhenThePauseBeganIsFollowed) {
   rename("old", "young");
   farm_.run();
   farm_.feed(1, FolderStopped{1, "paused"});
+  while (!farm_.machines[1].looks.empty()) farm_.look_once(1);  // too late to count
   farm_.feed(1, FolderStopped{1, ""});
   farm_.feed(1, ScanFinished{1});
+  farm_.machines[1].blind = false;
   for (int i = 0; i < 5; ++i) farm_.advance(200);
   EXPECT_EQ(inode("young"), inode_);
 }

@@ -255,6 +255,8 @@ TEST_F(PowerLossTest, AFileThatTheScanCouldNotReadLosesLater) {
   Observation busy;
   busy.state = Observation::State::busy;
   busy.path = "new";
+  farm_.feed(1, ScanFound{1, {{.path = "new"}}});
+  ASSERT_TRUE(farm_.take_read(1, "new"));
   farm_.feed(1, Observed{1, busy});
   farm_.feed(1, ScanFinished{1});
   scan("new");
@@ -269,7 +271,7 @@ TEST_F(PowerLossTest, AFileThatTheScanCouldNotReadLosesAfterARestart) {
   failed.state = Observation::State::failed;
   failed.path = "new";
   failed.problem = "a disk error";
-  farm_.feed(1, Observed{1, failed});
+  farm_.tell(1, failed);
   farm_.feed(1, ScanFinished{1});
   farm_.restart(1);
   scan("new");

@@ -49,7 +49,7 @@ struct PaceTest : ::testing::Test {
     farm.link(0, 1);
     farm.run();
   }
-  bool is_ahead() { return farm.machines[0].replica->is_ahead(farm.now()); }
+  bool is_ahead() { return farm.holds_back(0, "next"); }
   Farm farm{3};
 };
 

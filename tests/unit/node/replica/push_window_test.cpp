@@ -49,7 +49,7 @@ class BurstTest : public testing::Ready {
     upload_many(0, 20, kThumbnailBytes);
     farm_.run();
   }
-  bool is_paced() { return replica(0).is_paced(1, "next"); }
+  bool is_paced() { return farm_.holds_back(0, "next"); }
 };
 
 TEST_F(BurstTest, ItWaitsForTheSlowestPeerWithBarriers) {
@@ -58,7 +58,7 @@ TEST_F(BurstTest, ItWaitsForTheSlowestPeerWithBarriers) {
   write_thumbnails();
   farm_.advance(200);
   EXPECT_TRUE(is_paced());
-  EXPECT_FALSE(replica(0).is_paced(1, "sessions/ann"));
+  EXPECT_FALSE(farm_.holds_back(0, "sessions/ann"));
   farm_.held = nullptr;
   farm_.run();
   farm_.advance(200);

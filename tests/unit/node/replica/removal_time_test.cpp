@@ -33,7 +33,7 @@ class RemovalTimeTest : public ::testing::Test {
     for (const char* path : {"css/a", "css/b", "css"}) {
       Observation absence = farm_.machines[0].folder->observe(path, {});
       absence.removed_ms = flushed_ms;
-      farm_.feed(0, Observed{1, absence});
+      farm_.tell(0, absence);
     }
     farm_.link_all();
     for (int second = 0; second < 3; ++second) farm_.advance(1000);

@@ -19,10 +19,7 @@ class RemovedTreeTest : public ::testing::Test {
   void settle() {
     for (int i = 0; i < 30; ++i) farm_.advance(200);
   }
-  Observed look(const std::string& path) {
-    const auto& machine = farm_.machines[0];
-    return {1, machine.folder->observe(path, {}), machine.replica->looks_as_of()};
-  }
+  Observed look(const std::string& path) { return farm_.begin_read(0, path); }
   void remove(std::size_t n, const std::string& path) {
     disk(n).app_remove(path);
     farm_.observe(n, path);
@@ -119,7 +116,7 @@ TEST_F(RemovedTreeTest, APeerThatHearsOfTheDirectoryFirstLeavesTheFileInItsPlace
 }
 
 // A mount inside the folder counts as an ignore rule.
-TEST_F(RemovedTreeTest, WhatVanishedBeneathAMountIsNotDeletedThoughItsLookIsRepeated) {
+TEST_F(RemovedTreeTest, WhatVanishedBeneathAMountIsNotDeletedThoughAnApplyRunsBesideItsRead) {
   ignore(0, "/d\n");
   farm_.feed(0, ScanFinished{1});
   disk(0).app_remove("d/f");

@@ -35,7 +35,7 @@ class RenameTest : public ::testing::Test {
   void notice(const std::string& from, const std::string& to) {
     Farm::Machine& m = farm_.machines[0];
     const DiskState known = m.index->get(1, from)->disk->state;
-    farm_.feed(0, Observed{1, m.folder->observe_moved(to, from, known), m.replica->looks_as_of()});
+    farm_.tell(0, m.folder->observe_moved(to, from, known));
   }
   void rename() {
     farm_.machines[0].disk->app_rename("old", "new");
@@ -80,13 +80,13 @@ TEST_F(RenameTest, ANameThatComesLateIsWaitedFor) {
   farm_.machines[0].disk->app_rename("old", "new");
   for (const char* name : {"", "/a", "/below", "/c"}) notice(name);
   Farm::Machine& m = farm_.machines[0];
-  const Observed late{1, m.folder->observe_moved("new/below/b", "old/below/b",
-                                                 m.index->get(1, "old/below/b")->disk->state)};
+  const Observation late = m.folder->observe_moved("new/below/b", "old/below/b",
+                                                   m.index->get(1, "old/below/b")->disk->state);
   notice_end();
   farm_.run();
   farm_.advance(10);
   EXPECT_EQ(inode("old"), inode_);
-  farm_.feed(0, late);
+  farm_.tell(0, late);
   settle();
   EXPECT_EQ(inode("new"), inode_);
   expect_equal();
@@ -138,8 +138,7 @@ TEST_F(RenameTest, WhatHasComeMeanwhileIsKept) {
 }
 
 TEST_F(RenameTest, AnOldLookBringsNothingBack) {
-  Farm::Machine& m = farm_.machines[1];
-  const Observed before{1, m.folder->observe("old", {}), m.replica->looks_as_of()};
+  const Observed before = farm_.begin_read(1, "old");
   rename();
   notice_end();
   settle();

@@ -51,7 +51,7 @@ TEST_F(HistoryTest, NoNameModeOrDateMakesAContentYoung) {
   }
   theirs.app_rename("p1", "locked");
   const DiskState known = farm.machines[0].index->get(1, "p1")->disk->state;
-  farm.feed(0, Observed{1, farm.machines[0].folder->observe_moved("locked", "p1", known)});
+  farm.tell(0, farm.machines[0].folder->observe_moved("locked", "p1", known));
   pass(10);
   write("copy", 'c');
   remove("p2");
@@ -384,7 +384,7 @@ TEST_F(HistoryTest, ARewindGoesByArrivalAndNotByTheDatesOfFiles) {
     Observation seen = farm.machines[0].folder->observe(path, {});
     seen.disk.print.trust = Fingerprint::Trust::exact;
     seen.disk.print.ctime_ns = long_ago_ns;  // as in a directory that was prepared and moved in
-    farm.feed(0, Observed{1, std::move(seen)});
+    farm.tell(0, seen);
   }
   ASSERT_LT(farm.machines[0].index->get(1, "p0")->live->hlc.ms(), before);
   farm.feed(0, ScanFinished{1});

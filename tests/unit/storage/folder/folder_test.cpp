@@ -110,12 +110,11 @@ TEST_P(FolderLeaseTest, ObserveWaitsForWriters) {
   auto writer = world->open_writer("a");
   writer->append("half");
   EXPECT_EQ(folder->observe("a", {}).state, State::busy);
-  EXPECT_EQ(folder->observe("a", {}, Reading::small_file).state, Observation::State::busy);
+  EXPECT_EQ(folder->observe("a", {}, Reading::new_file).state, Observation::State::busy);
   writer->append("whole");
   writer->close();
   EXPECT_EQ(BytesView(*folder->observe("a", {}).content), "halfwhole");
-  EXPECT_EQ(folder->observe("a", {}, Reading::small_file).content,
-            folder->observe("a", {}).content);
+  EXPECT_EQ(folder->observe("a", {}, Reading::new_file).content, folder->observe("a", {}).content);
 }
 
 TEST_P(FolderTest, AContentThatIsStagedTwiceLeavesNoSecondFile) {

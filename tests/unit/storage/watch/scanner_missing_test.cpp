@@ -43,7 +43,7 @@ TEST(Scanner, TombstonesAndWhatIsStillToComeAreNotMissing) {
   OnDisk root;
   root.state.content.kind = Kind::directory;
   world.put(std::string(kRootPath), root);
-  EXPECT_THAT(world.scan().looks, IsEmpty());
+  EXPECT_THAT(world.scan().reads, IsEmpty());
 }
 
 TEST(Scanner, NothingIsConcludedOfWhatCannotBeRead) {
@@ -79,7 +79,7 @@ TEST(Scanner, AnEmptiedRootIsBelievedOnlyWithItsMarker) {
   options.check_empty_root = []() -> Status { return fail(Error::Code::refused, "no marker"); };
   const Found refused = world.scan(options);
   EXPECT_EQ(refused.state, State::refused);
-  EXPECT_THAT(refused.looks, IsEmpty());
+  EXPECT_THAT(refused.reads, IsEmpty());
   world.write("new");
   EXPECT_EQ(world.scan(options).state, State::done) << "the root is not empty";
 }
@@ -167,7 +167,7 @@ TEST(Scanner, AMassDeleteLargerThanWhatIsHeldBackIsNotBelieved) {
   const Found found = world.scan();
   EXPECT_EQ(found.state, State::done);
   EXPECT_THAT(found.absent, SizeIs(limits::scan_held_absences + 10));
-  EXPECT_THAT(found.looks, SizeIs(limits::scan_held_absences + 11))
+  EXPECT_THAT(found.reads, SizeIs(limits::scan_held_absences + 11))
       << "once, however often the walk began";
   for (std::size_t i = 0; i < 20; ++i) world.fs.app_remove("b" + std::to_string(i));
   const Found refused = world.scan();

@@ -34,7 +34,7 @@ class Disk : public MemoryFileSystem {
 
 struct Found {
   std::vector<std::string> changed, absent;  // in the order given out
-  std::vector<Look> looks;
+  std::vector<ReadRequest> reads;
   std::vector<ScanProblem> problems;
   std::vector<std::string> elsewhere;
   State state = State::more;
@@ -118,12 +118,12 @@ class World {
     Found out;
     while (out.state == State::more) {
       ScanSlice slice = scanner.step(budget);
-      EXPECT_LE(slice.looks.size(), budget);
+      EXPECT_LE(slice.reads.size(), budget);
       out.state = slice.state;
       out.reason = slice.reason;
-      for (Look& look : slice.looks) {
+      for (ReadRequest& look : slice.reads) {
         (fs.stat(look.path) ? out.changed : out.absent).push_back(look.path);
-        out.looks.push_back(std::move(look));
+        out.reads.push_back(std::move(look));
       }
       out.problems.insert(out.problems.end(), slice.problems.begin(), slice.problems.end());
       out.elsewhere.insert(out.elsewhere.end(), slice.elsewhere.begin(), slice.elsewhere.end());

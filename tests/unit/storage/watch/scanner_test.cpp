@@ -25,7 +25,7 @@ TEST(Scanner, WhatIsEqualCostsOneStatAndOneListingPerDirectory) {
   const Found found = world.scan();
   std::vector<std::string> log = world.fs.take_log();
   EXPECT_EQ(found.state, State::done);
-  EXPECT_THAT(found.looks, IsEmpty());
+  EXPECT_THAT(found.reads, IsEmpty());
   EXPECT_EQ(found.totals.entries, 8u);
   EXPECT_THAT(log, UnorderedElementsAre("list ", "list a", "list a/b", "list c", "stat a",
                                         "stat a.txt", "stat a/b", "stat a/b/1", "stat a/b/2",
@@ -77,7 +77,7 @@ TEST(Scanner, IgnoredPathsAreNeitherEnteredNorMissed) {
   EXPECT_THAT(found.absent, ElementsAre("gone.jpg"));
   EXPECT_EQ(std::ranges::count(world.fs.take_log(), "list cache"), 0);
   with.subtree = "cache/b";
-  EXPECT_THAT(world.scan(with).looks, IsEmpty());
+  EXPECT_THAT(world.scan(with).reads, IsEmpty());
 }
 
 TEST(Scanner, WhatNodesKeepForThemselvesIsNotLookedAtAnywhere) {
@@ -95,7 +95,7 @@ TEST(Scanner, ADirectorysChangeTimeAndSizeAreNobodysBusiness) {
   world.write("d/2");
   world.learn("d/2");
   world.fs.app_set_mtime("d", mtime);
-  EXPECT_THAT(world.scan().looks, IsEmpty());
+  EXPECT_THAT(world.scan().reads, IsEmpty());
 }
 
 TEST(Scanner, MissingPathsComeAfterAllNewOnes) {
@@ -105,7 +105,7 @@ TEST(Scanner, MissingPathsComeAfterAllNewOnes) {
   world.fs.app_rename("a", "x");
   world.fs.app_rename("z", "b");
   std::vector<std::string> order;
-  for (const Look& look : world.scan().looks) order.push_back(look.path);
+  for (const ReadRequest& look : world.scan().reads) order.push_back(look.path);
   EXPECT_THAT(order, ElementsAre("b", "x", "z", "a"));
 }
 
@@ -131,7 +131,7 @@ TEST(Scanner, AModeThatIsNotSyncedIsNoDifference) {
   OnDisk known = *world.index->get(kFolder, "program")->disk;
   known.state.content.mode = 0755;
   world.put("program", known);
-  EXPECT_THAT(world.scan().looks, IsEmpty());
+  EXPECT_THAT(world.scan().reads, IsEmpty());
 }
 
 TEST(Scanner, WhatIsOnAnotherFileSystemIsNeitherEnteredNorMissed) {
@@ -142,7 +142,7 @@ TEST(Scanner, WhatIsOnAnotherFileSystemIsNeitherEnteredNorMissed) {
   world.fs.mounted.insert("disk");
   const Found found = world.scan();
   EXPECT_EQ(found.state, State::done);
-  EXPECT_THAT(found.looks, IsEmpty());
+  EXPECT_THAT(found.reads, IsEmpty());
   EXPECT_THAT(found.elsewhere, ElementsAre("disk"));
 }
 
@@ -161,7 +161,7 @@ TEST(Scanner, ASubtreeIsScannedAlone) {
   options.subtree = "c";
   EXPECT_THAT(world.scan(options).absent, ElementsAre("c"));
   options.subtree = "nowhere/at/all";
-  EXPECT_THAT(world.scan(options).looks, IsEmpty());
+  EXPECT_THAT(world.scan(options).reads, IsEmpty());
 }
 
 TEST(Scanner, OfARenamedSubtreeEveryPathSaysWhereItWas) {
@@ -171,10 +171,10 @@ TEST(Scanner, OfARenamedSubtreeEveryPathSaysWhereItWas) {
   options.subtree = "new/name";
   options.moved_from = "old";
   const Found found = world.scan(options);
-  ASSERT_EQ(found.looks.size(), 3u);
-  EXPECT_EQ(found.looks[0].moved_from, "old");
-  EXPECT_EQ(found.looks[2].path, "new/name/d/file");
-  EXPECT_EQ(found.looks[2].moved_from, "old/d/file");
+  ASSERT_EQ(found.reads.size(), 3u);
+  EXPECT_EQ(found.reads[0].moved_from, "old");
+  EXPECT_EQ(found.reads[2].path, "new/name/d/file");
+  EXPECT_EQ(found.reads[2].moved_from, "old/d/file");
 }
 
 TEST(Scanner, ManyAbsencesAreNotAllHeldBack) {
@@ -214,7 +214,7 @@ TEST(Scanner, WhatCannotBeSyncedIsReported) {
   Scanner scanner(**fs, reader, world.options());
   const ScanSlice slice = scanner.step(100);
   EXPECT_EQ(slice.state, State::done);
-  EXPECT_THAT(slice.looks, IsEmpty());
+  EXPECT_THAT(slice.reads, IsEmpty());
   ASSERT_EQ(slice.problems.size(), 1u);
   EXPECT_EQ(slice.problems[0].path, "fifo");
   std::filesystem::remove_all(root);
@@ -290,7 +290,7 @@ TEST_P(ScannerModel, FindsTheDifferenceOfTheTwoSets) {
     EXPECT_EQ(found.state, State::done);
     EXPECT_EQ(std::set(found.changed.begin(), found.changed.end()), changed);
     EXPECT_EQ(std::set(found.absent.begin(), found.absent.end()), absent);
-    EXPECT_EQ(found.looks.size(), changed.size() + absent.size()) << "each once";
+    EXPECT_EQ(found.reads.size(), changed.size() + absent.size()) << "each once";
   }
 }
 

@@ -1,0 +1,72 @@
+#include "node/folder/event_forwarder.h"
+
+#include "protocol/limits.h"
+#include "storage/watch/spellings.h"
+
+namespace syncline {
+
+namespace {
+
+using EventKind = WatchEvent::Kind;
+
+constexpr std::uint64_t kRemovalKeptMs = 60'000;
+
+// The clock of the folder's disk, in milliseconds since 1970.
+std::uint64_t wall_ms(FileSystem& disk) {
+  return static_cast<std::uint64_t>(std::max<std::int64_t>(disk.now_ns(), 0) / 1'000'000);
+}
+
+// The size decides how urgent the read is, and whether a reader's barrier waits for it.
+void measure(FileSystem& disk, WatchEvent& event, const WatchEvent* next) {
+  const bool brings_file = event.kind == EventKind::created || event.kind == EventKind::arrived ||
+                           event.kind == EventKind::closed_write || event.kind == EventKind::moved;
+  if (!brings_file || event.directory) return;
+  if (event.kind == EventKind::created && next && next->kind == EventKind::modified &&
+      next->path == event.path) {
+    event.file_bytes = 0;  // it is open, so its close will be measured
+  } else if (const auto stat = disk.stat(event.path); stat && stat->type == FileType::file) {
+    event.file_bytes = stat->print.size;
+  }
+}
+
+}  // namespace
+
+void EventForwarder::complete(const OpenFolder& folder, std::vector<WatchEvent>& events) {
+  const FolderId id = context_.options.id;
+  for (std::size_t at = 0, count = events.size(); at < count; ++at) {
+    WatchEvent& event = events[at];
+    measure(*folder.fs, event, at + 1 < count ? &events[at + 1] : nullptr);
+    removals_->on_event(event, wall_ms(*folder.fs));
+    if (event.kind != EventKind::vanished && event.kind != EventKind::moved) continue;
+    // Windows may report a name that is gone in the application's spelling.
+    if (!folder.folder->traits().windows_names) continue;
+    const std::string gone = event.kind == EventKind::moved ? event.from : event.path;
+    if (const PathEntry* entry = context_.index.peek(id, gone);
+        entry && entry->disk && entry->disk->state.present())
+      continue;
+    WatchEvent other{EventKind::vanished, {}, {}, event.directory, event.subtree, {}};
+    for (const std::string& path : known_spellings(context_.index, id, gone)) {
+      other.path = path;
+      events.push_back(other);
+    }
+  }
+}
+
+void EventForwarder::send() {
+  std::vector<WatchEvent> events = std::exchange(events_, {});
+  if (events.empty() || untaken_ > limits::intake_paths) return;
+  if (const auto folder = context_.options.slot->get()) complete(*folder, events);
+  untaken_ += events.size();
+  if (untaken_ > limits::intake_paths)  // stands for the events that are dropped from now on
+    events.push_back({EventKind::rescan, {}, {}, true, true, {}});
+  context_.tell(PathsChanged{context_.options.id, std::move(events)});
+}
+
+void EventForwarder::forget_old_removals() {
+  const auto folder = context_.options.slot->get();
+  if (!folder) return;
+  const std::uint64_t now_ms = wall_ms(*folder->fs);
+  removals_->forget_until(now_ms - std::min(now_ms, kRemovalKeptMs));
+}
+
+}  // namespace syncline

@@ -1,0 +1,198 @@
+#include "node/folder/read_runner.h"
+
+#include <spdlog/spdlog.h>
+
+#include <cstdlib>
+
+#include "protocol/rule.h"
+
+namespace syncline {
+
+namespace {
+
+using State = Observation::State;
+
+constexpr std::size_t kProblemPathsMax = 1000;      // as many as the replica lists
+constexpr std::int64_t kAtRestNs = 10'000'000'000;  // a writer is taken to pause for less
+
+Observation read_path(const OpenFolder& open, const ReadOrder& order) {
+  const ReadRequest& request = order.request;
+  Observation seen;
+  if (!request.moved_from.empty()) {
+    DiskState known = order.known;
+    if (request.force) known.print = {};  // equals no file's
+    seen = open.folder->observe_moved(request.path, request.moved_from, known);
+  } else {
+    const Reading reading = request.only_attributes                  ? Reading::attributes
+                            : request.file && !order.known.present() ? Reading::new_file
+                            : request.force                          ? Reading::always
+                                                                     : Reading::if_changed;
+    seen = open.folder->observe(request.path, order.known, reading);
+  }
+  if (may_be_half_written(*open.fs, request, order.known, seen)) seen.state = State::busy;
+  // A close without a write call is that of touch(1), unless mmap() has changed the bytes.
+  const bool has_same_bytes =
+      order.known.present() && order.known.content.hash == seen.disk.content.hash;
+  seen.written = request.closed && (request.modified || !has_same_bytes) &&
+                 (seen.state == State::present || seen.state == State::absent);
+  return seen;
+}
+
+bool keeps_known_hash(const ReadOrder& order, const Observation& seen) {
+  return order.request.only_attributes && seen.read_bytes == 0 && seen.state == State::present &&
+         seen.disk.content.kind == Kind::file;
+}
+
+}  // namespace
+
+struct ReadRunner::Batch {
+  std::shared_ptr<OpenFolder> folder;
+  std::vector<ReadOrder> orders;
+  bool doubts_absences = false;
+  std::vector<Observation> results{};
+  // Checked after a path was found absent: its marker, or only the folder's path if that is gone.
+  bool is_folder_there = true;
+};
+
+bool may_be_half_written(FileSystem& fs, const ReadRequest& request, const DiskState& known,
+                         const Observation& seen) {
+  if (!seen.unguarded || request.closed || request.whole || seen.state != State::present)
+    return false;
+  if (known.present() && known.content.hash == seen.disk.content.hash) return false;
+  return std::abs(fs.now_ns() - seen.disk.print.ctime_ns) < kAtRestNs;
+}
+
+void refuse_reads(const ReadPaths& reads, const std::function<void(Event)>& tell) {
+  for (const ReadOrder& order : reads.orders) {
+    Observation unknown;
+    unknown.state = State::busy;
+    unknown.path = order.request.path;
+    tell(Observed{reads.folder, std::move(unknown)});
+  }
+}
+
+ReadRunner::ReadRunner(const FolderContext& context, const FolderCondition& condition,
+                       std::shared_ptr<const Removals> removals, Listener listener)
+    : context_(context),
+      condition_(condition),
+      removals_(std::move(removals)),
+      listener_(std::move(listener)),
+      hard_links_(context, [this](const std::string& path) {
+        const WatchEvent event{WatchEvent::Kind::attributes, path, {}, false, false, {}};
+        context_.tell(PathsChanged{context_.options.id, {event}});
+      }) {}
+
+void ReadRunner::start(std::shared_ptr<OpenFolder> folder, ReadPaths reads) {
+  // A scan may be about to find a write that the watcher has missed. A new ctime would hide it.
+  for (ReadOrder& order : reads.orders)
+    order.request.only_attributes &= !condition_.doubted.covers(order.request.path);
+  const auto batch = std::make_shared<Batch>(
+      Batch{std::move(folder), std::move(reads.orders), condition_.doubts_absences});
+  context_.scheduler.run(
+      batch->orders.front().request.path, reads.priority,
+      [batch] {
+        run(*batch);
+        return true;
+      },
+      [this, batch](bool) { finish(*batch); });
+}
+
+// Runs on a worker.
+void ReadRunner::run(Batch& batch) {
+  for (const ReadOrder& order : batch.orders)
+    batch.results.push_back(read_path(*batch.folder, order));
+  if (std::ranges::count(batch.results, State::absent, &Observation::state) == 0) return;
+  batch.is_folder_there = batch.doubts_absences ? batch.folder->fs->check_root().has_value()
+                                                : batch.folder->folder->check_marker().has_value();
+}
+
+void ReadRunner::finish(Batch& batch) {
+  if (context_.options.slot->get() != batch.folder)  // its path may name another directory by now
+    return refuse_reads({context_.options.id, {}, std::move(batch.orders)}, context_.tell);
+  std::optional<bool> is_drained;
+  for (std::size_t at = 0; at < batch.orders.size(); ++at) {
+    const ReadOrder& order = batch.orders[at];
+    Observation& seen = batch.results[at];
+    if (seen.state == State::busy && seen.unguarded) do_without_leases();
+    // The new ctime may be that of a write whose event is still waiting.
+    if (RULE(unread_file_awaits_events, keeps_known_hash(order, seen))) {
+      if (!is_drained) is_drained = listener_.drain_events();
+      if (!*is_drained) seen.state = State::busy;
+    }
+    // Without the marker, only the full scan that has begun since may report an absence.
+    const bool is_of_scan = order.request.scan_generation == condition_.scan_generation;
+    const bool is_believed = seen.state != State::absent ||
+                             (batch.is_folder_there && (!batch.doubts_absences || is_of_scan));
+    const bool is_deletion = order.known.present() && order.request.moved_from.empty();
+    if (!is_believed && (is_deletion || !condition_.doubts_absences))
+      listener_.absence_doubted(order.is_reported || is_of_scan);
+    report(order, std::move(seen), is_believed || !is_deletion);
+  }
+}
+
+void ReadRunner::report(const ReadOrder& order, Observation seen, bool is_believed) {
+  const ReadRequest& request = order.request;
+  note_step_back(order.known, seen);
+  if (seen.state == State::busy) {
+    spdlog::debug("{}: waits: {}", context_.options.shown(request.path),
+                  text_of(PathReason::open_for_writing).name);
+  } else if (is_believed) {
+    note_problem(seen);
+    if (request.path == kIgnoreFile) listener_.ignore_file_touched();
+    // A recheck has neither flag, so it causes no further rechecks.
+    const DiskState& known = request.moved_from.empty() ? order.known : DiskState{};
+    if (seen.links > 1 && (request.force || request.only_attributes) &&
+        known.content != seen.disk.content)
+      hard_links_.on_changed(seen, known);
+  }
+  if (seen.state == State::absent)
+    seen.removed_ms = removals_->time_of(seen.path);
+  else if (!seen.vacated.empty())
+    seen.removed_ms = removals_->time_of(seen.vacated);
+  context_.tell(Observed{context_.options.id, std::move(seen), !is_believed});
+}
+
+void ReadRunner::note_step_back(const DiskState& known, const Observation& seen) {
+  if (known.content.kind != Kind::file) return;
+  const Fingerprint& found = seen.disk.print;
+  if (seen.state == State::absent) {
+    if (const auto ms = removals_->time_of(seen.path)) listener_.stepped_back(*ms);
+  } else if (seen.state == State::present && found.mtime_ns < known.print.mtime_ns &&
+             found.ctime_ns > 0) {
+    listener_.stepped_back(static_cast<std::uint64_t>(found.ctime_ns / 1'000'000));
+  }
+}
+
+void ReadRunner::note_problem(const Observation& seen) {
+  if (seen.problem.empty())
+    problem_paths_.erase(seen.path);
+  else if (problem_paths_.size() < kProblemPathsMax)
+    problem_paths_.insert(seen.path);
+}
+
+Observation ReadRunner::on_problem(ScanProblem problem) {
+  Observation seen;
+  seen.state = problem.unreadable ? State::failed : State::unsupported;
+  seen.path = std::move(problem.path);
+  seen.problem = std::move(problem.reason);
+  seen.problem_kind = problem.kind;
+  note_problem(seen);
+  if (seen.path == kIgnoreFile) listener_.ignore_file_touched();
+  return seen;
+}
+
+std::vector<ReadRequest> ReadRunner::problems_to_retry() const {
+  std::vector<ReadRequest> requests;
+  for (const std::string& path : problem_paths_) requests.push_back({.path = path, .force = true});
+  return requests;
+}
+
+void ReadRunner::do_without_leases() {
+  if (!std::exchange(has_leases_, false)) return;
+  spdlog::warn(
+      "{}: without CAP_LEASE, Syncline cannot tell whether a file is being written: it syncs a "
+      "file when that is closed, or has not changed for {} s",
+      context_.options.path, kAtRestNs / 1'000'000'000);
+}
+
+}  // namespace syncline

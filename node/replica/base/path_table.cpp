@@ -1,0 +1,198 @@
+// The queue of reads. The claims are in path_table_claims.cpp, the flush in path_table_flush.cpp.
+#include "node/replica/base/path_table.h"
+
+#include "node/replica/base/entries.h"
+#include "protocol/check.h"
+#include "protocol/subtree.h"
+
+namespace syncline::core {
+
+// With so many waiting reads in its flow, a further one is part of a burst.
+constexpr std::size_t kBurstReads = 32;
+// A round gives up after so many reads that have to wait. The end of a claim starts the next one.
+constexpr std::size_t kMaxPassedOver = 256;
+
+PathTable::PathTable(Env& env, FolderId folder, std::size_t paths_max)
+    : env_(env), folder_(folder), paths_max_(paths_max), changes_(SIZE_MAX) {}
+
+Kind PathTable::known_kind(std::string_view path) const {
+  const PathEntry* entry = env_.index.peek(folder_, path);
+  return entry ? disk_kind(*entry) : Kind::deleted;
+}
+
+const PendingRead* PathTable::waiting(std::string_view path) const {
+  const auto found = waiting_.find(path);
+  return found == waiting_.end() ? nullptr : &found->second;
+}
+
+void PathTable::mark(PendingRead read) {
+  read.due_ms = std::max(read.due_ms, env_.now.mono_ms);
+  read.is_of_scan = read.cause == ReadCause::scan;
+  const auto [at, is_new] = waiting_.try_emplace(read.request.path);
+  PendingRead& kept = at->second;
+  scan_backlog_ += read.is_of_scan && !kept.is_of_scan;
+  if (is_new) {
+    kept = std::move(read);
+    kept.ticket = ++env_.last_change;
+    kept.since_ms = env_.now.mono_ms;
+  } else {
+    dequeue(kept);
+    merge(kept, std::move(read));
+  }
+  enqueue(kept);
+  if (waiting_.size() > paths_max_) collapse();
+}
+
+void PathTable::mark(const std::string& path, ReadCause cause) {
+  ReadRequest request{.path = path.empty() ? std::string(kRootPath) : path, .force = true};
+  const PendingRead* earlier = waiting(path);
+  const PathEntry* entry = env_.index.peek(folder_, path);
+  if (entry && !(earlier && earlier->request.file_bytes)) {
+    if (entry->live) request.file_bytes = entry->live->content.size;
+    if (entry->disk) request.file_bytes = entry->disk->state.content.size;
+  }
+  mark({std::move(request), cause});
+}
+
+// A *flow* is the small files, or the large files, of one directory. A directory that has not been
+// read yet is part of its parent's flow, so that an unpacked archive is one flow. An upload is the
+// first of its flow, and passes the reads that wait in long ones.
+void PathTable::enqueue(PendingRead& read) {
+  const ReadRequest& request = read.request;
+  bool is_in_burst = false;
+  if (read.busy_reads == 0 && priority_of(read, false) != Priority::background) {
+    const std::string_view directory = parent_path(request.path);
+    const PendingRead* above = waiting(directory);
+    read.flow = size_of_change(request.file_bytes.value_or(0)) == ChangeSize::large ? "L" : "S";
+    read.flow +=
+        above && !above->flow.empty() ? std::string_view(above->flow).substr(1) : directory;
+    is_in_burst = ++flows_[read.flow] > kBurstReads;
+  }
+  if (read.busy_reads == 0 && !request.moved_from.empty()) old_names_.insert(request.moved_from);
+  read.priority = priority_of(read, is_in_burst);
+  queue_.emplace(slot_of(read), &read);
+}
+
+void PathTable::dequeue(PendingRead& read) {
+  const std::size_t erased = queue_.erase(slot_of(read));
+  CHECK(erased == 1, read.request.path);
+  if (read.busy_reads == 0 && !read.request.moved_from.empty())
+    old_names_.erase(old_names_.find(read.request.moved_from));
+  if (read.flow.empty()) return;
+  if (const auto flow = flows_.find(read.flow); --flow->second == 0) flows_.erase(flow);
+  read.flow.clear();
+}
+
+PendingRead PathTable::take(Waiting::iterator at) {
+  dequeue(at->second);
+  return std::move(waiting_.extract(at).mapped());
+}
+
+// Makes a read that has run wait again, together with whatever has been asked since.
+void PathTable::put_back(PendingRead read) {
+  if (const auto later = waiting_.find(read.request.path); later != waiting_.end()) {
+    scan_backlog_ -= read.is_of_scan && later->second.is_of_scan;
+    read.ticket = std::min(read.ticket, later->second.ticket);
+    merge(read, take(later));
+  }
+  std::string path = read.request.path;
+  enqueue(waiting_.emplace(std::move(path), std::move(read)).first->second);
+}
+
+void PathTable::leave_to_scan(const std::string& path) {
+  const auto at = waiting_.find(path);
+  if (at != waiting_.end() && at->second.callbacks.empty()) scan_backlog_ -= take(at).is_of_scan;
+}
+
+void PathTable::collapse() {
+  for (auto next = waiting_.begin(); next != waiting_.end();) {
+    const auto at = next++;
+    if (at->second.callbacks.empty() && !at->second.is_of_scan) take(at);
+  }
+  changes_ = ChangeQueue<Change>(SIZE_MAX);
+  for (const ChangeSize size : kChangeSizes) changes_.overflow(size);
+  scans_.clear();
+  order_scan("", "");
+}
+
+void PathTable::pace(const std::string& path) {
+  PendingRead& read = waiting_.at(path);
+  dequeue(read);
+  read.is_paced = true;
+  enqueue(read);
+  changes_.make_burst(path);
+}
+
+std::vector<const PendingRead*> PathTable::reads_below(const std::string& directory) const {
+  std::vector<const PendingRead*> reads;
+  for (const std::string& path : claimed_below(directory)) {
+    if (const auto& read = claims_.at(path).read) reads.push_back(read.get());
+  }
+  if (const PendingRead* own = waiting(directory)) reads.push_back(own);
+  for (auto at = waiting_.lower_bound(directory + '/');
+       at != waiting_.end() && is_below(at->first, directory); ++at)
+    reads.push_back(&at->second);
+  return reads;
+}
+
+// A file that overtook its new directory would be published in one with the default mode.
+const PendingRead& PathTable::first_new_directory(const PendingRead& read) const {
+  const PendingRead* first = &read;
+  for (auto above = parent_path(read.request.path); !above.empty(); above = parent_path(above)) {
+    const PendingRead* other = waiting(above);
+    if (other && other->busy_reads == 0 && !other->request.missing &&
+        known_kind(above) != Kind::directory)
+      first = other;
+  }
+  return *first;
+}
+
+std::string_view PathTable::usable_old_name(const ReadRequest& request) const {
+  const bool is_usable = !request.moved_from.empty() &&
+                         known_kind(request.moved_from) != Kind::deleted &&
+                         known_kind(request.path) == Kind::deleted;
+  return is_usable ? request.moved_from : std::string_view();
+}
+
+const PendingRead* PathTable::next_read(Priority priority, Cursor& cursor) const {
+  for (auto at = queue_.upper_bound(cursor.after.value_or(Slot{priority}));
+       at != queue_.end() && at->first.priority == priority &&
+       at->first.due_ms <= env_.now.mono_ms && cursor.passed_over < kMaxPassedOver;
+       ++at, ++cursor.passed_over) {
+    cursor.after = at->first;
+    const PendingRead& read = first_new_directory(*at->second);
+    const ReadRequest& request = read.request;
+    // Peers can move their copy of a renamed file only while its old name has not been deleted.
+    if (request.missing && old_names_.contains(request.path)) continue;
+    if (!blocker_of(request.path, usable_old_name(request))) return &read;
+  }
+  return nullptr;
+}
+
+std::vector<LongWait> PathTable::long_waits(std::uint64_t before_ms) const {
+  constexpr std::size_t kMaxInspected = 1024;  // `status` asks every second
+  constexpr std::size_t kMaxListed = 8;
+  std::vector<LongWait> waits;
+  std::size_t inspected = 0;
+  for (auto at = queue_.lower_bound({Priority::ordinary});
+       at != queue_.end() && at->first.priority <= Priority::bulk; ++at) {
+    if (++inspected > kMaxInspected || waits.size() == kMaxListed) break;
+    const PendingRead& read = *at->second;
+    const bool is_open = read.busy_reads > 0;
+    const std::uint64_t since_ms = is_open ? read.since_ms : read.due_ms;
+    if (since_ms <= before_ms) waits.push_back({read.request.path, since_ms, is_open});
+  }
+  return waits;
+}
+
+std::uint64_t PathTable::next_tick_ms() const {
+  std::uint64_t due_ms = kNever;
+  for (const Priority priority : kPriorities) {
+    const auto next = queue_.lower_bound({priority, env_.ticked_ms + 1});
+    if (next != queue_.end() && next->first.priority == priority)
+      due_ms = std::min(due_ms, next->first.due_ms);
+  }
+  return due_ms;
+}
+
+}  // namespace syncline::core

@@ -1,0 +1,203 @@
+// Which job has which path.
+#include "node/replica/base/path_table.h"
+#include "protocol/check.h"
+#include "protocol/subtree.h"
+
+namespace syncline::core {
+
+// The pause before a file that has a writer is read again. It doubles with each attempt.
+constexpr std::uint64_t kFirstBusyPauseMs = 200, kMaxBusyPauseMs = 5'000;
+
+// Reads count by their size, so that a priority has about 64 short ones running, or one long one.
+// Uploads may have two long ones, which still leaves a worker and some capacity for short ones.
+constexpr std::uint64_t kMinReadLoad = 128 << 10, kMaxReadLoad = 7 << 20;
+// A stat is cheap, but its version costs every peer an apply. With 64 at a time, the slowest
+// uploads beside `chown -R` took twice as long as with 32.
+constexpr std::uint64_t kAttributesLoad = 2 * kMinReadLoad;
+constexpr std::uint64_t kMaxBulkLoad = 8 << 20, kMaxUploadLoad = 20 << 20;
+
+static std::uint64_t load_of(const ReadRequest& request) {
+  if (request.only_attributes) return kAttributesLoad;
+  return std::clamp(request.file_bytes.value_or(0) / 2, kMinReadLoad, kMaxReadLoad);
+}
+
+bool PathTable::has_capacity(Priority priority, const PendingRead& read) const {
+  const auto load = load_.find(priority);
+  return load == load_.end() || load->second + load_of(read.request) <=
+                                    (priority < Priority::bulk ? kMaxUploadLoad : kMaxBulkLoad);
+}
+
+PathTable::Step PathTable::step_of(std::string_view path) const {
+  const auto found = claims_.find(path);
+  return found == claims_.end() ? Step::idle : found->second.step;
+}
+
+std::vector<std::string> PathTable::claimed_below(const std::string& directory) const {
+  std::vector<std::string> paths;
+  if (claims_.contains(directory)) paths.push_back(directory);
+  for (auto at = claims_.lower_bound(directory.empty() ? directory : directory + '/');
+       at != claims_.end() && is_below(at->first, directory); ++at)
+    paths.push_back(at->first);
+  return paths;
+}
+
+bool PathTable::has_claims_before(const std::string& directory, ChangeTicket ticket) const {
+  const auto is_older = [&](const Claim& claim) {
+    return claims_.at(claim.owner).covers_upto < ticket;
+  };
+  if (const auto own = claims_.find(directory); own != claims_.end() && is_older(own->second))
+    return true;
+  for (auto at = claims_.lower_bound(directory.empty() ? directory : directory + '/');
+       at != claims_.end() && is_below(at->first, directory); ++at) {
+    if (is_older(at->second)) return true;
+  }
+  return false;
+}
+
+// Returns the claimed path that keeps a job from claiming these two paths, or null.
+const std::string* PathTable::blocker_of(std::string_view path, std::string_view old_name) const {
+  for (const std::string_view wanted : {path, old_name}) {
+    for (auto at = wanted; !at.empty(); at = parent_path(at)) {
+      const auto found = claims_.find(at);
+      if (found != claims_.end() && (at == wanted || found->second.covers_subtree))
+        return &found->first;
+    }
+  }
+  return nullptr;
+}
+
+// No claim is granted below one that covers its subtree. So a job waits only for older ones, and
+// waits cannot form a cycle.
+bool PathTable::has_older_claims_below(const Claim& claim) const {
+  for (const std::string* top : {&claim.owner, &claim.old_name}) {
+    if (top->empty() || !claim.covers_subtree) continue;
+    for (auto at = claims_.lower_bound(*top + '/');
+         at != claims_.end() && is_below(at->first, *top); ++at) {
+      if (at->second.owner != claim.owner) return true;
+    }
+  }
+  return false;
+}
+
+PathTable::Claim& PathTable::claim(Step step, const std::string& path, std::string_view old_name,
+                                   bool covers_subtree) {
+  if (!old_name.empty()) claims_.emplace(old_name, Claim{step, path, "", covers_subtree});
+  const auto [at, is_new] =
+      claims_.emplace(path, Claim{step, path, std::string(old_name), covers_subtree});
+  CHECK(is_new, path);
+  at->second.covers_upto = env_.last_change;
+  at->second.has_begun = !has_older_claims_below(at->second);
+  return at->second;
+}
+
+void PathTable::release_one(const std::string& path) {
+  const auto ended = claims_.extract(path);
+  for (std::string& parked : ended.mapped().parked)
+    env_.post(folder_, std::move(parked), TurnCame{});
+  for (auto above = parent_path(path); !above.empty(); above = parent_path(above)) {
+    const auto found = claims_.find(above);
+    if (found == claims_.end() || found->second.owner == ended.mapped().owner) continue;
+    Claim& waiting = claims_.at(found->second.owner);
+    if (waiting.has_begun || has_older_claims_below(waiting)) continue;
+    waiting.has_begun = true;
+    env_.post(folder_, waiting.owner, TurnCame{.is_read = waiting.step == Step::reading});
+  }
+}
+
+void PathTable::release(const std::string& path) {
+  if (const std::string old_name = claims_.at(path).old_name; !old_name.empty())
+    release_one(old_name);
+  release_one(path);
+}
+
+bool PathTable::begin_apply(const std::string& path, const std::string& moved_from,
+                            bool keeps_directory) {
+  if (const auto own = claims_.find(path);
+      own != claims_.end() && own->second.step == Step::applying && own->second.owner == path)
+    return own->second.has_begun;
+  const std::string* blocker = blocker_of(path, moved_from);
+  if (!blocker) return claim(Step::applying, path, moved_from, !keeps_directory).has_begun;
+  claims_.at(*blocker).parked.push_back(path);
+  return false;
+}
+
+void PathTable::end_apply(const std::string& path) {
+  const auto own = claims_.find(path);
+  if (own != claims_.end() && own->second.step == Step::applying && own->second.owner == path)
+    release(path);
+}
+
+bool PathTable::begin_read(const std::string& path, Priority priority) {
+  auto read = std::make_unique<PendingRead>(take(waiting_.find(path)));
+  ReadRequest& request = read->request;
+  if (usable_old_name(request).empty()) request.moved_from.clear();
+  read->priority = priority;
+  load_[priority] += load_of(request);
+  ++running_reads_;
+  const bool covers_subtree = read->claims_subtree || known_kind(request.path) != Kind::directory;
+  read->claims_subtree = covers_subtree;
+  Claim& own = claim(Step::reading, request.path, request.moved_from, covers_subtree);
+  own.read = std::move(read);
+  return own.has_begun;
+}
+
+const PendingRead* PathTable::read_at(const std::string& path) const {
+  const auto own = claims_.find(path);
+  return own == claims_.end() ? nullptr : own->second.read.get();
+}
+
+void PathTable::begin_publishing(const std::string& path) {
+  Claim& own = claims_.at(path);
+  own.step = Step::publishing;
+  load_[own.read->priority] -= load_of(own.read->request);
+  ++publishing_;
+}
+
+// Returns the read that follows one which could not publish its file. Whoever waited for that one
+// has had an answer.
+static PendingRead repetition_of(PendingRead&& read, bool was_busy, std::uint64_t now_ms) {
+  PendingRead again{std::move(read.request), ReadCause::watcher, now_ms};
+  again.request.scan_generation = 0;
+  again.since_ms = read.busy_reads > 0 ? read.since_ms : now_ms;
+  if (was_busy) {
+    again.due_ms += std::min(kFirstBusyPauseMs << std::min(read.busy_reads, 8U), kMaxBusyPauseMs);
+    again.busy_reads = read.busy_reads + 1;
+  } else {
+    again.request.force = true;
+    again.request.only_attributes = false;
+  }
+  return again;
+}
+
+bool PathTable::end_read(const Observation& seen, ReadEnd end) {
+  Claim& own = claims_.at(seen.path);
+  PendingRead read = std::move(*own.read);
+  if (own.step == Step::publishing) {
+    --publishing_;
+  } else {
+    load_[read.priority] -= load_of(read.request);
+  }
+  --running_reads_;
+  const ChangeTicket upto = own.covers_upto;
+  release(seen.path);
+  if (end == ReadEnd::unsure) {
+    read.claims_subtree = true;
+    put_back(std::move(read));
+    return false;
+  }
+  scan_backlog_ -= read.is_of_scan;
+  for (PendingRead::Callback& callback : read.callbacks) {
+    Observation result = seen;
+    if (end != ReadEnd::done) result.state = Observation::State::busy;
+    env_.post(folder_, seen.path,
+              ReadAnswered{std::bind_front(std::move(callback), std::move(result))});
+  }
+  if (end == ReadEnd::busy || end == ReadEnd::outdated) {
+    PendingRead again = repetition_of(std::move(read), end == ReadEnd::busy, env_.now.mono_ms);
+    again.ticket = ++env_.last_change;
+    put_back(std::move(again));
+  }
+  return end_changes(seen.path, upto, end);
+}
+
+}  // namespace syncline::core

@@ -1,0 +1,115 @@
+// Which changes a flush has to wait for.
+#include "node/replica/base/path_table.h"
+
+namespace syncline::core {
+
+// A file that others keep writing gets so many reads. Waiting for longer would stop the site.
+constexpr unsigned kMaxFailedReads = 3;
+constexpr std::size_t kExpeditedAtOnce = 32;
+
+// One change stands for all that the path's next read will cover.
+void PathTable::add_change(const std::string& path, ChangeSize size, ChangeKind kind) {
+  const PendingRead* read = waiting(path);
+  if (!read && kind != ChangeKind::scan) return;  // collapse() has left it to a scan
+  const auto own = claims_.find(path);
+  const ChangeTicket covered =
+      own != claims_.end() && own->second.read ? own->second.covers_upto : 0;
+  const ChangeTicket last = changes_.last_ticket(path);
+  if (kind != ChangeKind::read || last <= covered || changes_.goal(last).kind != kind)
+    changes_.add(++env_.last_change, ChangeSize::small, {path, env_.now.mono_ms, {kind}});
+  if (size == ChangeSize::large ||
+      changes_.size_of(changes_.first_ticket(path)) == ChangeSize::large)
+    changes_.make_large(path);
+  else if (read && read->priority == Priority::bulk)
+    changes_.make_burst(path);
+  if (changes_.size() > 2 * paths_max_) collapse();
+}
+
+void PathTable::on_written(const std::string& path) {
+  changes_.finish(path, [](ChangeTicket, Change& each) { return each.kind == ChangeKind::link; });
+}
+
+// A busy file has another writer. If that one has closed it again, the next read may succeed.
+bool PathTable::end_changes(const std::string& path, ChangeTicket upto, ReadEnd end) {
+  const ChangeTicket last = changes_.last_ticket(path);
+  const bool may_succeed =
+      end == ReadEnd::outdated ||
+      (end == ReadEnd::busy && last > upto && changes_.size_of(last) == ChangeSize::small);
+  bool is_skipped = false;
+  changes_.finish(path, [&](ChangeTicket ticket, Change& change) {
+    if (ticket > upto || change.kind == ChangeKind::scan) return false;
+    if (may_succeed && ++change.failed_reads < kMaxFailedReads) return false;
+    is_skipped |= end == ReadEnd::busy && change.kind == ChangeKind::read;
+    return true;
+  });
+  return is_skipped;
+}
+
+void PathTable::order_scan(const std::string& directory, const std::string& moved_from) {
+  scans_[directory] = ++env_.last_change;
+  env_.emit(ScanSubtree{folder_, directory, moved_from, env_.last_change});
+}
+
+void PathTable::on(const ScansChanged& event) {
+  are_scans_running_ = event.are_running;
+  if (event.are_running) return;
+  std::erase_if(scans_, [&](const auto& scan) {
+    const auto& [directory, upto] = scan;
+    if (upto > event.ordered_upto) return false;
+    changes_.finish(directory,
+                    [last = upto](ChangeTicket ticket, Change&) { return ticket <= last; });
+    if (directory.empty()) changes_.end_overflow();
+    return true;
+  });
+}
+
+// Ends the delays of temporary names and links, and the back-off of growing files.
+void PathTable::expedite(std::string_view path) {
+  const auto at = waiting_.find(path);
+  if (at == waiting_.end() || at->second.is_expedited) return;
+  PendingRead& read = at->second;
+  read.is_expedited = true;
+  if (read.due_ms <= env_.now.mono_ms) return;
+  dequeue(read);
+  read.due_ms = env_.now.mono_ms;
+  read.delay = Delay::none;
+  enqueue(read);
+}
+
+Obstacle::Kind PathTable::flush(ClientRole role, ChangeTicket upto, const std::string& path) {
+  for (const ChangeSize size : kChangeSizes) {
+    std::size_t count = 0;
+    for (const auto& [ticket, change] : changes_.of(size)) {
+      if (!waits_for(role, size) || ticket > upto || ++count > kExpeditedAtOnce) break;
+      expedite(change.path);
+    }
+  }
+  if (path.empty()) return changes_.obstacle(role, upto, env_.now.mono_ms).kind;
+  if (!changes_.concerns(path, upto) && !changes_.has_overflowed()) return Obstacle::Kind::none;
+  expedite(path);
+  return Obstacle::Kind::awaited;
+}
+
+std::optional<PathReason> PathTable::why_unread(const std::string& path) const {
+  if (step_of(path) == Step::publishing) return PathReason::making_delta;
+  const PendingRead* read = read_at(path) ? read_at(path) : waiting(path);
+  if (read && read->busy_reads > 0) return std::nullopt;  // the disk tells if it is still open
+  return read && read->request.closed ? std::optional(PathReason::not_read_yet) : std::nullopt;
+}
+
+// A file that is open counts as read after one attempt, because its repetition has a new ticket.
+bool PathTable::has_read_everything(ChangeTicket upto) {
+  if (upto > expedited_upto_) {
+    expedited_upto_ = upto;
+    for (const auto& [path, read] : waiting_) {
+      if (read.delay != Delay::none || read.busy_reads > 0) expedite(path);
+    }
+  }
+  const auto is_old = [upto](const PendingRead* read) { return read && read->ticket <= upto; };
+  return !are_scans_running_ && scans_.empty() &&
+         std::ranges::none_of(queue_, [&](const auto& slot) { return is_old(slot.second); }) &&
+         std::ranges::none_of(claims_,
+                              [&](const auto& at) { return is_old(at.second.read.get()); });
+}
+
+}  // namespace syncline::core

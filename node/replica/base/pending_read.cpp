@@ -1,0 +1,60 @@
+#include "node/replica/base/pending_read.h"
+
+#include <iterator>
+
+namespace syncline::core {
+
+static void merge_request(ReadRequest& request, ReadRequest&& later, ReadCause cause) {
+  request.force |= later.force;
+  request.modified |= later.modified;
+  request.closed |= later.closed;
+  request.whole |= later.whole;
+  // A scan cannot tell a chmod from a write. Whoever runs the read knows if the watcher could.
+  if (cause != ReadCause::scan) request.only_attributes &= later.only_attributes;
+  request.scan_generation = std::max(request.scan_generation, later.scan_generation);
+  request.missing = later.missing && (request.missing || cause == ReadCause::watcher);
+  if (later.file || later.directory) {
+    request.file = later.file;
+    request.directory = later.directory;
+  }
+  if (later.file_bytes) request.file_bytes = later.file_bytes;
+  if (request.missing || !later.moved_from.empty())
+    request.moved_from = std::move(later.moved_from);
+}
+
+static void merge_due_time(PendingRead& read, const PendingRead& later) {
+  const bool is_retry = later.cause == ReadCause::retry || later.cause == ReadCause::backlog;
+  if (later.delay == Delay::none) {
+    if (read.delay == Delay::backoff && is_retry) return;
+    read.due_ms = std::min(read.due_ms, later.due_ms);
+    read.delay = Delay::none;
+    return;
+  }
+  const bool is_awaited = read.is_expedited || read.is_of_scan || !read.callbacks.empty();
+  if (is_awaited || (later.delay == Delay::debounce && read.delay != Delay::debounce)) return;
+  read.due_ms = later.due_ms;
+  read.delay = later.delay;
+}
+
+void merge(PendingRead& read, PendingRead&& later) {
+  merge_due_time(read, later);
+  if (later.request.closed || later.request.whole || later.request.missing) read.busy_reads = 0;
+  merge_request(read.request, std::move(later.request), later.cause);
+  read.cause = std::min(read.cause, later.cause);
+  read.is_of_scan |= later.is_of_scan;
+  read.is_expedited |= later.is_expedited;
+  std::ranges::move(later.callbacks, std::back_inserter(read.callbacks));
+}
+
+Priority priority_of(const PendingRead& read, bool is_in_burst) {
+  const ReadRequest& request = read.request;
+  if (read.cause == ReadCause::visitor) return Priority::awaited;
+  if (read.cause == ReadCause::scan || request.only_attributes) return Priority::background;
+  // After `chmod -R` on all servers, thousands of photos that nobody has written are read again.
+  const bool is_large = size_of_change(request.file_bytes.value_or(0)) == ChangeSize::large;
+  if (read.cause == ReadCause::retry && is_large) return Priority::background;
+  if (read.cause == ReadCause::backlog || read.is_paced || is_in_burst) return Priority::bulk;
+  return Priority::ordinary;
+}
+
+}  // namespace syncline::core

@@ -1,0 +1,260 @@
+#include "node/replica/observer/debouncer.h"
+
+#include "node/replica/base/entries.h"
+
+namespace syncline::core {
+
+namespace {
+
+using ChangeKind = PathTable::ChangeKind;
+using EventKind = WatchEvent::Kind;
+
+// A file that was created or modified but not closed may have a writer, or be a hard link or the
+// result of a truncate(). Without leases, a read cannot tell whether there is a writer.
+constexpr std::uint64_t kUnclosedMs = 50, kUnclosedWithoutLeaseMs = 2'000;
+constexpr std::uint64_t kAttributesMs = 20;  // `cp -p` sets the mode and the times in several calls
+// Directories and temporary files wait for this much silence, so that 10,000 uploads make one
+// version of their directory.
+constexpr std::uint64_t kQuietMs = 500, kMaxDebounceMs = 5'000;
+// A file that stays open for longer is not an upload between two chunks, but rather a log.
+constexpr std::uint64_t kGrowingRememberedMs = 5'000;
+constexpr std::size_t kMaxGrowingFiles = 256;
+constexpr std::size_t kMaxWaitingScans = 1024;   // more become one scan of the whole folder
+constexpr std::size_t kMaxRecheckedPaths = 512;  // a scan takes care of more
+
+// Recognises hidden names with a second dot, such as ".a.jpg.x7Uq2c". rsync and other programs
+// write to such a name and then rename it.
+bool is_temporary(std::string_view path) {
+  const std::string_view name = path.substr(path.rfind('/') + 1);
+  return name.starts_with('.') && name.find('.', 1) != std::string_view::npos;
+}
+
+ReadBackoff::TimePoint time_point_of(std::uint64_t ms) {
+  return ReadBackoff::TimePoint(std::chrono::milliseconds(ms));
+}
+
+ChangeSize size_of_event(const WatchEvent& event) {
+  return size_of_change(event.file_bytes.value_or(0));
+}
+
+ReadRequest request_for(const WatchEvent& event) {
+  const bool closed = event.kind == EventKind::closed_write;
+  // touch(1) opens a file for writing and closes it. So does a write through mmap().
+  const bool modified = event.kind == EventKind::modified || (closed && !event.writes_reported);
+  // A file that was found by listing a new directory may still have a writer.
+  const bool whole =
+      event.kind == EventKind::moved || (event.kind == EventKind::arrived && !event.file);
+  return {.path = event.path,
+          .force = closed || modified,
+          .modified = modified,
+          .closed = closed,
+          .whole = whole,
+          .only_attributes = event.kind == EventKind::attributes && event.writes_reported,
+          .directory = event.directory,
+          .file = event.file,
+          .missing = event.kind == EventKind::vanished,
+          .file_bytes = event.file_bytes};
+}
+
+}  // namespace
+
+void Debouncer::on(const std::vector<WatchEvent>& events) {
+  for (const WatchEvent& event : events) on(event);
+  order_scans();
+}
+
+void Debouncer::on(const WatchEvent& event) {
+  if (backs_off(event)) return;
+  if (event.kind == EventKind::rescan || event.subtree) return on_subtree(event);
+  if (event.kind == EventKind::moved) return on_moved(event);
+  if (event.kind == EventKind::modified) return on_modified(event);
+  if (event.kind == EventKind::attributes && event.directory)
+    return debounce(
+        {.path = event.path.empty() ? std::string(kRootPath) : event.path, .directory = true});
+  on_entry(event);
+  if (event.kind == EventKind::arrived && event.directory) recheck_below(event.path);
+}
+
+void Debouncer::mark(ReadRequest request, std::uint64_t delay_ms) {
+  table_.mark({std::move(request), ReadCause::watcher, env_.now.mono_ms + delay_ms});
+}
+
+void Debouncer::debounce(ReadRequest request) {
+  const PendingRead* earlier = table_.waiting(request.path);
+  const std::uint64_t now_ms = env_.now.mono_ms;
+  const std::uint64_t latest_ms = (earlier ? earlier->since_ms : now_ms) + kMaxDebounceMs;
+  table_.mark({std::move(request), ReadCause::watcher, std::min(now_ms + kQuietMs, latest_ms),
+               Delay::debounce});
+}
+
+std::uint64_t Debouncer::unclosed_delay_ms() const {
+  return has_leases_ ? kUnclosedMs : kUnclosedWithoutLeaseMs;
+}
+
+// Postpones the read of a large file that keeps changing. Returns false for any other event.
+bool Debouncer::backs_off(const WatchEvent& event) {
+  if (event.kind == EventKind::attributes) {
+    const PendingRead* earlier = table_.waiting(event.path);
+    return earlier && earlier->delay == Delay::backoff;
+  }
+  if (event.kind != EventKind::closed_write && event.kind != EventKind::modified) {
+    backoff_.forget(event.path);
+    backoff_.forget(event.from);
+    return false;
+  }
+  if (!backoff_.is_large(event.path)) return false;
+  note_growing(event.path);  // a peer can fetch a version only while the file has its bytes
+  const auto now = time_point_of(env_.now.mono_ms);
+  const auto pause =
+      std::chrono::ceil<std::chrono::milliseconds>(backoff_.was_written(event.path, now) - now);
+  if (pause.count() <= 0) return false;
+  table_.mark(
+      {request_for(event), ReadCause::watcher, env_.now.mono_ms + to_ms(pause), Delay::backoff});
+  if (event.kind == EventKind::closed_write) table_.add_change(event.path, size_of_event(event));
+  return true;
+}
+
+// Usually a close follows and makes the read due. A read that waits already keeps its time, so that
+// a long write does not undo the back-off for files that have a writer.
+void Debouncer::on_modified(const WatchEvent& event) {
+  table_.on_written(event.path);
+  const PendingRead* earlier = table_.waiting(event.path);
+  if (!earlier) return mark(request_for(event), unclosed_delay_ms());
+  if (earlier->request.modified && earlier->cause <= ReadCause::watcher) return;
+  table_.mark({request_for(event), ReadCause::watcher, earlier->due_ms, earlier->delay});
+}
+
+// Handles a name that was created, closed or removed, or whose attributes have changed.
+void Debouncer::on_entry(const WatchEvent& event) {
+  const bool is_unclosed = event.kind == EventKind::created && !event.directory;
+  if (!event.directory && event.kind != EventKind::vanished && is_temporary(event.path))
+    debounce(request_for(event));
+  else if (event.kind == EventKind::attributes)
+    mark(request_for(event), kAttributesMs);
+  else
+    mark(request_for(event), is_unclosed ? unclosed_delay_ms() : 0);
+  // A flush must not have an empty new file read: its open() may not have ended yet.
+  if (event.kind == EventKind::attributes || (is_unclosed && event.file_bytes == 0U)) return;
+  table_.add_change(event.path, size_of_event(event),
+                    is_unclosed ? ChangeKind::link : ChangeKind::read);
+}
+
+void Debouncer::on_moved(const WatchEvent& event) {
+  ReadRequest request = request_for(event);
+  // After a -> b -> c without a read, the peers know the file as a.
+  const PendingRead* passed = table_.waiting(event.from);
+  const bool has_origin =
+      passed && !passed->request.moved_from.empty() && passed->request.moved_from != event.path;
+  request.moved_from = has_origin ? passed->request.moved_from : event.from;
+  const PathEntry* origin = env_.index.peek(folder_, request.moved_from);
+  const bool is_known = origin && is_on_disk(*origin);
+  if (!is_known) request.moved_from.clear();
+  mark(std::move(request));
+  follow_writes(event.from, event.path);
+  mark({.path = event.from, .missing = true});
+  table_.add_change(event.path, size_of_event(event));
+  // The old name is read after the new one, so it takes as long.
+  table_.add_change(event.from, is_known ? size_of_event(event) : ChangeSize::small);
+}
+
+// A writer can keep a file's size and put its mtime back. Only the event then tells of the write.
+void Debouncer::follow_writes(const std::string& from, const std::string& to) {
+  std::vector<ReadRequest> written;
+  for (const PendingRead* read : table_.reads_below(from)) {
+    if (!read->request.closed) continue;
+    written.push_back({.path = to + read->request.path.substr(from.size()),
+                       .force = true,
+                       .modified = true,
+                       .closed = true});
+  }
+  // Below a directory, the scan of the new name makes the read due, after it has found that name.
+  for (ReadRequest& request : written) mark(std::move(request), kMaxDebounceMs);
+}
+
+// The paths below a directory that has moved get no events of their own.
+void Debouncer::on_subtree(const WatchEvent& event) {
+  const bool is_rescan = event.kind == EventKind::rescan;
+  if (event.kind != EventKind::moved)
+    return add_scan(event.path, "", is_rescan ? ChangeSize::large : ChangeSize::small);
+  follow_writes(event.from, event.path);
+  // What an earlier scan has missed under the old name must be reported after the new name.
+  std::vector<std::string> missed;
+  for (const PendingRead* read : table_.reads_below(event.from)) {
+    if (read->cause == ReadCause::scan && read->request.missing)
+      missed.push_back(read->request.path);
+  }
+  for (const std::string& path : missed) table_.leave_to_scan(path);
+  std::string origin = event.from;
+  const auto passed = std::ranges::find(scans_, event.from, &Scan::directory);
+  if (passed != scans_.end() && !passed->moved_from.empty()) {
+    origin = std::exchange(passed->moved_from, {});
+    if (origin == event.path) origin = event.from;  // there and back
+  }
+  add_scan(event.path, origin, ChangeSize::small);
+  if (origin != event.from) add_scan(origin, "", ChangeSize::small);
+  add_scan(event.from, "", ChangeSize::small);
+}
+
+void Debouncer::add_scan(const std::string& directory, const std::string& moved_from,
+                         ChangeSize size) {
+  if (scans_.size() >= kMaxWaitingScans && !directory.empty()) return add_scan("", "", size);
+  table_.leave_to_scan(directory);
+  table_.add_change(directory, size, ChangeKind::scan);
+  Scan scan{directory, moved_from, ++env_.last_change};
+  if (const auto same = std::ranges::find(scans_, directory, &Scan::directory);
+      same != scans_.end()) {
+    if (moved_from.empty()) scan.moved_from = same->moved_from;
+    scans_.erase(same);
+  }
+  scans_.push_back(std::move(scan));
+}
+
+// A scan compares the disk with the index, so the index must have the results of all earlier jobs.
+// Otherwise one of them could enter a file under a directory's old name after the scan has passed.
+void Debouncer::order_scans() {
+  for (; !scans_.empty(); scans_.pop_front()) {
+    const Scan& scan = scans_.front();
+    if (table_.has_claims_before(scan.directory, scan.ticket)) return;
+    table_.order_scan(scan.directory, scan.moved_from);
+  }
+}
+
+// `directory` is watched only from now on. What was seen below it may have gone without an event.
+void Debouncer::recheck_below(const std::string& directory) {
+  std::vector<std::string> paths = table_.claimed_below(directory);
+  std::erase(paths, directory);
+  const auto known = env_.index.below(folder_, directory, "", kMaxRecheckedPaths);
+  for (const auto& [path, entry] : known) {
+    if (is_on_disk(entry)) paths.push_back(path);
+  }
+  for (std::string& path : paths)
+    on({EventKind::attributes, std::move(path), {}, false, false, {}});
+  if (known.size() == kMaxRecheckedPaths) add_scan(directory, "", ChangeSize::large);
+}
+
+void Debouncer::on_read(const ReadRequest& request, const Observation& seen, bool is_skipped) {
+  const std::string& path = seen.path;
+  const bool is_busy = seen.state == Observation::State::busy;
+  if (is_busy && seen.unguarded) has_leases_ = false;
+  if (request.force) backoff_.was_read(path, seen.read_bytes, time_point_of(env_.now.mono_ms));
+  if (!is_busy) growing_ms_.erase(path);
+  const PendingRead* next = is_busy ? nullptr : table_.waiting(path);
+  if (is_skipped || (next && next->request.closed && backoff_.is_large(path))) note_growing(path);
+}
+
+void Debouncer::note_growing(const std::string& path) {
+  const std::uint64_t now_ms = env_.now.mono_ms;
+  if (!growing_ms_.insert_or_assign(path, now_ms).second) return;
+  std::erase_if(growing_ms_,
+                [&](const auto& each) { return now_ms >= each.second + kGrowingRememberedMs; });
+  if (growing_ms_.size() > kMaxGrowingFiles) growing_ms_.erase(path);
+}
+
+std::string Debouncer::growing_file() const {
+  for (const auto& [path, since_ms] : growing_ms_) {
+    if (env_.now.mono_ms < since_ms + kGrowingRememberedMs) return path;
+  }
+  return "";
+}
+
+}  // namespace syncline::core

@@ -1,0 +1,60 @@
+#pragma once
+#include <deque>
+#include <map>
+#include <vector>
+
+#include "node/replica/base/path_table.h"
+#include "storage/watch/read_backoff.h"
+
+namespace syncline::core {
+
+// Turns the watcher's events into reads in the PathTable, and decides how long each one waits. A
+// path that was closed, renamed or deleted is due at once, unless it is a temporary file or a large
+// file that keeps growing. A directory that has moved is scanned instead.
+class Debouncer {
+ public:
+  Debouncer(Env& env, FolderId folder, PathTable& table)
+      : env_(env), folder_(folder), table_(table) {}
+
+  // Takes the events of one drain of the watcher.
+  void on(const std::vector<WatchEvent>& events);
+  // Call after each read has ended. `is_skipped` is the result of PathTable::end_read().
+  void on_read(const ReadRequest& request, const Observation& seen, bool is_skipped);
+  // Orders the scans that have waited for running jobs.
+  void order_scans();
+
+  // Returns a file that has grown by chunks within the last seconds, so that no read could get its
+  // closed contents, or no peer can fetch the large version that was read. Flushes do not wait for
+  // such a file. Returns "" if there is none.
+  std::string growing_file() const;
+
+ private:
+  struct Scan {
+    std::string directory, moved_from;
+    ChangeTicket ticket = 0;
+  };
+
+  void on(const WatchEvent& event);
+  bool backs_off(const WatchEvent& event);
+  void on_modified(const WatchEvent& event);
+  void on_entry(const WatchEvent& event);
+  void on_moved(const WatchEvent& event);
+  void on_subtree(const WatchEvent& event);
+  void add_scan(const std::string& directory, const std::string& moved_from, ChangeSize size);
+  void follow_writes(const std::string& from, const std::string& to);
+  void recheck_below(const std::string& directory);
+  void debounce(ReadRequest request);
+  void mark(ReadRequest request, std::uint64_t delay_ms = 0);
+  std::uint64_t unclosed_delay_ms() const;
+  void note_growing(const std::string& path);
+
+  Env& env_;
+  const FolderId folder_;
+  PathTable& table_;
+  ReadBackoff backoff_;
+  std::deque<Scan> scans_;                           // not ordered yet
+  std::map<std::string, std::uint64_t> growing_ms_;  // when each growing file last changed
+  bool has_leases_ = true;                           // until a read finds otherwise
+};
+
+}  // namespace syncline::core

@@ -1,0 +1,152 @@
+#include "node/replica/observer/path_reader.h"
+
+#include "node/replica/observer/inheritance.h"
+#include "protocol/rule.h"
+
+namespace syncline::core {
+
+// Small files come by the hundred, so one worker reads several in one go.
+constexpr std::size_t kReadsPerBatch = 16;
+// An upload's record queues behind all that a peer has yet to take. So background reads wait while
+// more versions than these are unconfirmed. A scan may run further ahead, because it may find what
+// visitors need.
+constexpr std::uint64_t kMaxLagForAttributes = 128, kMaxLagForScans = 1024;
+// One round of background reads begins this often in any case, so that no peer can stop them.
+constexpr std::uint64_t kBackgroundPauseMs = 25;
+
+using ReadEnd = PathTable::ReadEnd;
+
+static bool is_large(const ReadRequest& request) {
+  return size_of_change(request.file_bytes.value_or(0)) == ChangeSize::large;
+}
+
+void PathReader::start_reads() {
+  debouncer.order_scans();
+  retry_ms_ = kNever;
+  for (const Priority priority : kPriorities) start_reads(priority);
+}
+
+// Only a small file travels with its record. A known file that was renamed brings no bytes at all.
+bool PathReader::is_paced(const ReadRequest& request) const {
+  const bool is_written = request.closed || request.whole || request.file;
+  return is_written && !request.only_attributes && !request.missing && !request.directory &&
+         !is_large(request) && request.moved_from.empty() &&
+         sender_.window().is_full_for(folder_.id, request.path);
+}
+
+bool PathReader::must_wait_for_peers(Priority priority, const ReadRequest& request) const {
+  if (priority == Priority::awaited || !folder_.scanned) return false;
+  if (priority == Priority::bulk && is_paced(request)) return true;
+  if (priority == Priority::ordinary && is_large(request)) return false;  // only a record leaves
+  if (sender_.is_ahead(folder_.now_ms())) return true;
+  return priority == Priority::background && folder_.now_ms() < background_due_ms_ &&
+         sender_.unconfirmed_versions() >
+             (request.only_attributes ? kMaxLagForAttributes : kMaxLagForScans);
+}
+
+void PathReader::start_reads(Priority priority) {
+  PathTable& table = folder_.table;
+  std::vector<ReadOrder> batch;
+  const auto send = [&] {
+    if (!batch.empty()) folder_.env.emit(ReadPaths{folder_.id, priority, std::exchange(batch, {})});
+  };
+  bool has_begun = false;
+  PathTable::Cursor cursor;
+  while (const PendingRead* read = table.next_read(priority, cursor)) {
+    const std::string path = read->request.path;
+    if (RULE(burst_is_paced, priority == Priority::ordinary && is_paced(read->request))) {
+      table.pace(path);
+      continue;
+    }
+    if (!table.has_capacity(priority, *read)) {
+      if (priority >= Priority::bulk || !is_large(read->request)) break;
+      ++cursor.passed_over;  // a smaller upload may still fit
+      continue;
+    }
+    if (must_wait_for_peers(priority, read->request)) {
+      retry_ms_ = folder_.now_ms() + kBackgroundPauseMs;
+      break;
+    }
+    const bool is_alone = is_large(read->request) || priority == Priority::awaited;
+    has_begun = true;
+    if (!table.begin_read(path, priority)) continue;
+    if (is_alone) send();
+    batch.push_back(order_for(path));
+    if (is_alone || batch.size() == kReadsPerBatch) send();
+  }
+  send();
+  if (has_begun && priority == Priority::background)
+    background_due_ms_ = folder_.now_ms() + kBackgroundPauseMs;
+}
+
+// Other jobs are waiting for this one by now.
+void PathReader::on_turn(const std::string& path) {
+  folder_.env.emit(ReadPaths{folder_.id, Priority::awaited, {order_for(path)}});
+}
+
+ReadOrder PathReader::order_for(const std::string& path) const {
+  const PendingRead& read = *folder_.table.read_at(path);
+  const std::string& old_name = read.request.moved_from;
+  return {read.request, disk_state(folder_.peek(old_name.empty() ? path : old_name)),
+          read.cause == ReadCause::watcher};
+}
+
+// True if the result must not reach the index, and the path has to be read again.
+bool PathReader::is_unsure(const PendingRead& read, const Observation& seen) const {
+  if (seen.state != Seen::present && seen.state != Seen::unchanged && seen.state != Seen::absent)
+    return false;
+  // Jobs below the directory have run beside this read. They may have made it again since.
+  const DiskState known = disk_state(folder_.peek(seen.path));
+  const bool is_same_directory = seen.disk.content.kind == Kind::directory &&
+                                 known.content.kind == Kind::directory &&
+                                 known.print.inode == seen.disk.print.inode;
+  if (RULE(lost_directory_is_read_alone, !read.claims_subtree && !is_same_directory)) return true;
+  // The new ctime may be that of a write. With the old hash beside it in the index, an apply would
+  // take the file for unchanged, and drop the write.
+  const PendingRead* next = folder_.table.waiting(seen.path);
+  return read.request.only_attributes && next && next->request.force && seen.read_bytes == 0 &&
+         seen.disk.content.kind == Kind::file;
+}
+
+void PathReader::on(const Observed& event) {
+  const Observation& seen = event.observation;
+  PathTable& table = folder_.table;
+  const PendingRead& read = *table.read_at(seen.path);
+  const ReadRequest request = read.request;
+  ReadEnd end = ReadEnd::done;
+  if (is_unsure(read, seen)) {
+    end = ReadEnd::unsure;
+  } else if (seen.state == Seen::busy) {
+    end = ReadEnd::busy;
+    // The next read may come after the recovery has ended, and may still find a torn file.
+    if (read.is_of_scan && folder_.recovering) observer_.observe(seen);
+  } else if (event.doubted) {
+    observer_.observe_doubted(seen);
+  } else if (seen.state != Seen::unchanged || !request.whole || read.cause != ReadCause::watcher) {
+    publish(seen);  // else it was the echo of this node's own apply
+  }
+  const bool is_skipped = !observer_.is_publishing(seen.path) && table.end_read(seen, end);
+  debouncer.on_read(request, seen, is_skipped);
+}
+
+void PathReader::publish(const Observation& found) {
+  std::optional<Observation> completed;
+  if (found.state == Seen::present) {
+    Content content = completed_content(folder_, observer_.crash, observer_.first_scan, found);
+    if (RULE(look_inherits_attributes, content != found.disk.content))
+      completed.emplace(found).disk.content = std::move(content);
+  }
+  const Observation& seen = completed ? *completed : found;
+  observer_.observe(seen);
+  // Both paths of a renamed file go out in one message, so that the peers can move their file.
+  if (!observer_.proves_vacated(seen)) return;
+  Observation vacancy = observation_of(seen.vacated);
+  vacancy.removed_ms = seen.removed_ms;
+  observer_.observe(vacancy);
+}
+
+void PathReader::discard(const Observation& seen) {
+  folder_.table.end_read(seen, ReadEnd::discarded);
+}
+
+}  // namespace syncline::core

@@ -1,0 +1,49 @@
+#pragma once
+#include "node/replica/observer/debouncer.h"
+#include "node/replica/observer/observer.h"
+#include "node/replica/peers/log_sender.h"
+
+namespace syncline::core {
+
+// Starts the reads that the PathTable has ready, as far as the workers and the peers keep up, and
+// hands their results to the Observer.
+//
+// Example: a scan has queued 10,000 reads when PHP closes a.jpg. The Debouncer marks the path, and
+// its read starts before the scan's next one. If the worker finds the file open again, the read
+// waits for a back-off. If this node has just written a.jpg itself, the event is only an echo, and
+// a stat proves that without reading the file.
+class PathReader {
+ public:
+  PathReader(FolderScope& folder, Observer& observer, const LogSender& sender)
+      : debouncer(folder.env, folder.id, folder.table),
+        folder_(folder),
+        observer_(observer),
+        sender_(sender) {}
+
+  Debouncer debouncer;
+
+  // Call at the end of each step.
+  void start_reads();
+  // Starts a read that has waited for the jobs below its directory.
+  void on_turn(const std::string& path);
+  void on(const Observed& event);
+  // Ends a read without looking at its result.
+  void discard(const Observation& seen);
+  std::uint64_t next_tick_ms() const { return std::min(retry_ms_, folder_.table.next_tick_ms()); }
+
+ private:
+  void start_reads(Priority priority);
+  bool must_wait_for_peers(Priority priority, const ReadRequest& request) const;
+  bool is_paced(const ReadRequest& request) const;
+  ReadOrder order_for(const std::string& path) const;
+  bool is_unsure(const PendingRead& read, const Observation& seen) const;
+  void publish(const Observation& seen);
+
+  FolderScope& folder_;
+  Observer& observer_;
+  const LogSender& sender_;
+  std::uint64_t retry_ms_ = kNever;      // reads wait for the peers
+  std::uint64_t background_due_ms_ = 0;  // when a round begins, however far a peer is behind
+};
+
+}  // namespace syncline::core
