@@ -93,7 +93,7 @@ inline constexpr std::size_t agent_clients = 64;  // HAProxy's agent-check
 // Fetch on miss: the members' answers, the whole fetch, and HTTP's wait for the result.
 inline constexpr std::uint64_t lookup_timeout_ms = 2'000;
 inline constexpr std::uint64_t find_timeout_ms = 8'000;
-inline constexpr std::uint64_t find_patience_ms = find_timeout_ms + 1'000;
+inline constexpr std::uint64_t find_reply_timeout_ms = find_timeout_ms + 1'000;
 
 // Barriers. A web server's hook gives up on its first question and on its second one after these
 // times. HTTP answers before the hook gives up, and the core before HTTP does.

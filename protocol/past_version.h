@@ -12,7 +12,7 @@ struct PastVersion {
   ActorId replaced_on{};                    // the writer of its successor
   Kind replaced_by = Kind::deleted;
   bool has_bytes = false;  // on the node that stores or sends this value
-  // Only with `has_bytes`, and never stored: a restore takes no further room on that node's disk.
+  // Only with `has_bytes`, and never stored: a restore takes no further space on that node's disk.
   bool is_at_hand = false;
   bool operator==(const PastVersion&) const = default;
 };

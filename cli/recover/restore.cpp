@@ -36,7 +36,7 @@ class RestoreTotal {
     for (const RewindReply::Line& line : one.changes) add_change(line);
     for (const std::string& server : one.absent)
       if (std::ranges::count(sum_.absent, server) == 0) sum_.absent.push_back(server);
-    for (const RewindReply::Room& room : one.room) add_room(room);
+    for (const RewindReply::SpaceEstimate& space : one.space) add_estimate(space);
   }
   const RewindReply& sum() const { return sum_; }
 
@@ -46,11 +46,12 @@ class RestoreTotal {
     if (!sum_.dry_run || listed_.insert(line.path).second) return sum_.changes.push_back(line);
     --(line.what == "back" ? sum_.restored : sum_.reverted);
   }
-  void add_room(const RewindReply::Room& room) {
-    const auto known = std::ranges::find(sum_.room, room.server, &RewindReply::Room::server);
-    if (known == sum_.room.end()) return sum_.room.push_back(room);
-    known->needed_bytes += room.needed_bytes;
-    known->replaced_bytes += room.replaced_bytes;
+  void add_estimate(const RewindReply::SpaceEstimate& space) {
+    const auto known =
+        std::ranges::find(sum_.space, space.server, &RewindReply::SpaceEstimate::server);
+    if (known == sum_.space.end()) return sum_.space.push_back(space);
+    known->needed_bytes += space.needed_bytes;
+    known->replaced_bytes += space.replaced_bytes;
   }
 
   RewindReply sum_;

@@ -19,7 +19,7 @@ namespace {
 using SteadyClock = std::chrono::steady_clock;
 
 // Servers report about once a second. They report a stuck path after some seconds.
-constexpr std::chrono::milliseconds kReportAge{1200}, kStatusEvery{100}, kFollowPatience{15'000};
+constexpr std::chrono::milliseconds kReportAge{1200}, kStatusEvery{100}, kFollowTimeout{15'000};
 
 void add_doubt(RewindReply& reply, std::string path, std::string why) {
   ++reply.doubted;
@@ -58,7 +58,7 @@ class Followers {
       if (!peer.linked) continue;
       const std::uint64_t lacks = peer.lacks().value_or(0);
       const auto [least, is_first] = least_lack_.try_emplace(peer.id, lacks);
-      if (is_first || lacks < least->second) deadline_ = SteadyClock::now() + kFollowPatience;
+      if (is_first || lacks < least->second) deadline_ = SteadyClock::now() + kFollowTimeout;
       least->second = std::min(least->second, lacks);
       is_awaited |= least->second > 0;
     }

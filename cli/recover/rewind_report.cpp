@@ -10,9 +10,9 @@
 namespace syncline {
 namespace {
 
-std::string room_lines(const std::vector<RewindReply::Room>& rooms) {
+std::string space_lines(const std::vector<RewindReply::SpaceEstimate>& estimates) {
   std::string out;
-  for (const auto& [server, needed, free, replaced] : rooms) {
+  for (const auto& [server, needed, free, replaced] : estimates) {
     if (needed <= free) continue;
     const bool may_fit = needed - free <= replaced;
     out += fmt::format("{} on {}: it needs up to {}, and has {} free{}\n",
@@ -20,7 +20,7 @@ std::string room_lines(const std::vector<RewindReply::Room>& rooms) {
                        human_size(free),
                        may_fit ? "; the rest must come from the files that are replaced" : "");
   }
-  const bool needs_any = std::ranges::any_of(rooms, &RewindReply::Room::needed_bytes);
+  const bool needs_any = std::ranges::any_of(estimates, &RewindReply::SpaceEstimate::needed_bytes);
   return out.empty() && needs_any ? "there is room on every server that answered\n" : out;
 }
 
@@ -80,7 +80,7 @@ std::string render_rewind(const RewindReply& r, bool lists_all) {
                                  "there: syncline folder refill {}",
                                  fmt::join(r.writers, ", "), shell_word(r.folder))) +
            '\n';
-  return out + room_lines(r.room) + without_answer(r.absent);
+  return out + space_lines(r.space) + without_answer(r.absent);
 }
 
 }  // namespace syncline

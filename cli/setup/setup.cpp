@@ -16,7 +16,7 @@
 namespace syncline {
 namespace {
 
-constexpr std::chrono::seconds kFirstSyncPatience{15};  // a large folder goes on in the background
+constexpr std::chrono::seconds kFirstSyncTimeout{15};  // a large folder goes on in the background
 
 std::string preview_lines(const PreviewGroup& group, std::string_view outcome,
                           std::size_t examples = 5) {
@@ -45,7 +45,7 @@ void warn_of_rsync_jobs(const std::string& folder) {
 }
 
 Result<StatusReply> await_first_sync(const std::string& home) {
-  const auto until = std::chrono::steady_clock::now() + kFirstSyncPatience;
+  const auto until = std::chrono::steady_clock::now() + kFirstSyncTimeout;
   for (;;) {
     auto status = ask(home, StatusRequest{});
     if (status && status->state == NodeState::stopped)

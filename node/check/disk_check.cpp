@@ -25,7 +25,7 @@ static Result<std::vector<CheckFinding>> probe_in(FileSystem& folder, const std:
   if (!fs) return tl::unexpected(fs.error());
   const auto made = folder.stat(name), opened = (*fs)->stat("");
   const auto items = (*fs)->list("");
-  if (!made || !opened || made->print != opened->print || !items || !items->empty())
+  if (!made || !opened || made->fingerprint != opened->fingerprint || !items || !items->empty())
     return fail(Error::Code::busy, path + " was changed by another program; try again");
   auto findings = run_probes(**fs, path);
   remove_entries(**fs, "");

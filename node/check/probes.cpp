@@ -17,7 +17,7 @@ namespace {
 using namespace std::chrono_literals;
 using Grade = CheckFinding::Grade;
 
-constexpr auto kEventPatience = 5s;
+constexpr auto kEventTimeout = 5s;
 constexpr auto kRaceTime = 500ms;
 
 struct Answer {
@@ -68,7 +68,7 @@ std::string time_since(Clock::time_point start) {
 
 bool await_event(Watcher& watcher, const std::string& path) {
   bool seen = false;
-  for (const auto until = Clock::now() + kEventPatience; !seen && Clock::now() < until;) {
+  for (const auto until = Clock::now() + kEventTimeout; !seen && Clock::now() < until;) {
     std::this_thread::yield();
     watcher.drain([&](WatchEvent&& event) { seen = seen || event.path == path; }, 64);
   }
@@ -150,7 +150,7 @@ Answer probe_times(const Bench& bench) {
   constexpr std::int64_t just_before_a_step = 1'600'000'000'000'000'000 - 1;
   const auto stat = stat_after_setting(bench, 0600, just_before_a_step);
   if (!stat) return broken(stat.error());
-  const std::int64_t grain = just_before_a_step - stat->print.mtime_ns + 1;
+  const std::int64_t grain = just_before_a_step - stat->fingerprint.mtime_ns + 1;
   return either(grain == bench.fs.traits().time_grain_ns, fmt::format("kept to {} ns", grain),
                 fmt::format("off by {} ns, so they differ between servers", grain - 1));
 }

@@ -10,9 +10,10 @@ constexpr std::uint64_t kMinuteMs = 60'000;
 
 // Returns how long it took to notice and hash a file. The kernel dates files by a coarse clock, so
 // a short time means nothing. After a long time the file was rather moved here than written.
-static std::chrono::milliseconds time_since_write(const Fingerprint& print, std::uint64_t wall_ms) {
+static std::chrono::milliseconds time_since_write(const Fingerprint& fingerprint,
+                                                  std::uint64_t wall_ms) {
   constexpr std::int64_t kCoarseMs = 10, kMovedMs = 60'000;
-  const std::int64_t ms = static_cast<std::int64_t>(wall_ms) - print.ctime_ns / 1'000'000;
+  const std::int64_t ms = static_cast<std::int64_t>(wall_ms) - fingerprint.ctime_ns / 1'000'000;
   return std::chrono::milliseconds(ms > kCoarseMs && ms < kMovedMs ? ms : 0);
 }
 
@@ -34,7 +35,7 @@ void Activity::on_entry(FolderId folder, std::string_view path, const PathEntry&
   const auto now = Clock::now();
   if (!sampler_.on_upload(now) || waits_.size() + chosen_.size() >= kMaxSampleWaits) return;
   chosen_.push_back({folder, std::string(path),
-                     now - time_since_write(is.disk->state.print, wall_ms), sampler_.take()});
+                     now - time_since_write(is.disk->state.fingerprint, wall_ms), sampler_.take()});
 }
 
 Activity::Minute& Activity::minute_at(std::uint64_t wall_ms) {

@@ -14,8 +14,8 @@ namespace syncline {
 // An HTTP client may have given up while its look is still queued.
 constexpr long kMaxPendingWaits = 4 * limits::http_waits;
 constexpr std::chrono::milliseconds kWriterRetry{25};
-constexpr std::chrono::milliseconds kReasonPatience{300};  // on top of a client's own timeout
-constexpr std::chrono::seconds kTimeoutLogPause{1};        // visitors can cause any number of lines
+constexpr std::chrono::milliseconds kReasonTimeout{300};  // on top of a client's own timeout
+constexpr std::chrono::seconds kTimeoutLogPause{1};       // visitors can cause any number of lines
 
 ClientRequests::ClientRequests(const Home& home, Loop& loop, ReplicaDriver& driver,
                                const Members& members, const Folders& folders, Explainer& explainer)
@@ -155,7 +155,7 @@ void ClientRequests::time_out(PendingWait wait, WaitReply reply) {
       spdlog::warn("{}: a wait has timed out: {}", why.path, fmt::join(reply.reasons, "; "));
     answer(std::move(reply));
   };
-  explainer_.explain(wait.place.first, wait.place.second, kReasonPatience, done);
+  explainer_.explain(wait.place.first, wait.place.second, kReasonTimeout, done);
 }
 
 void ClientRequests::expire_waits() {
@@ -236,7 +236,7 @@ void ClientRequests::end_find(std::uint64_t id) {
       view.silent.empty() || std::ranges::count(view.silent, home_.identity.node) > 0;
   if (found.where != FoundFile::Where::unavailable || !is_unexplained || !may_log()) return;
   const auto& [folder, path] = waiting.mapped().place;
-  explainer_.explain(folder, path, kReasonPatience, [path = path](const ExplainReply& why) {
+  explainer_.explain(folder, path, kReasonTimeout, [path = path](const ExplainReply& why) {
     spdlog::warn("{}: a fetch on miss has failed: {}", path, fmt::join(open_reasons(why), "; "));
   });
 }

@@ -37,7 +37,7 @@ DiskGauge::Reading DiskGauge::measure(const FolderSlots& slots,
   return reading;
 }
 
-DiskRoom DiskGauge::read() {
+DiskCapacity DiskGauge::read() {
   if (Clock::now() < due_) return latest_.least;
   due_ = WorkScheduler::kNever;
   std::vector<FolderId> ids;

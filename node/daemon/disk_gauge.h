@@ -4,7 +4,7 @@
 
 namespace syncline {
 
-// Measures the room on the folders' disks. A worker does that, because a disk may hang.
+// Measures the free space on the folders' disks. A worker does that, because a disk may hang.
 class DiskGauge {
  public:
   DiskGauge(WorkScheduler& scheduler, const Folders& folders)
@@ -12,13 +12,13 @@ class DiskGauge {
 
   // Returns the latest figures of the disk with the least free space. Orders new ones if they are
   // old.
-  DiskRoom read();
+  DiskCapacity read();
   // Names the folders whose disks were out of bytes or inodes at the latest reading, or returns "".
   std::string problem() const;
 
  private:
   struct Reading {
-    DiskRoom least;
+    DiskCapacity least;
     std::vector<FolderId> full;
   };
   static Reading measure(const FolderSlots& slots, const std::vector<FolderId>& folders);

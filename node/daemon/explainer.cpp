@@ -10,7 +10,7 @@
 namespace syncline {
 
 constexpr std::size_t kMaxOpenExplanations = 64;
-constexpr std::chrono::seconds kExplainPatience{2};
+constexpr std::chrono::seconds kExplainTimeout{2};
 
 Explainer::Explainer(const Home& home, ReplicaDriver& driver, const Members& members,
                      const Folders& folders, Links& links, PathInspector& inspector)
@@ -26,14 +26,14 @@ Explainer::Explainer(const Home& home, ReplicaDriver& driver, const Members& mem
 void Explainer::handle(const ExplainRequest& request, ControlAnswer answer) {
   const auto place = CommandPaths(driver_, folders_).locate_entry(request.folder, request.path);
   if (!place) return answer(tl::unexpected(place.error()));
-  explain(place->folder->id(), place->path, kExplainPatience, [answer](ExplainReply reply) {
+  explain(place->folder->id(), place->path, kExplainTimeout, [answer](ExplainReply reply) {
     if (reply.servers.empty())
       return answer(fail(Error::Code::busy, "too many requests; try again"));
     answer(std::move(reply));
   });
 }
 
-void Explainer::explain(FolderId folder, const std::string& path, Clock::duration patience,
+void Explainer::explain(FolderId folder, const std::string& path, Clock::duration timeout,
                         Done done) {
   if (questions_.size() >= kMaxOpenExplanations) return done({});
   const Open question = questions_.insert(questions_.end(), {folder, path, std::move(done)});
@@ -43,14 +43,14 @@ void Explainer::explain(FolderId folder, const std::string& path, Clock::duratio
       question->findings[peer].reset();
       continue;
     }
-    core::Request request = expect(question, peer, patience);
+    core::Request request = expect(question, peer, timeout);
     if (links_.send_explain_message(peer, ExplainQuery{request.id(), folder, path}))
       question->requests.push_back(std::move(request));
     else
       question->findings[peer] =
           PathFinding{PathReason::server_down, links_.failure(peer), links_.changed_on(peer)};
   }
-  question->requests.push_back(expect(question, home_.identity.node, patience));
+  question->requests.push_back(expect(question, home_.identity.node, timeout));
   inspector_.inspect(folder, path,
                      [this, id = question->requests.back().id()](PathFinding finding) {
                        on_message(home_.identity.node, ExplainAnswer{id, std::move(finding)});
@@ -58,7 +58,7 @@ void Explainer::explain(FolderId folder, const std::string& path, Clock::duratio
 }
 
 // An answer arrives inside the transport or the replica, which the caller must not reenter.
-core::Request Explainer::expect(Open question, const NodeId& server, Clock::duration patience) {
+core::Request Explainer::expect(Open question, const NodeId& server, Clock::duration timeout) {
   const auto take = [this, question, server](const Result<ExplainAnswer>& answer) {
     question->findings[server] = answer ? std::optional(answer->finding) : std::nullopt;
     if (std::ranges::any_of(question->requests, &core::Request::is_open)) return;
@@ -67,7 +67,7 @@ core::Request Explainer::expect(Open question, const NodeId& server, Clock::dura
       questions_.erase(question);
     });
   };
-  const auto timeout_ms = static_cast<std::uint64_t>(patience / std::chrono::milliseconds(1));
+  const auto timeout_ms = static_cast<std::uint64_t>(timeout / std::chrono::milliseconds(1));
   return driver_.replica().requests(current_time()).expect<ExplainAnswer>(server, timeout_ms, take);
 }
 

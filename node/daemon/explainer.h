@@ -18,9 +18,9 @@ class Explainer {
             Links& links, PathInspector& inspector);
 
   void handle(const ExplainRequest& request, ControlAnswer answer);
-  // Calls `done` exactly once, within `patience`. While too many questions are open, the reply
-  // comes at once and names no server.
-  void explain(FolderId folder, const std::string& path, Clock::duration patience, Done done);
+  // Calls `done` exactly once, within `timeout`. While too many questions are open, the reply comes
+  // at once and names no server.
+  void explain(FolderId folder, const std::string& path, Clock::duration timeout, Done done);
 
  private:
   struct Question {
@@ -33,7 +33,7 @@ class Explainer {
 
   void on_message(const NodeId& peer, const ExplainMessage& message);
   using Open = std::list<Question>::iterator;
-  core::Request expect(Open question, const NodeId& server, Clock::duration patience);
+  core::Request expect(Open question, const NodeId& server, Clock::duration timeout);
   std::vector<std::string> notes_on(FolderId folder, const std::string& path) const;
   ExplainReply reply_to(const Question& question) const;
 

@@ -7,7 +7,7 @@
 
 namespace syncline {
 
-constexpr std::chrono::seconds kNextLinesPatience{30};
+constexpr std::chrono::seconds kNextLinesTimeout{30};
 
 Result<HistoryCommands::Alarm> HistoryCommands::find_alarm(const std::string& folder,
                                                            const std::string& server) const {
@@ -230,8 +230,8 @@ RewindReply HistoryCommands::progress_of(const Client& client, const HistoryView
     reply.spared = view.spared;
   }
   if (!view.over && !view.order.lists_all) return reply;
-  for (const auto& [member, needed, free, replaced] : view.room)
-    if (reply.dry_run) reply.room.push_back({members_.name_of(member), needed, free, replaced});
+  for (const auto& [member, needed, free, replaced] : view.space)
+    if (reply.dry_run) reply.space.push_back({members_.name_of(member), needed, free, replaced});
   reply.doubted = view.doubted;
   for (const auto& line : view.doubts) reply.doubts.push_back({line.path, line.what});
   for (const NodeId& writer : view.writers)
@@ -248,7 +248,7 @@ RewindReply HistoryCommands::progress_of(const Client& client, const HistoryView
 void HistoryCommands::send_progress(const Client& client, const HistoryView& view) {
   client.answer(progress_of(client, view));
   if (view.over || !view.order.lists_all) return;
-  unattended_[client.run] = Clock::now() + kNextLinesPatience;
+  unattended_[client.run] = Clock::now() + kNextLinesTimeout;
   driver_.replica().take_history_lines(client.run);
   driver_.post(Tick{});
 }

@@ -39,12 +39,13 @@ std::optional<DiskNews> compare_with_disk(FileSystem& disk, const std::string& p
     return DiskNews{.kind = Kind::directory};
   if (stat->type != FileType::file)
     return known.present() ? std::nullopt : std::optional(DiskNews{});
-  const bool is_known = known.present() && known.print.fits(stat->print);
+  const bool is_known = known.present() && known.fingerprint.fits(stat->fingerprint);
   if (is_known && !is_pending) return std::nullopt;
   const auto file = disk.open(path);
   if (!file) return DiskNews{PathReason::unreadable, file.error().message};
   const WallTime changed{
-      static_cast<std::uint64_t>(std::max<std::int64_t>(stat->print.ctime_ns, 0)) / 1'000'000};
+      static_cast<std::uint64_t>(std::max<std::int64_t>(stat->fingerprint.ctime_ns, 0)) /
+      1'000'000};
   if ((*file)->guard(File::Purpose::read) == true)
     return DiskNews{PathReason::open_for_writing, "", changed};
   return is_known ? std::nullopt : std::optional(DiskNews{PathReason::not_read_yet, "", changed});

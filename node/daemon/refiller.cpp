@@ -10,7 +10,7 @@
 namespace syncline {
 
 constexpr std::size_t kInspectedAtOnce = 64;  // paths
-constexpr std::chrono::seconds kFillPatience{30};
+constexpr std::chrono::seconds kFillTimeout{30};
 
 void Refiller::refill(const RefillRequest& request, ControlAnswer answer) {
   const auto folder = folders_.named_or_only(request.name);
@@ -144,7 +144,7 @@ void Refiller::resume() {
   if (const auto resumed = folders_.resume({folders_.name_of(run_.folder)}); !resumed)
     return end(tl::unexpected(resumed.error()));
   run_.phase = Phase::filling;
-  run_.deadline = Clock::now() + kFillPatience;
+  run_.deadline = Clock::now() + kFillTimeout;
   driver_.post(Tick{});
 }
 
@@ -158,7 +158,7 @@ void Refiller::check_filling() {
   if (pending < run_.least_pending || runner->scanning() ||
       (is_due && !driver_.replica().transfers().empty())) {
     run_.least_pending = std::min(run_.least_pending, pending);
-    run_.deadline = Clock::now() + kFillPatience;
+    run_.deadline = Clock::now() + kFillTimeout;
   } else if (is_due) {
     const std::string lack = fmt::format("this server still lacks {}", counted(pending, "path"));
     end(fail(Error::Code::timed_out,

@@ -25,7 +25,7 @@ void measure(FileSystem& disk, WatchEvent& event, const WatchEvent* next) {
       next->path == event.path) {
     event.file_bytes = 0;  // it is open, so its close will be measured
   } else if (const auto stat = disk.stat(event.path); stat && stat->type == FileType::file) {
-    event.file_bytes = stat->print.size;
+    event.file_bytes = stat->fingerprint.size;
   }
 }
 

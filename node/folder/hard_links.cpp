@@ -15,12 +15,13 @@ HardLinks::HardLinks(const FolderContext& context, Recheck recheck)
 void HardLinks::on_changed(const Observation& seen, const DiskState& known) {
   const Index& index = context_.index;
   const FolderId folder = context_.options.id;
-  const std::uint64_t inode = seen.disk.print.inode;
-  const Hash128& old = (known.print.inode == inode ? known : seen.disk).content.hash;
+  const std::uint64_t inode = seen.disk.fingerprint.inode;
+  const Hash128& old = (known.fingerprint.inode == inode ? known : seen.disk).content.hash;
   std::uint32_t names = 1;
   for (const std::string& path : index.paths_with(folder, old, kLinksByContentMax)) {
     const PathEntry* entry = index.peek(folder, path);
-    if (path == seen.path || !entry || !entry->disk || entry->disk->state.print.inode != inode)
+    if (path == seen.path || !entry || !entry->disk ||
+        entry->disk->state.fingerprint.inode != inode)
       continue;
     ++names;
     if (entry->disk->state.content != seen.disk.content) recheck_(path);
@@ -38,7 +39,7 @@ void HardLinks::search_slice() {
   if (searched_.empty()) searched_.swap(waiting_);
   const auto page = context_.index.below(folder, "", cursor_, kLinkSearchSlice);
   for (const auto& [path, entry] : page)
-    if (entry.disk && searched_.contains(entry.disk->state.print.inode)) recheck_(path);
+    if (entry.disk && searched_.contains(entry.disk->state.fingerprint.inode)) recheck_(path);
   cursor_ = page.empty() ? "" : page.back().first;
   if (!page.empty()) return context_.scheduler.set_timer(timer_, now + 1ms);
   searched_.clear();

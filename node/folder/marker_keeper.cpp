@@ -72,7 +72,7 @@ void MarkerKeeper::on_seen(const Marker& marker) {
   // `cp -a` restores the marker in place. A stamp since the look can explain an older date as well,
   // so overwrite() decides.
   if (!is_marker_intact(context_.index, id, marker) ||
-      (known && marker.print.mtime_ns < known->last_ns))
+      (known && marker.fingerprint.mtime_ns < known->last_ns))
     on_altered();
 }
 

@@ -20,7 +20,7 @@ Observation read_path(const OpenFolder& open, const ReadOrder& order) {
   Observation seen;
   if (!request.moved_from.empty()) {
     DiskState known = order.known;
-    if (request.force) known.print = {};  // equals no file's
+    if (request.force) known.fingerprint = {};  // equals no file's
     seen = open.folder->observe_moved(request.path, request.moved_from, known);
   } else {
     const Reading reading = request.only_attributes                  ? Reading::attributes
@@ -59,7 +59,7 @@ bool may_be_half_written(FileSystem& fs, const ReadRequest& request, const DiskS
   if (!seen.unguarded || request.closed || request.whole || seen.state != State::present)
     return false;
   if (known.present() && known.content.hash == seen.disk.content.hash) return false;
-  return std::abs(fs.now_ns() - seen.disk.print.ctime_ns) < kAtRestNs;
+  return std::abs(fs.now_ns() - seen.disk.fingerprint.ctime_ns) < kAtRestNs;
 }
 
 void refuse_reads(const ReadPaths& reads, const std::function<void(Event)>& tell) {
@@ -154,10 +154,10 @@ void ReadRunner::report(const ReadOrder& order, Observation seen, bool is_believ
 
 void ReadRunner::note_step_back(const DiskState& known, const Observation& seen) {
   if (known.content.kind != Kind::file) return;
-  const Fingerprint& found = seen.disk.print;
+  const Fingerprint& found = seen.disk.fingerprint;
   if (seen.state == State::absent) {
     if (const auto ms = removals_->time_of(seen.path)) listener_.stepped_back(*ms);
-  } else if (seen.state == State::present && found.mtime_ns < known.print.mtime_ns &&
+  } else if (seen.state == State::present && found.mtime_ns < known.fingerprint.mtime_ns &&
              found.ctime_ns > 0) {
     listener_.stepped_back(static_cast<std::uint64_t>(found.ctime_ns / 1'000'000));
   }

@@ -36,11 +36,11 @@ void RestoreDetector::on_marker(const Marker& marker) {
   const FolderOptions& options = context_.options;
   const auto known = known_stamps(context_.index, options.id);
   // `touch -d` changes the date of the node's own marker, and leaves no stamp.
-  if (!known || marker.print.mtime_ns >= known->last_ns || options.is_disposable() ||
-      (marker.print.inode == known->inode && !has_stamp(marker)))
+  if (!known || marker.fingerprint.mtime_ns >= known->last_ns || options.is_disposable() ||
+      (marker.fingerprint.inode == known->inode && !has_stamp(marker)))
     return;
-  const auto put_ms =
-      static_cast<std::uint64_t>(std::max<std::int64_t>(marker.print.ctime_ns, 0) / 1'000'000);
+  const auto put_ms = static_cast<std::uint64_t>(
+      std::max<std::int64_t>(marker.fingerprint.ctime_ns, 0) / 1'000'000);
   if (undo_ms(put_ms)) return;  // the first restore is the one to go back behind
   std::uint64_t began_ms = put_ms;
   if (last_step_ms_ + kRestorePauseMs >= put_ms)

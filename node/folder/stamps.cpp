@@ -57,7 +57,7 @@ void put_tree(Index& index, FolderId folder, const KnownTree& tree) {
 // behind, goes on from the marker's stamp: earlier backups must stay older.
 std::int64_t date_for_marker(const Index& index, FolderId id, const Result<Marker>& found,
                              std::int64_t now_ns) {
-  const std::int64_t shown_ns = found && has_stamp(*found) ? found->print.mtime_ns : 0;
+  const std::int64_t shown_ns = found && has_stamp(*found) ? found->fingerprint.mtime_ns : 0;
   const auto known = known_stamps(index, id);
   if (!known)
     return std::max(shown_ns,
@@ -90,7 +90,8 @@ std::optional<Stamps> known_stamps(const Index& index, FolderId id) {
 }
 
 bool has_stamp(const Marker& marker) {
-  return marker.print.mtime_ns % to_ns(kStampStep) == 0 && marker.print.mtime_ns < kLatestStampNs;
+  return marker.fingerprint.mtime_ns % to_ns(kStampStep) == 0 &&
+         marker.fingerprint.mtime_ns < kLatestStampNs;
 }
 
 // An index that describes no tree accepts any stamp.
@@ -111,9 +112,9 @@ Result<Marker> stamp_marker(FileSystem& fs, const FolderOptions& options,
   const std::lock_guard lock(*options.marker_mutex);
   const auto found = read_marker(fs, options.identity);
   if (!found) return found;
-  const Fingerprint& print = found->print;
-  if (print.inode != stamp.before().inode || print.mtime_ns < stamp.before().last_ns ||
-      (print.mtime_ns > stamp.ns() && has_stamp(*found)))
+  const Fingerprint& fingerprint = found->fingerprint;
+  if (fingerprint.inode != stamp.before().inode || fingerprint.mtime_ns < stamp.before().last_ns ||
+      (fingerprint.mtime_ns > stamp.ns() && has_stamp(*found)))
     return fail(Error::Code::exists, "another marker");
   return date_marker(fs, options.identity, stamp.ns()).and_then([&] {
     return read_marker(fs, options.identity);
@@ -122,9 +123,9 @@ Result<Marker> stamp_marker(FileSystem& fs, const FolderOptions& options,
 
 bool record_stamp(Index& index, FolderId id, const Marker& marker, std::int64_t stamp_ns,
                   std::int64_t now_ns) {
-  const std::int64_t shown_ns = marker.print.mtime_ns;
+  const std::int64_t shown_ns = marker.fingerprint.mtime_ns;
   const bool is_cut = shown_ns < stamp_ns && stamp_ns % to_ns(kCoarsestTime) != 0;
-  put_tree(index, id, {marker.print.inode, std::min(shown_ns, stamp_ns)});
+  put_tree(index, id, {marker.fingerprint.inode, std::min(shown_ns, stamp_ns)});
   const std::int64_t next_ns =
       step_after(std::max(now_ns, stamp_ns), is_cut ? to_ns(kCoarsestTime) : to_ns(kStampStep));
   CHECK(next_ns > stamp_ns);
@@ -140,7 +141,7 @@ void skip_to_next_second(Index& index, FolderId id) {
 
 bool is_marker_intact(const Index& index, FolderId id, const Result<Marker>& found) {
   const auto known = known_tree(index, id);
-  return found && found->fits && (!known || known->inode == found->print.inode);
+  return found && found->fits && (!known || known->inode == found->fingerprint.inode);
 }
 
 Status mark_tree_known(Index& index, FileSystem& fs, const FolderOptions& options) {
@@ -151,7 +152,7 @@ Status mark_tree_known(Index& index, FileSystem& fs, const FolderOptions& option
   const std::int64_t stamp_ns = date_for_marker(index, id, found, fs.now_ns());
   CHECK(!known || stamp_ns >= known->last_ns);
   const bool is_intact = is_marker_intact(index, id, found);
-  if (is_intact && known && stamp_ns == known->last_ns && found->print.mtime_ns == stamp_ns)
+  if (is_intact && known && stamp_ns == known->last_ns && found->fingerprint.mtime_ns == stamp_ns)
     return {};
   // With its old inode an old copy would seem to be ahead of an index from before the restore.
   if (!is_intact || (!known && index.is_old_copy(id))) {

@@ -27,7 +27,7 @@ void undo_forgotten_applies(const Index& index, FolderId id, Folder& folder) {
   const std::size_t undone = folder.undo_forgotten([&](const std::string& path) -> std::uint64_t {
     const auto entry = index.get(id, path);
     const bool has_file = entry && entry->disk && entry->disk->state.content.kind == Kind::file;
-    return has_file ? entry->disk->state.print.inode : 0;
+    return has_file ? entry->disk->state.fingerprint.inode : 0;
   });
   if (undone > 0)
     spdlog::info("reset {} to the state at the last sync before the power loss",

@@ -31,13 +31,13 @@ FileCounts compare_files(const Index& index, FileSystem& fs, FolderId id) {
     after = page.back().first;
     for (const auto& [path, entry] : page) {
       if (!entry.disk || entry.disk->state.content.kind != Kind::file) continue;
-      const Fingerprint& known = entry.disk->state.print;
+      const Fingerprint& known = entry.disk->state.fingerprint;
       ++files.known;
       const auto stat = fs.stat(path);
       if (!stat) continue;
       ++files.present;
-      files.untouched += known.same_but_for_ctime(stat->print);
-      files.older += stat->print.mtime_ns < known.mtime_ns && !entry.pending();
+      files.untouched += known.same_but_for_ctime(stat->fingerprint);
+      files.older += stat->fingerprint.mtime_ns < known.mtime_ns && !entry.pending();
     }
   }
   return files;
@@ -60,7 +60,7 @@ TreeOrigin origin_by_other_marker(const Index& index, FileSystem& fs, FolderId i
                                   const Marker& marker, const Stamps& known) {
   if (marker.is_strangers) return TreeOrigin::in_doubt;
   // A refill writes a new marker, too, and a power loss can make the index forget that refill.
-  if (marker.print.mtime_ns > known.next_ns) {
+  if (marker.fingerprint.mtime_ns > known.next_ns) {
     if (!index.is_recovering(id)) return TreeOrigin::in_doubt;
     return RULE(forgotten_refill_goes_on, true) ? TreeOrigin::old_copy : TreeOrigin::ahead;
   }
@@ -71,9 +71,9 @@ TreeOrigin origin_by_other_marker(const Index& index, FileSystem& fs, FolderId i
 Result<TreeOrigin> origin_of_stamped(const Index& index, FileSystem& fs, FolderId id,
                                      const Result<Marker>& found) {
   const Stamps known = known_stamps(index, id).value();
-  if (found && found->print.mtime_ns < known.last_ns) return TreeOrigin::in_doubt;
-  const bool is_same_file = found && found->print.inode == known.inode;
-  const bool is_current = found && found->print.mtime_ns <= known.next_ns;
+  if (found && found->fingerprint.mtime_ns < known.last_ns) return TreeOrigin::in_doubt;
+  const bool is_same_file = found && found->fingerprint.inode == known.inode;
+  const bool is_current = found && found->fingerprint.mtime_ns <= known.next_ns;
   if (is_same_file && is_current) return TreeOrigin::known;
   if (index.meta(doubt_name(id))) return TreeOrigin::in_doubt;
   if (!found || !(is_current || has_stamp(*found))) return origin_by_files(index, fs, id, found);

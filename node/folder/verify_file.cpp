@@ -10,10 +10,11 @@ namespace syncline {
 Verdict verdict_of(const DiskState& known, const Observation& seen) {
   if (seen.state == Observation::State::failed) return Verdict::unreadable;
   // With a racy fingerprint, changed bytes may be a new write rather than damage.
-  const Fingerprint& print = known.print;
+  const Fingerprint& fingerprint = known.fingerprint;
   const bool same = seen.disk.content.hash == known.content.hash;
-  const bool is_untouched =
-      print.is_exact() ? print == seen.disk.print : same && print.fits(seen.disk.print);
+  const bool is_untouched = fingerprint.is_exact()
+                                ? fingerprint == seen.disk.fingerprint
+                                : same && fingerprint.fits(seen.disk.fingerprint);
   if (seen.state != Observation::State::present || !is_untouched) return Verdict::changed;
   return same ? Verdict::whole : Verdict::damaged;
 }

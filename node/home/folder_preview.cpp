@@ -66,8 +66,8 @@ PreviewGroup& FolderPreview::outcome(const FileStat& here, const PreviewVersion&
     return result_.equal;
   if (mode_ == FolderMode::receive_only) return result_.held;
   const std::int64_t written_ns = content.kind == Kind::file
-                                      ? std::min(content.mtime_ns, here.print.ctime_ns)
-                                      : here.print.ctime_ns;
+                                      ? std::min(content.mtime_ns, here.fingerprint.ctime_ns)
+                                      : here.fingerprint.ctime_ns;
   if (static_cast<std::uint64_t>(std::max(written_ns, kMs) / kMs) > there.written_ms)
     return there.kind == Kind::deleted ? result_.added : result_.newer;
   if (mode_ == FolderMode::send_only) return result_.held;

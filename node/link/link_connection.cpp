@@ -108,17 +108,17 @@ static void fetch_next(BytesView chunk) {
 
 void LinkConnection::enet_send(std::span<const BytesView> pieces) {
   if (!channel_.can_send()) return;
-  const std::span<std::uint8_t> room = owner_.socket().reserve();
+  const std::span<std::uint8_t> buffer = owner_.socket().reserve();
   std::size_t size = 0;
   for (BytesView piece : pieces) {
-    if (kSealBytes + size + piece.size() > room.size()) return;  // the peer may choose ENet's MTU
+    if (kSealBytes + size + piece.size() > buffer.size()) return;  // the peer may choose ENet's MTU
     if (!piece.empty())
-      std::memcpy(room.data() + kSealHeadBytes + size, piece.data(), piece.size());
+      std::memcpy(buffer.data() + kSealHeadBytes + size, piece.data(), piece.size());
     size += piece.size();
   }
   if (!pieces.empty()) fetch_next(pieces.back());
-  const std::size_t sealed = channel_.seal(room, size);
-  std::memcpy(sent_head_.data(), room.data(), sent_head_.size());
+  const std::size_t sealed = channel_.seal(buffer, size);
+  std::memcpy(sent_head_.data(), buffer.data(), sent_head_.size());
   owner_.socket().commit(identity_.remote, sealed);
   sent_bytes_ += sealed;
 }

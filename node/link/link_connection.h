@@ -146,7 +146,7 @@ class LinkConnection final : private EnetWire {
   void watch_lanes();
   void probe_path();
   void ping();
-  std::size_t seal_probe(std::span<std::uint8_t> room, std::uint8_t kind, std::size_t probed,
+  std::size_t seal_probe(std::span<std::uint8_t> buffer, std::uint8_t kind, std::size_t probed,
                          std::size_t datagram_bytes);
   void receive_probe(BytesView content);
 

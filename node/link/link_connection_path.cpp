@@ -47,10 +47,11 @@ void LinkConnection::watch_lanes() {
 
 // Sends the MTU probe that is due.
 void LinkConnection::probe_path() {
-  std::array<std::uint8_t, DatagramSocket::kDatagramBytes> room;
+  std::array<std::uint8_t, DatagramSocket::kDatagramBytes> buffer;
   for (auto bytes = mtu_.due(now_); bytes; bytes = mtu_.due(now_)) {
-    const std::size_t sealed = seal_probe(room, kProbe, *bytes, *bytes);
-    if (owner_.socket().send_unfragmented(identity_.remote, std::span(room).first(sealed))) return;
+    const std::size_t sealed = seal_probe(buffer, kProbe, *bytes, *bytes);
+    if (owner_.socket().send_unfragmented(identity_.remote, std::span(buffer).first(sealed)))
+      return;
     mtu_.refused();
   }
 }
@@ -63,14 +64,14 @@ void LinkConnection::ping() {
 }
 
 // Seals a probe or an answer, padded with zeros. Returns its size.
-std::size_t LinkConnection::seal_probe(std::span<std::uint8_t> room, std::uint8_t kind,
+std::size_t LinkConnection::seal_probe(std::span<std::uint8_t> buffer, std::uint8_t kind,
                                        std::size_t probed, std::size_t datagram_bytes) {
   Writer content;
   content.u8(kind), content.u32(static_cast<std::uint32_t>(probed));
-  const std::span<std::uint8_t> into = room.subspan(kSealHeadBytes, datagram_bytes - kSealBytes);
+  const std::span<std::uint8_t> into = buffer.subspan(kSealHeadBytes, datagram_bytes - kSealBytes);
   std::fill(std::copy(content.data().begin(), content.data().end(), into.begin()), into.end(),
             std::uint8_t{0});
-  const std::size_t sealed = channel_.seal(room, into.size());
+  const std::size_t sealed = channel_.seal(buffer, into.size());
   sent_bytes_ += sealed;
   return sealed;
 }

@@ -138,10 +138,10 @@ LinkStats LinkTransport::stats(const NodeId& peer) const {
 
 JoinLinkId LinkTransport::join(const JoinTarget& target) {
   const std::lock_guard lock(mutex_);
-  constexpr std::chrono::seconds kPatience{10};
+  constexpr std::chrono::seconds kTimeout{10};
   const Id id = next_id_++;
   const auto now = moment();
-  joining_.emplace(id, Joining{target, Dialer(target.addresses), now + kPatience, {}});
+  joining_.emplace(id, Joining{target, Dialer(target.addresses), now + kTimeout, {}});
   socket_->wake_at(now);
   return id;
 }

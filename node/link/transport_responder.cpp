@@ -159,8 +159,8 @@ void LinkTransport::log_refusal(const DatagramSocket::Received& datagram, Handsh
 }
 
 void LinkTransport::reply(const Endpoint& to, BytesView datagram) {
-  const std::span<std::uint8_t> room = socket_->reserve();
-  std::copy(datagram.begin(), datagram.end(), room.begin());
+  const std::span<std::uint8_t> buffer = socket_->reserve();
+  std::copy(datagram.begin(), datagram.end(), buffer.begin());
   socket_->commit(to, datagram.size());
 }
 

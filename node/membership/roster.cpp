@@ -33,7 +33,7 @@ Roster::Roster(const ClusterId& cluster, const NodeId& self, std::span<const Mem
 }
 
 void Roster::trust(const Member& member) {
-  if (has_room_for(member)) add(member);
+  if (has_capacity_for(member)) add(member);
 }
 
 std::size_t Roster::update(std::span<const MemberRecord> records,
@@ -65,7 +65,7 @@ std::size_t Roster::update(std::span<const MemberRecord> records,
   unproven_.clear();
   for (const auto& [node, record] : unknown) {
     if (members_.size() + unproven_.size() >= limits::known_members) break;
-    if (departed_.contains(node) && has_room_for(record->member))
+    if (departed_.contains(node) && has_capacity_for(record->member))
       unproven_.emplace_back(record->member).state = state_of(node);
   }
   return unknown.size() - unproven_.size();
@@ -95,8 +95,8 @@ bool Roster::is_excluded(const Member& member, const Trust& trust) const {
 void Roster::add_admitted(const Records& unknown, const Keyring& keys, const Trust& trust) {
   for (const auto& [node, record] : unknown) {
     const Member& member = record->member;
-    if (!keys.find(voucher_of(member)) || !has_room_for(member) || forged_.contains(record->dot) ||
-        is_excluded(member, trust))
+    if (!keys.find(voucher_of(member)) || !has_capacity_for(member) ||
+        forged_.contains(record->dot) || is_excluded(member, trust))
       continue;
     const bool is_founder = member.admitted_by.is_zero();
     if ((is_founder || verify_admission(member, cluster_)) && verify(member, cluster_))
@@ -108,7 +108,7 @@ void Roster::add_admitted(const Records& unknown, const Keyring& keys, const Tru
 
 // Callers are recognised by their link key: a second member with the same key would take over the
 // links of the first.
-bool Roster::has_room_for(const Member& member) const {
+bool Roster::has_capacity_for(const Member& member) const {
   return !members_.contains(member.node) && !link_keys_.contains(member.link_key) &&
          members_.size() < limits::known_members &&
          (joined_ < limits::members || departed_.contains(member.node));

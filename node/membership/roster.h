@@ -35,7 +35,7 @@ class Roster {
   // member. Each signature is verified once, however often this is called.
   std::size_t update(std::span<const MemberRecord> records, std::span<const Departure> departures,
                      const Keyring& keys, const Trust& trust);
-  // Takes in a member that this node has met on a join link, if there is room.
+  // Takes in a member that this node has met on a join link, unless the roster is full.
   void trust(const Member& member);
 
   // Frees the place of another member. A new record can bring it back; a departure still holds.
@@ -53,7 +53,7 @@ class Roster {
                        const Trust& trust);
   void add_admitted(const Records& unknown, const Keyring& keys, const Trust& trust);
   bool is_excluded(const Member& member, const Trust& trust) const;
-  bool has_room_for(const Member& member) const;
+  bool has_capacity_for(const Member& member) const;
   void add(Member member);
   MemberState state_of(const NodeId& node) const;
 

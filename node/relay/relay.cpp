@@ -18,7 +18,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kRetryPause{100};
 // The node has a deadline for each kind of request. This one only outlasts them.
-constexpr std::chrono::milliseconds kRelayPatience{2 * limits::wait_timeout_ms};
+constexpr std::chrono::milliseconds kRelayTimeout{2 * limits::wait_timeout_ms};
 constexpr std::size_t kRelayOpenFiles = 65536;
 constexpr std::size_t kMaxRelayed = 4096;
 
@@ -112,7 +112,7 @@ void Relay::answer(HttpExchange& exchange) {
   const std::chrono::seconds hold(may_be_held(request) ? options_.hold_s : 0);
   exchange.ask<Relayed>([this, request, until = Clock::now() + hold](
                             const SocketClient::Answer& done) { pass_on(request, until, done); },
-                        kRelayPatience,
+                        kRelayTimeout,
                         [this, &exchange](const std::optional<Relayed>& response) {
                           respond(exchange, response.value_or(std::nullopt));
                         });

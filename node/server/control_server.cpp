@@ -121,12 +121,13 @@ struct ControlServer::Impl {
   Impl(uv_loop_t* l, ControlHandler& h, std::string p) : loop(l), handler(h), path(std::move(p)) {}
 
   void connected() {
-    const bool room = clients.size() < limits::control_clients;
+    const bool has_capacity = clients.size() < limits::control_clients;
     const auto forget = [this](const std::shared_ptr<Client>& gone) { clients.erase(gone); };
-    auto client = std::make_shared<Client>(handler, room ? Client::Gone(forget) : Client::Gone());
-    if (room) clients.insert(client);
+    auto client =
+        std::make_shared<Client>(handler, has_capacity ? Client::Gone(forget) : Client::Gone());
+    if (has_capacity) clients.insert(client);
     if (!client->accept(loop, reinterpret_cast<uv_stream_t*>(&pipe))) return;
-    if (room) return client->serve();
+    if (has_capacity) return client->serve();
     client->turn_away(encode_reply(fail(Error::Code::busy, "too many clients at once; try again")));
   }
 

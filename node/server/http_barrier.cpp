@@ -11,7 +11,7 @@ namespace syncline {
 namespace {
 
 // A barrier without a place has the time that the core needs for a visitor who has not moved.
-constexpr std::chrono::milliseconds kCrowdedPatience{250};
+constexpr std::chrono::milliseconds kCrowdedTimeout{250};
 constexpr std::size_t kAddressesToFill = 8;
 constexpr std::uint64_t kUploadBytes = 64 * 1024;
 constexpr std::string_view kRefusedAgent = "syncline-lb-check/refuse";
@@ -150,12 +150,12 @@ void HttpBarrier::answer(HttpExchange& exchange) {
   }
   Visit visit = visit_of(exchange.request);
   const bool is_last_question = visit.may_wait_long;
-  auto patience = visit.may_wait_long ? limits::http_barrier_long : limits::http_barrier_short;
+  auto timeout = visit.may_wait_long ? limits::http_barrier_long : limits::http_barrier_short;
   const char* reason = "Syncline does not answer";
   const bool has_place = exchange.hold(waiting_, told.sender.source);
   if (!has_place) {
     visit.may_wait_long = false;
-    patience = kCrowdedPatience;
+    timeout = kCrowdedTimeout;
     reason = "too many barriers wait at once";
   }
   // A busy loop may end a full wait late. That is no hang, and no reason to refuse a form.
@@ -166,7 +166,7 @@ void HttpBarrier::answer(HttpExchange& exchange) {
         *is_taken = true;
         source_.enter(visit, std::move(answer));
       },
-      patience,
+      timeout,
       [=, this, &exchange](const std::optional<BarrierResult>& result) {
         if (!result && may_repeat && *is_taken)
           return write_barrier(exchange, {BarrierResult::Outcome::ask_again, reason});

@@ -30,9 +30,9 @@ HttpBridge::HttpBridge(Loop& loop, Post to_node, std::size_t max_queued)
   mailbox_->bridge = this;
 }
 
-void HttpBridge::ask(Question question, std::chrono::milliseconds patience, Answer then) {
+void HttpBridge::ask(Question question, std::chrono::milliseconds timeout, Answer then) {
   if (!mailbox_->bridge || mailbox_->queued >= max_queued_) return then({});
-  const Ticket ticket{Clock::now() + patience, ++serial_};
+  const Ticket ticket{Clock::now() + timeout, ++serial_};
   pending_.emplace(ticket, std::move(then));
   alarm_.set(pending_.begin()->first.first);
   ++mailbox_->queued;

@@ -21,8 +21,8 @@ class HttpBridge {
   HttpBridge(Loop& loop, Post to_node, std::size_t max_queued);
 
   // Runs `question` on the node's loop, and then calls `then` once. Its argument is empty if the
-  // node has not answered within `patience`, if the queue is full, or after close().
-  void ask(Question question, std::chrono::milliseconds patience, Answer then);
+  // node has not answered within `timeout`, if the queue is full, or after close().
+  void ask(Question question, std::chrono::milliseconds timeout, Answer then);
   // Runs `work`, which may block, on one of libuv's threads, and then calls `then`. The caller
   // bounds the number of such calls. The loop's destructor waits for them.
   void run_blocking(std::function<void()> work, std::function<void()> then);

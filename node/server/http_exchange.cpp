@@ -22,11 +22,11 @@ void HttpExchange::run_step(const std::function<void()>& step) {
 }
 
 void HttpExchange::ask_control(ControlHandler& node, ControlRequest question,
-                               std::chrono::milliseconds patience,
+                               std::chrono::milliseconds timeout,
                                std::function<void(const ControlOutcome&)> then) {
   ask<Result<ControlReply>>([&node, question = std::move(question)](
                                 ControlAnswer answer) { node.handle(question, std::move(answer)); },
-                            patience, std::move(then));
+                            timeout, std::move(then));
 }
 
 }  // namespace syncline

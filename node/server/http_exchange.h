@@ -32,11 +32,11 @@ class HttpExchange : public std::enable_shared_from_this<HttpExchange> {
   }
 
   // Runs question(answer) on the node's loop, and then then(std::optional<T>). Nullopt means that
-  // the node has not answered within `patience`, or is stopping.
+  // the node has not answered within `timeout`, or is stopping.
   template <class T, class Question, class Then>
-  void ask(Question question, std::chrono::milliseconds patience, Then then) {
+  void ask(Question question, std::chrono::milliseconds timeout, Then then) {
     bridge_.ask(
-        std::move(question), patience,
+        std::move(question), timeout,
         [self = shared_from_this(), then = std::move(then)](std::any answer) {
           T* value = std::any_cast<T>(&answer);
           self->run_step([&] { then(value ? std::optional<T>(std::move(*value)) : std::nullopt); });
@@ -45,8 +45,7 @@ class HttpExchange : public std::enable_shared_from_this<HttpExchange> {
 
   using ControlOutcome = std::optional<Result<ControlReply>>;
   // Like ask(), for a request of the control protocol.
-  void ask_control(ControlHandler& node, ControlRequest question,
-                   std::chrono::milliseconds patience,
+  void ask_control(ControlHandler& node, ControlRequest question, std::chrono::milliseconds timeout,
                    std::function<void(const ControlOutcome&)> then);
 
   // Runs work() on a thread that may wait for the disk, and then then(its result).

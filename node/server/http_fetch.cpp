@@ -6,7 +6,7 @@
 
 namespace syncline {
 
-constexpr std::chrono::milliseconds kPatience{limits::find_patience_ms};
+constexpr std::chrono::milliseconds kFindReplyTimeout{limits::find_reply_timeout_ms};
 constexpr const char* kNginxResume = "@syncline_resume";
 constexpr unsigned kRounds = 3;            // what arrives may be a symlink to another missing file
 constexpr std::size_t kMaxFetches = 1024;  // also those that only wait for the disk
@@ -62,7 +62,7 @@ void HttpFetch::find(HttpExchange& exchange, const Wanted& wanted) {
       [this, wanted](FindAnswer answer) {
         source_.find(wanted.folder, wanted.path, std::move(answer));
       },
-      kPatience,
+      kFindReplyTimeout,
       [this, wanted, permit, &exchange](const std::optional<FoundFile>& answer) {
         const FoundFile found = answer.value_or(FoundFile{FoundFile::Where::unavailable});
         if (found.where == FoundFile::Where::nowhere) return count(missed);

@@ -183,8 +183,8 @@ struct HttpServer::Impl final : HttpListener::Site {
 
   // Asks the node, and has `write` turn the outcome into the response.
   void ask(HttpExchange& exchange, ControlRequest question,
-           void (Impl::*write)(Request, Outcome, Response), milliseconds patience = kAnswer) {
-    exchange.ask_control(node, std::move(question), patience,
+           void (Impl::*write)(Request, Outcome, Response), milliseconds timeout = kAnswer) {
+    exchange.ask_control(node, std::move(question), timeout,
                          [this, write, &exchange](Outcome reply) {
                            (this->*write)(exchange.request, reply, exchange.response);
                          });

@@ -11,7 +11,7 @@ namespace {
 #include "web_page.inc"  // kPageHtml, kPageStyle, kPageScript
 
 constexpr std::chrono::hours kTokenLifetime{12};
-constexpr std::chrono::seconds kPagePatience{30};
+constexpr std::chrono::seconds kPageTimeout{30};
 constexpr std::size_t kMaxTokens = 64, kMaxPageRequests = 16, kMaxShownBytes = 16 << 20;
 
 // A token allows only what the page does. `invite` or `folder_add` would give away the machine, and
@@ -90,7 +90,7 @@ void WebPage::ask(HttpExchange& exchange) {
   if (!page_may_ask(*question))
     return refuse_page_request(response, {Error::Code::refused, "use the command line for this"});
   if (!exchange.hold(requests_)) return http_reply_silent(response);
-  exchange.ask_control(node_, *question, kPagePatience, [&response](const auto& reply) {
+  exchange.ask_control(node_, *question, kPageTimeout, [&response](const auto& reply) {
     if (!reply) return http_reply_silent(response);
     if (!*reply) return refuse_page_request(response, reply->error());
     response.set_content(encode_reply(*reply), "application/json");
@@ -100,7 +100,7 @@ void WebPage::ask(HttpExchange& exchange) {
 void WebPage::send_conflict_side(HttpExchange& exchange) {
   if (!files_ || !exchange.hold(requests_)) return http_reply_silent(exchange.response);
   const ConflictShowRequest show{exchange.request.parameter("id").value_or("")};
-  exchange.ask_control(node_, show, kPagePatience, [this, &exchange](const auto& reply) {
+  exchange.ask_control(node_, show, kPageTimeout, [this, &exchange](const auto& reply) {
     if (!reply) return http_reply_silent(exchange.response);
     if (!*reply) return refuse_page_request(exchange.response, reply->error());
     send_side(exchange, std::get<ConflictShowReply>(**reply).conflict);
@@ -127,7 +127,7 @@ Result<Bytes> WebPage::read_side(const ConflictEntry& conflict, bool loser) {
   if (!opened) return tl::unexpected(opened.error());
   Bytes bytes(side.size, '\0');
   const auto stat = (*opened)->stat();
-  if (path != conflict.path || !stat || stat->print.size != side.size ||
+  if (path != conflict.path || !stat || stat->fingerprint.size != side.size ||
       (*opened)->read_at(0, bytes).value_or(0) != side.size)
     return fail(Error::Code::busy, "the file has just changed; try again");
   return bytes;

@@ -57,7 +57,7 @@ void fields(Io& io, T& v) {
   io("bytes_done", v.bytes_done), io("bytes_left", v.bytes_left);
 }
 
-template <class Io, json::Is<DiskRoom> T>
+template <class Io, json::Is<DiskCapacity> T>
 void fields(Io& io, T& v) {
   io("free", v.free), io("total", v.total);
 }

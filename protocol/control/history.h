@@ -78,10 +78,10 @@ struct RewindReply {
   };
   // What a server's disk has to take at most, and has free. The files that are replaced or
   // removed may free up to `replaced_bytes` more, but nothing if they are sparse or hard links.
-  struct Room {
+  struct SpaceEstimate {
     std::string server;
     std::uint64_t needed_bytes = 0, free_bytes = 0, replaced_bytes = 0;
-    bool operator==(const Room&) const = default;
+    bool operator==(const SpaceEstimate&) const = default;
   };
   std::uint64_t run = 0;
   bool done = false, dry_run = false;
@@ -95,9 +95,9 @@ struct RewindReply {
   std::string server{};
   WallTime since{};
   std::uint64_t spared = 0;
-  std::vector<Line> spared_paths{};  // the first limits::history_listed
-  std::vector<Room> room{};          // of a dry run
-  std::string path{};                // in the folder; "" for all of it
+  std::vector<Line> spared_paths{};    // the first limits::history_listed
+  std::vector<SpaceEstimate> space{};  // of a dry run
+  std::string path{};                  // in the folder; "" for all of it
   // What may not be as it was, although nothing has failed, and the first limits::history_listed.
   std::uint64_t doubted = 0;
   std::vector<Line> doubts{};

@@ -54,7 +54,7 @@ template <class Io, json::Is<RewindReply::Line> T>
 void fields(Io& io, T& v) {
   io("path", v.path, limits::path_bytes), io("what", v.what);
 }
-template <class Io, json::Is<RewindReply::Room> T>
+template <class Io, json::Is<RewindReply::SpaceEstimate> T>
 void fields(Io& io, T& v) {
   io("server", v.server), io("needed_bytes", v.needed_bytes), io("free_bytes", v.free_bytes);
   io("replaced_bytes", v.replaced_bytes);
@@ -67,7 +67,7 @@ void fields(Io& io, T& v) {
   io("changes", v.changes, limits::history_listed);
   io("failures", v.failures, limits::history_listed);
   io("folder", v.folder), io("server", v.server), io("since", v.since), io("spared", v.spared);
-  io("spared_paths", v.spared_paths, limits::history_listed), io("room", v.room, limits::members);
+  io("spared_paths", v.spared_paths, limits::history_listed), io("room", v.space, limits::members);
   io("path", v.path, limits::path_bytes);
   io("doubted", v.doubted);
   io("doubts", v.doubts, limits::history_listed);

@@ -22,7 +22,7 @@ struct Report {
   std::uint64_t problem_count = 0;
   std::vector<ProblemStatus> problems;
   std::vector<Latency> latencies;  // since its last report
-  DiskRoom disk{};
+  DiskCapacity disk{};
   WallTime sent{};  // by the sender's clock
   bool operator==(const Report&) const = default;
 };

@@ -31,10 +31,10 @@ struct Progress {
   bool operator==(const Progress&) const = default;
 };
 
-// The room on a disk, in bytes. Both are 0 if it is not known.
-struct DiskRoom {
+// The free and the total space of a disk, in bytes. Both are 0 if it is not known.
+struct DiskCapacity {
   std::uint64_t free = 0, total = 0;
-  bool operator==(const DiskRoom&) const = default;
+  bool operator==(const DiskCapacity&) const = default;
 };
 
 struct PeerStatus {
@@ -59,7 +59,7 @@ struct PeerStatus {
   Progress progress{};
   std::uint64_t problem_count = 0;
   std::vector<ProblemStatus> problems{};  // the first kMaxProblems
-  DiskRoom disk{};
+  DiskCapacity disk{};
   bool ephemeral = false;
   // It is linked, has a fully synced copy that works, and is not leaving.
   bool fully_synced = false;
@@ -202,7 +202,7 @@ struct StatusReply {
   Progress progress{};
   std::vector<MinuteStatus> minutes{};    // of the last hour, ascending, without the idle ones
   std::uint64_t median_us = 0;            // of all those minutes together
-  DiskRoom disk{};                        // of the folder with the least free space
+  DiskCapacity disk{};                    // of the folder with the least free space
   std::optional<UploadTotals> uploads{};  // only for /metrics: not part of the JSON
   bool ephemeral = false, fully_synced = false;  // as in PeerStatus
   // Ephemeral members that have vanished without a hand-over. They are not among `peers`.

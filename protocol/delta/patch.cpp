@@ -45,11 +45,11 @@ struct DeltaPatcher::Unpacker {
 };
 
 DeltaPatcher::DeltaPatcher(const DeltaHeader& expected, ReadAt base, PatchOutput output,
-                           const HashKey* key, PatchRoom room)
+                           const HashKey* key, NextBuffer next_buffer)
     : expected_(expected),
       base_(std::move(base)),
       output_(std::move(output)),
-      room_(std::move(room)) {
+      next_buffer_(std::move(next_buffer)) {
   if (key != nullptr) hasher_.emplace(*key);
 }
 DeltaPatcher::~DeltaPatcher() = default;
@@ -166,12 +166,13 @@ Status DeltaPatcher::copy(std::uint64_t offset, std::uint64_t bytes) {
   if (offset > expected_.base_bytes || bytes > expected_.base_bytes - offset)
     return malformed("copy from outside the base");
   base_at_ = offset + bytes;
-  if (!room_) buffer_.resize(limits::range_bytes);
+  if (!next_buffer_) buffer_.resize(limits::range_bytes);
   while (bytes > 0) {
-    const std::span<char> room = room_ ? room_() : std::span<char>(buffer_);
-    const auto part = static_cast<std::size_t>(std::min<std::uint64_t>(bytes, room.size()));
-    if (const Status status = read_exactly(base_, offset, room.first(part)); !status) return status;
-    if (const Status status = put({room.data(), part}); !status) return status;
+    const std::span<char> next_buffer = next_buffer_ ? next_buffer_() : std::span<char>(buffer_);
+    const auto part = static_cast<std::size_t>(std::min<std::uint64_t>(bytes, next_buffer.size()));
+    if (const Status status = read_exactly(base_, offset, next_buffer.first(part)); !status)
+      return status;
+    if (const Status status = put({next_buffer.data(), part}); !status) return status;
     offset += part;
     bytes -= part;
   }

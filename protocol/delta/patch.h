@@ -14,7 +14,7 @@ namespace syncline {
 using PatchOutput = std::function<Status(BytesView piece)>;
 // Returns a buffer of at least one byte for the next read from the base. The buffer must stay valid
 // until the output has received it.
-using PatchRoom = std::function<std::span<char>()>;
+using NextBuffer = std::function<std::span<char>()>;
 
 // Applies a delta piece by piece. The delta is untrusted: every length and offset is checked, and
 // the output never exceeds the announced size. The output is valid only after finish() has
@@ -25,7 +25,7 @@ class DeltaPatcher {
   // invalid. `key` makes finish() check the target's hash; without it the caller must (it may be
   // hashing anyway, in a SignatureBuilder). The key must outlive the patcher.
   DeltaPatcher(const DeltaHeader& expected, ReadAt base, PatchOutput output, const HashKey* key,
-               PatchRoom room = nullptr);
+               NextBuffer next_buffer = nullptr);
   ~DeltaPatcher();
 
   // Consumes the next piece. Fails with Error::invalid for a malformed delta, Error::busy for a
@@ -50,7 +50,7 @@ class DeltaPatcher {
   const DeltaHeader expected_;
   const ReadAt base_;
   const PatchOutput output_;
-  const PatchRoom room_;
+  const NextBuffer next_buffer_;
   std::optional<ContentHasher> hasher_;
   State state_ = State::header;
   Bytes held_;               // an incomplete header, operation or compressed chunk

@@ -121,7 +121,7 @@ Metadata AttributeMapper::synced_of(const Xattrs& all) const {
 }
 
 Result<DiskState> AttributeMapper::read(const FileStat& stat, File* file, std::string& problem) {
-  DiskState state{content_of(stat), stat.print, local_attributes(stat)};
+  DiskState state{content_of(stat), stat.fingerprint, local_attributes(stat)};
   const auto all = file ? file->extended_attributes() : Xattrs{};
   if (!all) return tl::unexpected(all.error());
   if (!traits.acls && !all->empty() && all->contains(kAclXattr)) {

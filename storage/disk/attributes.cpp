@@ -7,11 +7,11 @@ namespace syncline {
 Content content_of(const FileStat& stat, const Hash128& hash, std::string target) {
   Content content{.hash = hash,
                   .mode = stat.mode,
-                  .mtime_ns = stat.print.mtime_ns,
+                  .mtime_ns = stat.fingerprint.mtime_ns,
                   .target = std::move(target)};
   if (stat.type == FileType::file) {
     content.kind = Kind::file;
-    content.size = stat.print.size;
+    content.size = stat.fingerprint.size;
   }
   if (stat.type == FileType::directory) content.kind = Kind::directory;
   if (stat.type == FileType::symlink) content.kind = Kind::symlink;

@@ -25,7 +25,7 @@ static Result<std::int64_t> probe_with_file(FileSystem& fs, const std::string& p
   });
   if (!stat) return tl::unexpected(stat.error());
   if (stat->mode != kUnusualMode) return refuse("keeps no modes");
-  const std::int64_t grain_ns = kOnEveryStepNs - stat->print.mtime_ns;
+  const std::int64_t grain_ns = kOnEveryStepNs - stat->fingerprint.mtime_ns;
   if (grain_ns < 1 || grain_ns > kCoarsestNs) return refuse("keeps no modification times");
   return grain_ns;
 }

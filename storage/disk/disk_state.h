@@ -49,7 +49,7 @@ struct LocalAttributes {
 // What was at a path when it was last observed. Kind::deleted means that nothing was there.
 struct DiskState {
   Content content;
-  Fingerprint print;
+  Fingerprint fingerprint;
   std::optional<LocalAttributes> local{};  // nullopt if not known
   bool operator==(const DiskState&) const = default;
   bool present() const { return content.kind != Kind::deleted; }

@@ -95,11 +95,11 @@ FileStat to_file_stat(const struct stat& raw) {
   if (S_ISREG(raw.st_mode)) out.type = FileType::file;
   if (S_ISDIR(raw.st_mode)) out.type = FileType::directory;
   if (S_ISLNK(raw.st_mode)) out.type = FileType::symlink;
-  out.print.inode = raw.st_ino;
-  out.print.size = static_cast<std::uint64_t>(raw.st_size);
-  out.print.mtime_ns = epoch_ns(raw.st_mtim);
-  out.print.ctime_ns = epoch_ns(raw.st_ctim);
-  out.print.trust = Fingerprint::Trust::exact;
+  out.fingerprint.inode = raw.st_ino;
+  out.fingerprint.size = static_cast<std::uint64_t>(raw.st_size);
+  out.fingerprint.mtime_ns = epoch_ns(raw.st_mtim);
+  out.fingerprint.ctime_ns = epoch_ns(raw.st_ctim);
+  out.fingerprint.trust = Fingerprint::Trust::exact;
   out.mode = raw.st_mode & 07777;
   out.uid = raw.st_uid;
   out.gid = raw.st_gid;
@@ -198,11 +198,11 @@ class PosixFile : public File {
   Status write_hole(std::uint64_t offset, std::size_t size) override {
     const auto before = stat();
     if (!before) return tl::unexpected(before.error());
-    if (offset < before->print.size &&
+    if (offset < before->fingerprint.size &&
         ::fallocate(fd_.get(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
                     static_cast<off_t>(offset), static_cast<off_t>(size)) != 0)
       return File::write_hole(offset, size);
-    return offset + size > before->print.size ? truncate(offset + size) : Status{};
+    return offset + size > before->fingerprint.size ? truncate(offset + size) : Status{};
   }
 
   Status truncate(std::uint64_t size) override {
@@ -230,8 +230,8 @@ class PosixFile : public File {
     if (mode && ::fchmod(fd_.get(), static_cast<mode_t>(*mode)) != 0) {
       return os_error(errno, "set the mode of", path_);
     }
-    if (mtime_ns &&
-        !(is_out_of_range(*mtime_ns) && stat().value_or(FileStat{}).print.mtime_ns == *mtime_ns)) {
+    if (mtime_ns && !(is_out_of_range(*mtime_ns) &&
+                      stat().value_or(FileStat{}).fingerprint.mtime_ns == *mtime_ns)) {
       // Sets atime as well: inotify reports a change of mtime alone as a write.
       const timespec times[2] = {{0, UTIME_NOW}, to_timespec(*mtime_ns)};
       if (::futimens(fd_.get(), times) != 0) return os_error(errno, "set the time of", path_);

@@ -21,7 +21,7 @@ enum class FileType : std::uint8_t { file, directory, symlink, other };
 
 struct FileStat {
   FileType type = FileType::other;
-  Fingerprint print;
+  Fingerprint fingerprint;
   std::uint32_t mode = 0;  // permission bits (07777)
   std::uint32_t uid = 0, gid = 0;
   std::uint32_t links = 1;
@@ -148,7 +148,7 @@ class FileSystem {
   virtual std::string mount_id() { return {}; }
   // On the disk of the node's home, a margin is left to the index. Fails with Error::full if a new
   // file of this size would take from that margin. The next two functions do not count it.
-  virtual Status check_room(std::uint64_t /*bytes*/) { return {}; }
+  virtual Status check_free_space(std::uint64_t /*bytes*/) { return {}; }
   virtual Result<std::uint64_t> free_bytes() = 0;
   // Where the size of the disk is unknown, the free space stands in.
   virtual Result<DiskUsage> usage() {

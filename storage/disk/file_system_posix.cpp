@@ -87,7 +87,7 @@ class PosixFileSystem : public FileSystem {
   Status clone(std::string_view from, std::string_view to) override;
   Status sync_all() override;
   std::string mount_id() override;
-  Status check_room(std::uint64_t bytes) override;
+  Status check_free_space(std::uint64_t bytes) override;
   Result<std::uint64_t> free_bytes() override;
   Result<DiskUsage> usage() override;
   Status check_root() override;
@@ -146,7 +146,8 @@ Status PosixFileSystem::probe() {
     return tl::unexpected(grain_ns.error());
   constexpr std::int64_t kSecondNs = 1'000'000'000;
   const auto root = stat("");
-  time_grain_ns_ = grain_ns.value_or(root && root->print.ctime_ns % kSecondNs == 0 ? kSecondNs : 1);
+  time_grain_ns_ =
+      grain_ns.value_or(root && root->fingerprint.ctime_ns % kSecondNs == 0 ? kSecondNs : 1);
   return {};
 }
 
@@ -262,7 +263,7 @@ Result<Fd> PosixFileSystem::open_for_reading(std::string_view path) {
   // The application may have removed its link between open() and fstat().
   const auto named = stat(path);
   if (!named) return tl::unexpected(named.error());
-  if (named->links == 1 && named->print == posix::to_file_stat(raw).print) return fd;
+  if (named->links == 1 && named->fingerprint == posix::to_file_stat(raw).fingerprint) return fd;
   return fail(Error::Code::busy, fmt::format("'{}' changed while it was opened", path));
 }
 
@@ -270,7 +271,8 @@ posix::Tracking PosixFileSystem::tracking(std::string_view path) {
   if (is_own_path(path)) return {};
   auto find_name = [this, file = std::string(path)] {
     const auto parent = stat(parent_path(file));
-    return WriteTracker::Name{parent ? parent->print.inode : 0, file.substr(file.rfind('/') + 1)};
+    return WriteTracker::Name{parent ? parent->fingerprint.inode : 0,
+                              file.substr(file.rfind('/') + 1)};
   };
   const std::lock_guard lock(mutex_);
   return {tracker_.lock(), std::move(find_name)};
@@ -435,7 +437,8 @@ Status PosixFileSystem::set_attributes(std::string_view path, std::optional<std:
   if (mode && !change_mode(fd->get(), static_cast<mode_t>(*mode)))
     return os_error(errno, "set the mode of", path);
   if (!mtime_ns) return {};
-  if (posix::is_out_of_range(*mtime_ns) && posix::to_file_stat(raw).print.mtime_ns == *mtime_ns)
+  if (posix::is_out_of_range(*mtime_ns) &&
+      posix::to_file_stat(raw).fingerprint.mtime_ns == *mtime_ns)
     return {};
   const timespec times[2] = {{0, UTIME_OMIT}, posix::to_timespec(*mtime_ns)};
   if (::utimensat(fd->get(), "", times, AT_EMPTY_PATH) == 0) return {};
@@ -493,7 +496,7 @@ std::string PosixFileSystem::mount_id() {
   return {};
 }
 
-Status PosixFileSystem::check_room(std::uint64_t bytes) {
+Status PosixFileSystem::check_free_space(std::uint64_t bytes) {
   if (!has_index_) return {};
   const auto disk = usage();
   const Footprint need = Footprint::of_file(std::max<std::uint64_t>(bytes, 1));

@@ -100,7 +100,7 @@ class ReopenedFile final : public HandleFile {
   std::optional<bool> guard(Purpose purpose) override {
     lease_.reset();
     const auto file = reopen(kExcludeWriters);
-    guarded_ = latest_.print;
+    guarded_ = latest_.fingerprint;
     just_probed_ = file && purpose == Purpose::read;
     lease_broken_ = false;
     if (file && purpose == Purpose::read && (*file)->has_oplock()) lease_ = *file;
@@ -113,8 +113,9 @@ class ReopenedFile final : public HandleFile {
     return !just_probed_;
   }
   bool guard_broken() override {
-    return lease_broken_ || open_for_writing() != false || latest_.print.size != guarded_.size ||
-           latest_.print.mtime_ns != guarded_.mtime_ns;
+    return lease_broken_ || open_for_writing() != false ||
+           latest_.fingerprint.size != guarded_.size ||
+           latest_.fingerprint.mtime_ns != guarded_.mtime_ns;
   }
 
  private:
@@ -142,7 +143,7 @@ class ReopenedFile final : public HandleFile {
       auto file = paths_->reopen(name, mode);
       const auto stat = file ? file->stat() : tl::unexpected(file.error());
       if (!stat && stat.error().code != Error::Code::not_found) return tl::unexpected(stat.error());
-      if (!stat || stat->print.inode != latest_.print.inode) continue;
+      if (!stat || stat->fingerprint.inode != latest_.fingerprint.inode) continue;
       latest_ = *stat;
       return std::make_shared<NtFile>(*std::move(file));
     }

@@ -4,7 +4,7 @@
 
 namespace syncline {
 
-// Room on a disk. A disk is full when either part runs out. Differences stop at zero.
+// An amount of disk space. A disk is full when either part runs out. Differences stop at zero.
 struct Footprint {
   static constexpr std::uint64_t kBlockBytes = 4096;
   // Stands for the inodes of a disk that makes them as needed.
@@ -17,7 +17,7 @@ struct Footprint {
     return {(size + kBlockBytes - 1) / kBlockBytes * kBlockBytes, 1};
   }
   bool empty() const { return bytes == 0 && inodes == 0; }
-  bool fits(const Footprint& room) const { return bytes <= room.bytes && inodes <= room.inodes; }
+  bool fits(const Footprint& space) const { return bytes <= space.bytes && inodes <= space.inodes; }
   Footprint percent(std::uint64_t share) const {
     return {bytes / 100 * share, inodes * share / 100};
   }

@@ -29,11 +29,12 @@ DWORD control_junction(const NtFile& directory, DWORD code, JunctionData data = 
 
 DWORD make_junction(const NtFile& directory, const NtFile& target) {
   JunctionData data;
-  constexpr DWORD room = std::size(data.text) - 1;
-  const DWORD units = ::GetFinalPathNameByHandleW(target.get(), data.text, room, VOLUME_NAME_NT);
+  constexpr DWORD capacity = std::size(data.text) - 1;
+  const DWORD units =
+      ::GetFinalPathNameByHandleW(target.get(), data.text, capacity, VOLUME_NAME_NT);
   if (units == 0 && is_wine()) return ERROR_NOT_SUPPORTED;  // its drive Z: has no device
   if (units == 0) return ::GetLastError();
-  if (units >= room) return ERROR_FILENAME_EXCED_RANGE;
+  if (units >= capacity) return ERROR_FILENAME_EXCED_RANGE;
   data.target_bytes = static_cast<USHORT>(units * sizeof(wchar_t));
   data.label_at = static_cast<USHORT>(data.target_bytes + sizeof(wchar_t));
   data.data_bytes = static_cast<USHORT>(offsetof(JunctionData, text) - kJunctionHeaderBytes +

@@ -163,9 +163,9 @@ Result<FileStat> NtFile::stat() const {
   if (!NT_SUCCESS(status)) return nt_error(status, "look at", path_);
   FileStat out;
   out.type = type_of(basic.FileAttributes, tag.ReparseTag);
-  out.print = {id, static_cast<std::uint64_t>(standard.EndOfFile.QuadPart),
-               to_unix_ns(basic.LastWriteTime.QuadPart), to_unix_ns(basic.ChangeTime.QuadPart),
-               Fingerprint::Trust::exact};
+  out.fingerprint = {id, static_cast<std::uint64_t>(standard.EndOfFile.QuadPart),
+                     to_unix_ns(basic.LastWriteTime.QuadPart),
+                     to_unix_ns(basic.ChangeTime.QuadPart), Fingerprint::Trust::exact};
   out.mode = out.type == FileType::directory ? 0755 : 0644;
   out.links = standard.NumberOfLinks;
   return out;

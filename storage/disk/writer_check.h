@@ -44,7 +44,7 @@ class WriterCheck {
   Tracking tracking_;
   std::optional<WriteTracker::Name> name_;
   std::uint64_t last_write_ = 0;  // Activity::last_write at the time of guard().
-  Fingerprint print_;             // At the time of guard(Purpose::change).
+  Fingerprint fingerprint_;       // At the time of guard(Purpose::change).
 };
 
 }  // namespace syncline::posix

@@ -46,11 +46,11 @@ void wait_for_running_write(int fd) {
   if (SteadyClock::now() - began > uncontended) std::this_thread::sleep_for(kEventPoll);
 }
 
-Fingerprint print_without_ctime(int fd) {
+Fingerprint fingerprint_without_ctime(int fd) {
   struct stat raw {};
   if (::fstat(fd, &raw) != 0) return {};
   raw.st_ctim = {};
-  return to_file_stat(raw).print;
+  return to_file_stat(raw).fingerprint;
 }
 
 bool is_complete(const WriteTracker::Activity& seen) {
@@ -70,7 +70,7 @@ std::optional<WriterCheck::Activity> WriterCheck::activity() {
 std::optional<bool> WriterCheck::guard(File::Purpose purpose) {
   if (purpose == File::Purpose::change) {
     if (!may_lease(fd_)) return std::nullopt;
-    print_ = print_without_ctime(fd_);
+    fingerprint_ = fingerprint_without_ctime(fd_);
   }
   const auto seen = activity();
   if (!seen) return probe_with_lease(fd_);
@@ -108,7 +108,7 @@ bool WriterCheck::guard_broken() {
   // a writer has written nothing so far, RetiredFiles keeps what it writes later.
   const auto seen = activity();
   if (!(seen && is_hot(*seen)) && probe_with_lease(fd_).value_or(false)) return true;
-  return print_without_ctime(fd_) != print_;
+  return fingerprint_without_ctime(fd_) != fingerprint_;
 }
 
 }  // namespace syncline::posix

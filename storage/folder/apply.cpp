@@ -26,7 +26,8 @@ bool is_as_expected(const FileStat& stat, const DiskState& expect, bool moved) {
   // A directory's times change with every entry, and a recreated directory is as good as the old
   // one.
   if (expect.content.kind == Kind::directory) return true;
-  return moved ? expect.print.same_but_for_ctime(stat.print) : expect.print.fits(stat.print);
+  return moved ? expect.fingerprint.same_but_for_ctime(stat.fingerprint)
+               : expect.fingerprint.fits(stat.fingerprint);
 }
 
 void PathWriter::set(Outcome outcome, std::string problem) {
@@ -146,7 +147,7 @@ Status PathWriter::make_parent(const std::string& directory) {
     return f_.fs.make_directory(directory, content.mode);
   const std::string at = names::building(f_.staging.next_number());
   Status done =
-      f_.fs.check_room(0).and_then([&] { return f_.fs.make_directory(at, content.mode); });
+      f_.fs.check_free_space(0).and_then([&] { return f_.fs.make_directory(at, content.mode); });
   if (!done) return done;
   const AttributePlan plan{f_.owner_in(parent_path(directory)), content.mode};
   done = set_metadata(at, Kind::directory, plan).and_then([&](const LocalAttributes& local) {
@@ -157,7 +158,9 @@ Status PathWriter::make_parent(const std::string& directory) {
   return done;
 }
 
-bool hides_a_write(const Fingerprint& print) { return print.mtime_ns == print.ctime_ns; }
+bool hides_a_write(const Fingerprint& fingerprint) {
+  return fingerprint.mtime_ns == fingerprint.ctime_ns;
+}
 
 // If the directory has gone already, the next look finds that.
 void PathWriter::set_narrow_mode() {
@@ -182,12 +185,13 @@ void PathWriter::record_applied(Built& built) {
   // An application may have changed the entry already. A racy fingerprint then forces another look.
   const auto stat = f_.fs.stat(r_.path);
   const bool is_directory = r_.content.kind == Kind::directory;
-  const bool is_ours = stat && (is_directory || stat->print.inode == built.print.inode);
+  const bool is_ours = stat && (is_directory || stat->fingerprint.inode == built.fingerprint.inode);
   // Inode numbers are reused at once, so size and mtime are compared too.
-  const bool touched = !is_ours || stat->print.size != built.print.size ||
-                       stat->print.mtime_ns != built.print.mtime_ns;
-  out_.disk.print = touched ? built.print : stat->print;
-  if (touched || (!is_directory && hides_a_write(stat->print))) out_.disk.print.make_racy();
+  const bool touched = !is_ours || stat->fingerprint.size != built.fingerprint.size ||
+                       stat->fingerprint.mtime_ns != built.fingerprint.mtime_ns;
+  out_.disk.fingerprint = touched ? built.fingerprint : stat->fingerprint;
+  if (touched || (!is_directory && hides_a_write(stat->fingerprint)))
+    out_.disk.fingerprint.make_racy();
 }
 
 void PathWriter::apply_present() {
@@ -260,9 +264,9 @@ bool PathWriter::guard(Current& current) {
   if (!stat) return give_up(stat.error());
   if (!is_as_expected(*stat, r_.expect, false)) return give_up(Outcome::changed);
   // The mtime was in the future and is the current tick now. A write would not change it, so wait.
-  const std::int64_t tick = f_.fs.stamp_tick_ns(), mtime = stat->print.mtime_ns;
+  const std::int64_t tick = f_.fs.stamp_tick_ns(), mtime = stat->fingerprint.mtime_ns;
   if (RULE(current_mtime_is_waited_out,
-           mtime - stat->print.ctime_ns >= tick && std::abs(f_.fs.now_ns() - mtime) < tick))
+           mtime - stat->fingerprint.ctime_ns >= tick && std::abs(f_.fs.now_ns() - mtime) < tick))
     return give_up(Outcome::busy, "it is being changed right now; trying again");
   return true;
 }
@@ -282,7 +286,7 @@ void PathWriter::remove_directory() {
 // down.
 static bool is_as_set(const FileStat& after, const DiskState& set) {
   constexpr std::int64_t coarse_ns = 2'000'000'000;
-  const std::int64_t less_ns = set.content.mtime_ns - after.print.mtime_ns;
+  const std::int64_t less_ns = set.content.mtime_ns - after.fingerprint.mtime_ns;
   return less_ns >= 0 && less_ns < coarse_ns && has_attributes(after, set);
 }
 
@@ -319,7 +323,7 @@ Result<LocalAttributes> PathWriter::change_directory_metadata(const FileStat& st
   const auto directory = f_.fs.open_directory(r_.path);
   const auto opened = directory ? (*directory)->stat() : tl::unexpected(directory.error());
   if (!opened) return tl::unexpected(opened.error());
-  if (opened->print.inode != stat.print.inode)
+  if (opened->fingerprint.inode != stat.fingerprint.inode)
     return fail(Error::Code::not_found, "an application has swapped the directory");
   return change_metadata(**directory, *opened);
 }
@@ -351,18 +355,18 @@ void PathWriter::change_attributes() {
   if (!changed && changed.error().code == Error::Code::not_found) return set(Outcome::changed);
   if (!changed) return fail_with(changed.error());
   const auto after = f_.fs.stat(r_.path);
-  out_.disk = {r_.content, after ? after->print : Fingerprint{}, *local};
+  out_.disk = {r_.content, after ? after->fingerprint : Fingerprint{}, *local};
   // If an application has replaced the entry, the path needs a new look.
-  if (after && after->print.inode != stat->print.inode) {
-    out_.disk.print = stat->print;
-    out_.disk.print.make_racy();
+  if (after && after->fingerprint.inode != stat->fingerprint.inode) {
+    out_.disk.fingerprint = stat->fingerprint;
+    out_.disk.fingerprint.make_racy();
   }
   // An application's new symlink may have reused the inode number.
   if (RULE(replaced_entry_is_noticed,
-           !is_directory &&
-               (out_.disk.print.mtime_ns != f_.attributes.traits.rounded(r_.content.mtime_ns) ||
-                f_.fs.read_link(r_.path).value_or("") != r_.content.target)))
-    out_.disk.print.make_racy();
+           !is_directory && (out_.disk.fingerprint.mtime_ns !=
+                                 f_.attributes.traits.rounded(r_.content.mtime_ns) ||
+                             f_.fs.read_link(r_.path).value_or("") != r_.content.target)))
+    out_.disk.fingerprint.make_racy();
   set(Outcome::applied);
 }
 
@@ -397,14 +401,14 @@ void PathWriter::change_file_attributes() {
   if (!changed) return fail_with(changed.error());
   const auto after = current.file->stat();
   set(Outcome::applied);
-  out_.disk = {r_.content, after ? after->print : current.stat.print, *local};
+  out_.disk = {r_.content, after ? after->fingerprint : current.stat.fingerprint, *local};
   // The new mtime hides a write that came just before it. Then the next look must read the file.
   const bool may_be_written = !current.guarded || current.file->written_since_guard();
-  if (may_be_written) out_.disk.print.size = r_.content.size;
-  if (RULE(write_during_chmod_is_noticed, may_be_written || !r_.expect.print.is_exact() || !after ||
-                                              !is_as_set(*after, out_.disk) ||
-                                              hides_a_write(after->print)))
-    out_.disk.print.make_racy();
+  if (may_be_written) out_.disk.fingerprint.size = r_.content.size;
+  if (RULE(write_during_chmod_is_noticed, may_be_written || !r_.expect.fingerprint.is_exact() ||
+                                              !after || !is_as_set(*after, out_.disk) ||
+                                              hides_a_write(after->fingerprint)))
+    out_.disk.fingerprint.make_racy();
 }
 
 ApplyResult Folder::apply(const ApplyRequest& request) {

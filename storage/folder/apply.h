@@ -45,7 +45,7 @@ class PathWriter {
   struct Built {
     std::string at;
     std::unique_ptr<File> file;  // open until the file is complete
-    Fingerprint print;
+    Fingerprint fingerprint;
     std::optional<LocalAttributes> local;
     bool was_staged = false;  // if unused, returns to its staged name
     bool was_taken = false;   // if unused, returns to its old path
@@ -103,12 +103,12 @@ class PathWriter {
   void dispose_of_file(const std::string& at, const FileStat& came, const Current& current);
   Content displaced_content(const FileStat& stat, File* file, const Hash128& hash,
                             std::string target = {});
-  Fingerprint print_after_move(const std::string& at, const FileStat& came);
+  Fingerprint fingerprint_after_move(const std::string& at, const FileStat& came);
   void dispose_of_displaced_file(const std::string& at, const Current& current);
   void dispose_of_symlink(const std::string& at, const FileStat& came, bool expected, Built* built);
   bool put_back(const std::string& at, Built* built);
   bool exchange_back(const std::string& at, Built& built);
-  void retire(std::string at, const Hash128& known, const Fingerprint& print, bool unguarded,
+  void retire(std::string at, const Hash128& known, const Fingerprint& fingerprint, bool unguarded,
               bool keep = false);
   std::string swap_name(std::uint64_t new_inode);
 
@@ -128,6 +128,6 @@ class PathWriter {
 // Returns whether `stat` matches the index. With `moved`, ignores ctime, which a rename changes.
 bool is_as_expected(const FileStat& stat, const DiskState& expect, bool moved);
 // True if another write in the same clock tick would leave these timestamps unchanged.
-bool hides_a_write(const Fingerprint& print);
+bool hides_a_write(const Fingerprint& fingerprint);
 
 }  // namespace syncline

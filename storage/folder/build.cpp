@@ -37,8 +37,8 @@ bool PathWriter::build(Built& built, const std::optional<Folder::Impl::Owner>& o
   const bool is_on_disk = r_.moved() || (r_.content.kind == Kind::file &&
                                          std::holds_alternative<FromStaging>(r_.source) &&
                                          !same_data(r_.content, r_.expect.content));
-  if (const Status room = is_on_disk ? Status{} : f_.fs.check_room(r_.content.size); !room)
-    return give_up(room.error());
+  if (const Status space = is_on_disk ? Status{} : f_.fs.check_free_space(r_.content.size); !space)
+    return give_up(space.error());
   bool done = false;
   if (r_.content.kind == Kind::file) {
     done = build_file(built) && finish_file(built, *plan);
@@ -143,8 +143,8 @@ bool PathWriter::finish_file(Built& built, const AttributePlan& plan) {
   }
   if (stat && built.was_taken) stat = built.file->stat();
   if (!stat) return give_up(stat.error());
-  if (stat->print.size != r_.content.size) return give_up(Outcome::no_content);
-  built.print = stat->print;
+  if (stat->fingerprint.size != r_.content.size) return give_up(Outcome::no_content);
+  built.fingerprint = stat->fingerprint;
   if (built.was_taken && built.file->guard_broken()) return give_up(Outcome::no_content);
   // Close the file in staging. In the tree, the watcher would take the close for an application's
   // write.
@@ -163,7 +163,7 @@ bool PathWriter::finish_other(Built& built, const AttributePlan& plan) {
   if (!done) return give_up(done.error());
   const auto stat = f_.fs.stat(built.at);
   if (!stat) return give_up(stat.error());
-  built.print = stat->print;
+  built.fingerprint = stat->fingerprint;
   built.local = {local->mode, stat->uid, stat->gid, local->acls, local->xattrs};
   return true;
 }

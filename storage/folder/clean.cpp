@@ -39,7 +39,7 @@ class Cleaner {
   void merge_into(const std::string& from, const std::string& to);
   void keep_displaced(const std::string& at, const std::string& path);
   static bool is_new(const Entry& e) {
-    return e.found.what == What::swap && e.stat.print.inode == e.found.swap.new_inode;
+    return e.found.what == What::swap && e.stat.fingerprint.inode == e.found.swap.new_inode;
   }
 
   Folder::Impl& f_;
@@ -135,7 +135,7 @@ bool Cleaner::put_back(const Entry& entry) {
   const auto visible = f_.fs.stat(swap.path);
   if (!visible && visible.error().code != Error::Code::not_found) return false;
   // An application has replaced the path, or removed its parent, without seeing these files.
-  const bool is_replaced = !visible || visible->print.inode != swap.new_inode;
+  const bool is_replaced = !visible || visible->fingerprint.inode != swap.new_inode;
   const auto since = !is_replaced && visible->type == FileType::directory
                          ? f_.fs.list(swap.path)
                          : std::vector<DirectoryItem>{};
@@ -169,8 +169,8 @@ void Cleaner::keep_displaced(const std::string& at, const std::string& path) {
   const auto file = stat && stat->type == FileType::file
                         ? f_.fs.open(at)
                         : fail(Error::Code::unsupported, "no file");
-  const auto hashed =
-      file ? hash_untrusted(f_.fs, **file, stat->print.size, f_.key) : tl::unexpected(file.error());
+  const auto hashed = file ? hash_untrusted(f_.fs, **file, stat->fingerprint.size, f_.key)
+                           : tl::unexpected(file.error());
   if (!hashed) return;
   const OrphanedWrite orphan{path, {}, {}, f_.retired.describe(**file, *stat, hashed->hash)};
   if (f_.retired.keep_orphan(at, orphan, stat->links)) f_.retired.report(orphan);

@@ -9,13 +9,13 @@ namespace syncline {
 
 namespace names = folder_names;
 
-void PathWriter::retire(std::string at, const Hash128& known, const Fingerprint& print,
+void PathWriter::retire(std::string at, const Hash128& known, const Fingerprint& fingerprint,
                         bool unguarded, bool keep) {
   // Either version may be the visible one.
   const Hash128& by = known == r_.content.hash ? r_.expect.content.hash : r_.content.hash;
   const bool to_history = r_.keep == Keep::in_history && known == r_.expect.content.hash &&
                           at.starts_with(names::kStaging);
-  f_.retired.add({std::move(at), r_.path, known, by, print, keep, 0, unguarded, to_history});
+  f_.retired.add({std::move(at), r_.path, known, by, fingerprint, keep, 0, unguarded, to_history});
 }
 
 void PathWriter::dispose(const std::string& at, const FileStat& came, bool expected,
@@ -75,7 +75,7 @@ void PathWriter::dispose_of_file(const std::string& at, const FileStat& came,
   if (r_.keep == Keep::for_conflict && !r_.undoable && came.links == 1 && !unguarded &&
       !current.file->guard_broken() && has_no_writer()) {
     if (move_to_versions(f_.fs, at, hash))
-      return retire(version, hash, print_after_move(version, came), false);
+      return retire(version, hash, fingerprint_after_move(version, came), false);
     unfiled = true;
   } else if (r_.keep == Keep::for_conflict && !f_.fs.stat(version)) {
     // An application may still write to this inode, or an undo may need it. So it is copied.
@@ -88,7 +88,7 @@ void PathWriter::dispose_of_file(const std::string& at, const FileStat& came,
   if (came.links > 1 && (r_.keep != Keep::in_history || f_.history.copy_in(hash, at))) {
     (void)f_.fs.remove_file(at);
   } else {
-    retire(at, hash, came.print, unguarded, unfiled);
+    retire(at, hash, came.fingerprint, unguarded, unfiled);
   }
 }
 
@@ -103,10 +103,10 @@ Content PathWriter::displaced_content(const FileStat& stat, File* file, const Ha
 }
 
 // Renaming changes ctime. Any other change since it came out makes the fingerprint worthless.
-Fingerprint PathWriter::print_after_move(const std::string& at, const FileStat& came) {
+Fingerprint PathWriter::fingerprint_after_move(const std::string& at, const FileStat& came) {
   const auto stat = f_.fs.stat(at);
   if (!stat) return {};
-  return came.print.same_but_for_ctime(stat->print) ? stat->print : Fingerprint{};
+  return came.fingerprint.same_but_for_ctime(stat->fingerprint) ? stat->fingerprint : Fingerprint{};
 }
 
 // An application wrote, or renamed a file over, between the last look and the exchange.
@@ -116,9 +116,9 @@ void PathWriter::dispose_of_displaced_file(const std::string& at, const Current&
   const auto stat = file ? (*file)->stat() : tl::unexpected(file.error());
   if (!stat || writer)
     return retire(at, r_.expect.content.hash, {}, !current.guarded, r_.keep == Keep::for_conflict);
-  const auto hashed = hash_untrusted(f_.fs, **file, stat->print.size, f_.key);
+  const auto hashed = hash_untrusted(f_.fs, **file, stat->fingerprint.size, f_.key);
   const auto after = (*file)->stat();
-  const bool stable = hashed && after && after->print == stat->print;
+  const bool stable = hashed && after && after->fingerprint == stat->fingerprint;
   const Hash128 hash = stable ? hashed->hash : Hash128{};
   // The file is the expected one after all: the earlier check had an I/O error.
   if (stable && is_as_expected(*stat, r_.expect, true) && hash == r_.expect.content.hash)
@@ -130,9 +130,9 @@ void PathWriter::dispose_of_displaced_file(const std::string& at, const Current&
     return retire(at, r_.expect.content.hash, {}, !current.guarded, r_.keep == Keep::for_conflict);
   }
   const std::string version = names::version(hash);
-  const Fingerprint print = print_after_move(version, *stat);
-  out_.displaced = DiskState{std::move(content), print};
-  retire(version, hash, print, !current.guarded);
+  const Fingerprint fingerprint = fingerprint_after_move(version, *stat);
+  out_.displaced = DiskState{std::move(content), fingerprint};
+  retire(version, hash, fingerprint, !current.guarded);
 }
 
 }  // namespace syncline

@@ -15,7 +15,7 @@ constexpr std::int64_t kSealAheadNs = 366 * 86'400'000'000'000;
 
 void HistoryFiles::make_reserve() {
   const auto is_there = [this] {
-    return fs_.stat(kReserve).value_or(FileStat{}).print.size == kReserveBytes;
+    return fs_.stat(kReserve).value_or(FileStat{}).fingerprint.size == kReserveBytes;
   };
   if (!is_there() && fs_.free_bytes().value_or(0) > 4 * kReserveBytes) {
     (void)fs_.make_directory(folder_names::kHistory, 0700);
@@ -25,7 +25,7 @@ void HistoryFiles::make_reserve() {
   has_reserve_ = is_there();
 }
 
-// Makes all directories at once, before anything else takes the room.
+// Makes all directories at once, before anything else takes the space.
 void HistoryFiles::spend_reserve() {
   (void)fs_.remove_file(kReserve);
   for (unsigned first_byte = 0; first_byte <= UINT8_MAX; ++first_byte)
@@ -64,7 +64,8 @@ void HistoryFiles::seal(File& file) {
 }
 
 bool HistoryFiles::is_sealed(const FileStat& stat) {
-  return stat.mode == kSealedMode && stat.print.mtime_ns > stat.print.ctime_ns + kSealAheadNs / 2;
+  return stat.mode == kSealedMode &&
+         stat.fingerprint.mtime_ns > stat.fingerprint.ctime_ns + kSealAheadNs / 2;
 }
 
 Status HistoryFiles::take(const Hash128& hash, const std::string& at, File& file,
@@ -72,7 +73,7 @@ Status HistoryFiles::take(const Hash128& hash, const std::string& at, File& file
   const std::vector<std::string> wanted = places(hash);
   if (std::ranges::find(wanted, at) == wanted.end()) return fs_.remove_file(at);
   if (links <= 1) seal(file);
-  // Without room for a copy, the file itself is better than nothing.
+  // Without space for a copy, the file itself is better than nothing.
   const Status kept = links > 1 && copy_in(hash, at) ? fs_.remove_file(at) : move_in(hash, at);
   if (!kept) return kept;
   if (!forget(hash, at)) (void)fs_.remove_file(folder_names::past(hash));
@@ -125,7 +126,7 @@ std::vector<std::string> HistoryFiles::places(const Hash128& hash) const {
 bool HistoryFiles::has(const Hash128& hash, std::uint64_t size) const {
   const auto is_at = [&](const std::string& path) {
     const auto stat = fs_.stat(path);
-    return stat && stat->print.size == size;
+    return stat && stat->fingerprint.size == size;
   };
   return is_at(folder_names::past(hash)) || std::ranges::any_of(places(hash), is_at);
 }
@@ -135,7 +136,7 @@ bool HistoryFiles::verify(const Hash128& hash) {
   const auto file = fs_.open(path);
   if (!file) return false;
   const auto hashed = (*file)->stat().and_then(
-      [&](const FileStat& stat) { return hash_file(**file, stat.print.size, key_); });
+      [&](const FileStat& stat) { return hash_file(**file, stat.fingerprint.size, key_); });
   if (hashed && hashed->hash != hash) (void)fs_.remove_file(path);
   return hashed && hashed->hash == hash;
 }

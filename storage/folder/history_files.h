@@ -16,8 +16,8 @@ class HistoryFiles {
   // `fs` and `key` must outlive this object.
   HistoryFiles(FileSystem& fs, const HashKey& key) : fs_(fs), key_(key) {}
 
-  // Sets aside the room for all directories, unless the disk is nearly full. Without one, a removed
-  // file cannot be kept, and soon nothing could be removed from a full disk.
+  // Sets aside the space for all directories, unless the disk is nearly full. Without one, a
+  // removed file cannot be kept, and soon nothing could be removed from a full disk.
   void make_reserve();
 
   // Announces the retired file `at`. It counts as kept from now on. End with take() or forget().

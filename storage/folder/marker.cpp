@@ -116,10 +116,10 @@ Result<Marker> read_marker(FileSystem& fs, const Folder::Identity& identity) {
   const auto opened = open_marker(fs, identity);
   const auto file = opened.and_then(&File::stat);
   if (!file) return tl::unexpected(file.error());
-  Marker marker{file->print};
+  Marker marker{file->fingerprint};
   // Release 1.1 has recorded the inode of its symlink, which the next write_marker() removes.
   const auto old_link = fs.stat(names::kOldMarkerLink);
-  if (old_link) marker.print.inode = old_link->print.inode;
+  if (old_link) marker.fingerprint.inode = old_link->fingerprint.inode;
   const auto root = fs.stat("");
   marker.is_strangers = !fs.is_own(*file) && !(fs.traits().modes && root && root->uid == file->uid);
   const auto site = site_owner(fs);

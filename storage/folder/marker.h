@@ -11,7 +11,7 @@
 namespace syncline {
 
 struct Marker {
-  Fingerprint print;
+  Fingerprint fingerprint;
   bool is_strangers = false;  // it belongs neither to the folder's owner nor to the node's user
   bool fits = false;          // it has the owner and modes that write_marker() gives it
 };

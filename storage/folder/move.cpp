@@ -15,17 +15,18 @@ bool PathWriter::take_file(Built& built) {
   auto opened = f_.fs.open(r_.moved()->path);
   if (!opened || (*opened)->guard(File::Purpose::change) != false) return false;
   const auto stat = (*opened)->stat();
-  const bool known =
-      stat && r_.moved()->disk.print.is_exact() && is_as_expected(*stat, r_.moved()->disk, false);
+  const bool known = stat && r_.moved()->disk.fingerprint.is_exact() &&
+                     is_as_expected(*stat, r_.moved()->disk, false);
   if (!known || stat->links != 1 || r_.moved()->disk.content != r_.content) return false;
-  const std::string at = swap_name(stat->print.inode);
+  const std::string at = swap_name(stat->fingerprint.inode);
   if (!f_.fs.rename_new(r_.moved()->path, at)) return false;
   built.at = at;
   built.file = *std::move(opened);
   built.was_taken = true;
   built.local = r_.moved()->disk.local;
   const auto came = f_.fs.stat(at);
-  return came && came->print.inode == stat->print.inode;  // false if it was replaced meanwhile
+  return came &&
+         came->fingerprint.inode == stat->fingerprint.inode;  // false if it was replaced meanwhile
 }
 
 // Returns the file to its old path, or retires it if that path is taken by now.
@@ -40,8 +41,8 @@ void PathWriter::give_back(Built& built) {
 void PathWriter::note_given_back(const Built& built) {
   if (built.file) return;  // an application may have written to it
   const auto now = f_.fs.stat(r_.moved()->path);
-  if (!now || now->print.ctime_ns == now->print.mtime_ns) return;
-  if (built.print.same_but_for_ctime(now->print)) out_.given_back = now->print;
+  if (!now || now->fingerprint.ctime_ns == now->fingerprint.mtime_ns) return;
+  if (built.fingerprint.same_but_for_ctime(now->fingerprint)) out_.given_back = now->fingerprint;
 }
 
 // A change between our check and the rename moves along, as with an application's own rename.
@@ -54,7 +55,7 @@ void PathWriter::move_directory() {
   out_.disk.content = r_.content;
   const auto stat = f_.fs.stat(r_.path);
   if (!stat || stat->type != FileType::directory) return;
-  out_.disk = {r_.moved()->disk.content, stat->print, r_.moved()->disk.local};
+  out_.disk = {r_.moved()->disk.content, stat->fingerprint, r_.moved()->disk.local};
 }
 
 constexpr std::uint64_t kHashedMax = 1 << 30;  // bytes of racy files hashed per directory rename
@@ -86,7 +87,7 @@ bool PathWriter::is_all_known() {
     const auto stats = f_.fs.stat_many(directory, items);
     for (std::size_t i = 0; i < all.size(); ++i) {
       if (!stats[i] || !is_as_expected(*stats[i], all[i]->disk, false)) return false;
-      if (all[i]->disk.content.kind != Kind::file || all[i]->disk.print.is_exact()) continue;
+      if (all[i]->disk.content.kind != Kind::file || all[i]->disk.fingerprint.is_exact()) continue;
       hashed_bytes += all[i]->disk.content.size;
       if (hashed_bytes > kHashedMax || !has_hash(*all[i])) return false;
     }

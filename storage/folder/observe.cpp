@@ -42,7 +42,7 @@ class PathObserver {
   const HashKey& key_;
   AttributeMapper& attributes_;
   std::int64_t now_ns_ = 0;  // before anything was read, or when nobody could have written since
-  Fingerprint print_;        // as the disk has it, also if it is racy
+  Fingerprint fingerprint_;  // as the disk has it, also if it is racy
   Observation out_;
 };
 
@@ -65,12 +65,13 @@ Observation& PathObserver::busy(std::string why) {
 // A second write in the same tick of the kernel's clock leaves the same timestamps. Only the ctime
 // counts, because applications can set the mtime.
 bool PathObserver::is_racy(const FileStat& stat, std::int64_t now_ns) const {
-  return std::abs(now_ns - stat.print.ctime_ns) < fs_.stamp_tick_ns();
+  return std::abs(now_ns - stat.fingerprint.ctime_ns) < fs_.stamp_tick_ns();
 }
 
 bool has_same_bytes(const FileStat& stat, const DiskState& known) {
-  return stat.type == FileType::file && stat.print.inode == known.print.inode &&
-         stat.print.size == known.print.size && stat.print.mtime_ns == known.print.mtime_ns;
+  return stat.type == FileType::file && stat.fingerprint.inode == known.fingerprint.inode &&
+         stat.fingerprint.size == known.fingerprint.size &&
+         stat.fingerprint.mtime_ns == known.fingerprint.mtime_ns;
 }
 
 // Returns false if the attributes of `file` cannot be read.
@@ -82,9 +83,9 @@ bool PathObserver::take(const FileStat& stat, File* file) {
   }
   out_.state = State::present;
   out_.disk = *std::move(state);
-  print_ = stat.print;
+  fingerprint_ = stat.fingerprint;
   if (stat.type == FileType::file) out_.links = stat.links;
-  if (stat.type != FileType::directory && is_racy(stat, now_ns_)) out_.disk.print.make_racy();
+  if (stat.type != FileType::directory && is_racy(stat, now_ns_)) out_.disk.fingerprint.make_racy();
   return true;
 }
 
@@ -94,7 +95,8 @@ bool PathObserver::take_directory(const FileStat& stat, const DiskState& known) 
   if (!fs_.traits().has_extended()) return take(stat);
   const auto directory = fs_.open_directory(out_.path);
   const auto opened = directory ? (*directory)->stat() : tl::unexpected(directory.error());
-  if (opened && opened->print.inode == stat.print.inode) return take(*opened, directory->get());
+  if (opened && opened->fingerprint.inode == stat.fingerprint.inode)
+    return take(*opened, directory->get());
   if (opened || opened.error().code == Error::Code::not_found) {
     busy("changed while it was looked at");
     return false;
@@ -123,7 +125,7 @@ bool PathObserver::take_attributes(const FileStat& stat, const DiskState& known)
 }
 
 bool shows(const FileStat& stat, const DiskState& known) {
-  return stat.print == known.print && has_attributes(stat, known);
+  return stat.fingerprint == known.fingerprint && has_attributes(stat, known);
 }
 
 bool is_as_known(const Result<FileStat>& stat, const DiskState& known) {
@@ -134,7 +136,8 @@ bool is_as_known(const Result<FileStat>& stat, const DiskState& known) {
 // The fingerprint of our own apply is young, but not racy. If a look made it racy, bit rot would
 // pass for an edit (tests/regress/rot_read_right_after_a_chmod.txt).
 void PathObserver::keep_trust(const DiskState& known) {
-  if (out_.state == State::present && print_ == known.print) out_.disk.print = print_;
+  if (out_.state == State::present && fingerprint_ == known.fingerprint)
+    out_.disk.fingerprint = fingerprint_;
 }
 
 Observation PathObserver::look(const DiskState& known, Reading reading) {
@@ -197,7 +200,7 @@ void PathObserver::look_at_symlink(const FileStat& stat) {
     refuse(target.error());
   } else if (!after && after.error().code != Error::Code::not_found) {
     refuse(after.error());
-  } else if (!after || after->print != stat.print) {
+  } else if (!after || after->fingerprint != stat.fingerprint) {
     busy("changed while it was read");
   } else if (target->empty() || target->size() > limits::symlink_target_bytes) {
     out_.state = State::unsupported;
@@ -223,16 +226,16 @@ void PathObserver::look_at_file(File& file) {
     now_ns_ = asked_ns;
     return {};
   };
-  out_.read_bytes = stat->print.size;
-  auto hashed = hash_untrusted(fs_, file, stat->print.size, key_, check_unwritten);
+  out_.read_bytes = stat->fingerprint.size;
+  auto hashed = hash_untrusted(fs_, file, stat->fingerprint.size, key_, check_unwritten);
   if (!hashed) return void(refuse(hashed.error()));
   if (const Status unwritten = check_unwritten(); !unwritten)
     return void(refuse(unwritten.error()));
   auto after = file.stat();
   if (!after) return void(refuse(after.error()));
   // A chmod or a rename often follows the close. It changes ctime, but spoils no bytes.
-  if (writer.has_value()) after->print.ctime_ns = stat->print.ctime_ns;
-  if (after->print != stat->print) return void(busy("changed while it was read"));
+  if (writer.has_value()) after->fingerprint.ctime_ns = stat->fingerprint.ctime_ns;
+  if (after->fingerprint != stat->fingerprint) return void(busy("changed while it was read"));
   // guard() may have failed only for a moment.
   if (!writer.has_value() && file.open_for_writing() == true) return void(busy("open for writing"));
   if (!take(*stat, &file)) return;
@@ -310,7 +313,7 @@ Result<SharedBytes> Folder::read(std::string_view path, const Fingerprint& expec
   if (!bytes) return bytes;
   const auto stat = (*file)->stat();  // after the read: an earlier change shows as well
   if (!stat) return tl::unexpected(stat.error());
-  if (!expect.fits(stat->print))
+  if (!expect.fits(stat->fingerprint))
     return fail(Error::Code::busy, fmt::format("'{}' has changed", path));
   return bytes;
 }
@@ -326,11 +329,11 @@ Result<Bytes> Folder::make_delta(std::string_view path, const Fingerprint& expec
   if (!file) return tl::unexpected(file.error());
   const auto stat = (*file)->stat();
   if (!stat) return tl::unexpected(stat.error());
-  if (!expect.fits(stat->print))
+  if (!expect.fits(stat->fingerprint))
     return fail(Error::Code::busy, fmt::format("'{}' has changed", path));
   Bytes delta;
   const auto source = DeltaSource::from(
-      stat->print.size,
+      stat->fingerprint.size,
       [&](std::uint64_t offset, std::span<char> into) { return (*file)->read_at(offset, into); });
   const auto sink = [&](BytesView piece) {
     delta += piece;
@@ -342,7 +345,7 @@ Result<Bytes> Folder::make_delta(std::string_view path, const Fingerprint& expec
   const auto made = syncline::make_delta(base, impl_->key, source, hash, sink, options);
   if (!made) return tl::unexpected(made.error());
   const auto after = (*file)->stat();
-  if (!after || after->print != stat->print)
+  if (!after || after->fingerprint != stat->fingerprint)
     return fail(Error::Code::busy, fmt::format("'{}' has changed", path));
   delta.shrink_to_fit();  // it may be cached for other peers
   return delta;

@@ -18,7 +18,7 @@ DiskState RetiredFiles::describe(File& file, const FileStat& stat, const Hash128
   DiskState state =
       attributes_.read(stat, &file, problem).value_or(DiskState{content_of(stat), {}});
   state.content.hash = hash;
-  state.print = {};
+  state.fingerprint = {};
   return state;
 }
 
@@ -29,9 +29,9 @@ void RetiredFiles::add(Entry entry) {
     entry.awaited_sync = last_begun_sync_ + 1;
   // Another write in this clock tick would not change the timestamps, so settle() must hash the
   // file.
-  if (entry.print.mtime_ns >= entry.print.ctime_ns &&
-      std::abs(entry.since_ns - entry.print.mtime_ns) < fs_.stamp_tick_ns())
-    entry.print.make_racy();
+  if (entry.fingerprint.mtime_ns >= entry.fingerprint.ctime_ns &&
+      std::abs(entry.since_ns - entry.fingerprint.mtime_ns) < fs_.stamp_tick_ns())
+    entry.fingerprint.make_racy();
   const std::lock_guard lock(mutex_);
   entries_.push_back(std::move(entry));
 }
@@ -122,8 +122,9 @@ RetiredFiles::Verdict RetiredFiles::settle_one(const Entry& entry,
   auto stat = (*file)->stat();
   if (!stat) return Verdict::waits;
   // Another file with the same content has replaced this one, and has its own entry.
-  if (entry.print.is_known() && entry.print.inode != stat->print.inode) return Verdict::done;
-  if (stat->print != entry.print) return settle_changed(entry, **file, *stat, orphans);
+  if (entry.fingerprint.is_known() && entry.fingerprint.inode != stat->fingerprint.inode)
+    return Verdict::done;
+  if (stat->fingerprint != entry.fingerprint) return settle_changed(entry, **file, *stat, orphans);
   if (entry.keep)
     return keep_version(entry.at, entry.known, stat->links) ? Verdict::done : Verdict::waits;
   if (entry.to_history)
@@ -136,12 +137,12 @@ RetiredFiles::Verdict RetiredFiles::settle_one(const Entry& entry,
 RetiredFiles::Verdict RetiredFiles::settle_changed(const Entry& entry, File& file,
                                                    const FileStat& stat,
                                                    std::vector<OrphanedWrite>& orphans) {
-  const auto hashed = hash_untrusted(fs_, file, stat.print.size, key_);
+  const auto hashed = hash_untrusted(fs_, file, stat.fingerprint.size, key_);
   const auto after = file.stat();
-  if (!hashed || !after || after->print != stat.print) return Verdict::waits;
+  if (!hashed || !after || after->fingerprint != stat.fingerprint) return Verdict::waits;
   if (hashed->hash == entry.known) {  // only its attributes or its names changed
     Entry same = entry;
-    same.print = stat.print;
+    same.fingerprint = stat.fingerprint;
     return settle_one(same, orphans);
   }
   OrphanedWrite found{entry.path, entry.known, entry.by, describe(file, stat, hashed->hash)};
@@ -187,7 +188,7 @@ void RetiredFiles::keep_note(std::string at) {
 }
 
 bool RetiredFiles::is_whole(File& file, const FileStat& stat, const Hash128& hash) const {
-  const auto hashed = hash_file(file, stat.print.size, key_);
+  const auto hashed = hash_file(file, stat.fingerprint.size, key_);
   return hashed && hashed->hash == hash;
 }
 

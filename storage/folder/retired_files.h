@@ -27,12 +27,12 @@ class RetiredFiles {
   static constexpr std::int64_t kNoteAgeNs = 5'000'000'000;
 
   struct Entry {
-    std::string at;     // the current path, in staging/ or versions/
-    std::string path;   // where the file was visible; "" if unknown
-    Hash128 known;      // the content when the file was retired
-    Hash128 by;         // the content that replaced it
-    Fingerprint print;  // at retirement; a partial one makes settle() hash the file
-    bool keep = false;  // goes to versions/ even if unchanged
+    std::string at;           // the current path, in staging/ or versions/
+    std::string path;         // where the file was visible; "" if unknown
+    Hash128 known;            // the content when the file was retired
+    Hash128 by;               // the content that replaced it
+    Fingerprint fingerprint;  // at retirement; a partial one makes settle() hash the file
+    bool keep = false;        // goes to versions/ even if unchanged
     std::int64_t since_ns = 0;
     bool unguarded = false;   // the system cannot report this file's writers
     bool to_history = false;  // goes to history/ if unchanged

@@ -73,7 +73,7 @@ Staging::Part Staging::load(const Hash128& hash) {
   Part part;
   const auto stat = fs_.stat(names::part(hash));
   if (!stat) return part;
-  part.have = stat->print.size;
+  part.have = stat->fingerprint.size;
   if (auto note = fs_.open(names::progress(hash))) {
     std::array<char, 8> raw{};
     const auto got = (*note)->read_at(0, raw);
@@ -114,7 +114,7 @@ StageProgress Staging::progress(const Hash128& hash) {
     const auto found = parts_.find(hash);
     if (found != parts_.end()) return {found->second.have};
   }
-  if (const auto whole = fs_.stat(names::staged(hash))) return {whole->print.size};
+  if (const auto whole = fs_.stat(names::staged(hash))) return {whole->fingerprint.size};
   if (!fs_.stat(names::part(hash))) return {};
   auto loaded = part(hash);
   return {loaded ? (*loaded)->have : 0};
@@ -144,7 +144,7 @@ void Staging::start_hasher(Part& part, File& file, std::uint64_t size) {
                                      [](const auto& item) { return item.second.hashing; });
   if (!stat || hashers >= kHashersMax) return;
   part.hashing = true;
-  part.inode = stat->print.inode;
+  part.inode = stat->fingerprint.inode;
   part.hasher = std::make_unique<StreamHasher>(key_, size);
 }
 
@@ -169,7 +169,7 @@ Status Staging::write(const Hash128& hash, std::uint64_t offset, BytesView piece
   if (offset > limits::file_bytes || piece.size() > limits::file_bytes - offset) {
     return fail(Error::Code::invalid, "a piece lies beyond the file size limit");
   }
-  if (const Status room = fs_.check_room(piece.size()); !room) return room;
+  if (const Status space = fs_.check_free_space(piece.size()); !space) return space;
   auto found = part(hash);
   if (!found) return tl::unexpected(found.error());
   Part& part = **found;
@@ -215,7 +215,8 @@ static std::shared_ptr<const Signature> wanted_signature(SignatureBuilder& build
 
 Status Staging::finish(const Hash128& hash, std::uint64_t size) {
   const auto whole = fs_.stat(names::staged(hash));
-  if (whole && whole->print.size == size) {  // staged for another path, or by an earlier attempt
+  if (whole &&
+      whole->fingerprint.size == size) {  // staged for another path, or by an earlier attempt
     drop_part(hash);
     return {};
   }
@@ -236,7 +237,8 @@ Status Staging::finish(const Hash128& hash, std::uint64_t size) {
   }
   // The running hash counts only if the part is still the same inode.
   const auto written = fs_.stat(names::part(hash));
-  const bool is_it = written && written->print.inode == inode && written->print.size == size;
+  const bool is_it =
+      written && written->fingerprint.inode == inode && written->fingerprint.size == size;
   if (hasher && is_it) {
     SignatureBuilder& builder = hasher->end();
     if (builder.file_hash() == hash)
@@ -251,9 +253,9 @@ Status Staging::verify(const std::string& at, const Hash128& hash,
   if (!file) return tl::unexpected(file.error());
   const auto stat = (*file)->stat();
   if (!stat) return tl::unexpected(stat.error());
-  const auto hashed = hash_file(**file, stat->print.size, key_);
+  const auto hashed = hash_file(**file, stat->fingerprint.size, key_);
   if (!hashed) return tl::unexpected(hashed.error());
-  const bool fits = hashed->hash == hash && (!size || stat->print.size == *size);
+  const bool fits = hashed->hash == hash && (!size || stat->fingerprint.size == *size);
   if (RULE(staged_bytes_must_fit, !fits)) {
     (void)fs_.remove_file(at);
     return fail(Error::Code::invalid,
@@ -285,15 +287,15 @@ Status Staging::copy(const Hash128& hash, std::uint64_t size, std::string_view f
 Status Staging::copy_from(const Hash128& hash, std::optional<std::uint64_t> size,
                           std::string_view from) {
   if (const auto whole = fs_.stat(names::staged(hash));
-      whole && (!size || whole->print.size == *size))
+      whole && (!size || whole->fingerprint.size == *size))
     return {};
   const auto source = fs_.stat(from);
   if (!source) return tl::unexpected(source.error());
-  if (source->type != FileType::file || (size && source->print.size != *size)) {
+  if (source->type != FileType::file || (size && source->fingerprint.size != *size)) {
     return fail(Error::Code::invalid,
                 fmt::format("'{}' has changed and cannot be used as a source", from));
   }
-  if (const Status room = fs_.check_room(source->print.size); !room) return room;
+  if (const Status space = fs_.check_free_space(source->fingerprint.size); !space) return space;
   const std::string at = names::building(next_number());
   auto copied = fs_.clone(from, at);
   if (!copied) return copied;
@@ -311,7 +313,7 @@ Status Staging::patch(const Hash128& hash, std::uint64_t size, std::string_view 
   if (header->target_hash != hash || header->target_bytes != size) {
     return fail(Error::Code::invalid, "the delta is for a different file");
   }
-  if (const Status room = fs_.check_room(size); !room) return room;
+  if (const Status space = fs_.check_free_space(size); !space) return space;
   auto base = fs_.open(base_path);
   if (!base) return tl::unexpected(base.error());
   const std::string at = names::building(next_number());

@@ -34,23 +34,23 @@ bool PathWriter::came_as_expected(const std::string& at, FileStat& came) {
   }
   if (came.type != FileType::file) return true;
   // A second write in the same clock tick leaves size and mtime unchanged, so hash a recent file.
-  const bool young = std::abs(f_.fs.now_ns() - came.print.mtime_ns) < f_.fs.stamp_tick_ns();
-  if (r_.expect.print.is_exact() && !young) return true;
+  const bool young = std::abs(f_.fs.now_ns() - came.fingerprint.mtime_ns) < f_.fs.stamp_tick_ns();
+  if (r_.expect.fingerprint.is_exact() && !young) return true;
   const auto file = f_.fs.open(at);
   if (!file) return false;
-  const auto hashed = hash_file(**file, came.print.size, f_.key);
+  const auto hashed = hash_file(**file, came.fingerprint.size, f_.key);
   return hashed && hashed->hash == r_.expect.content.hash;
 }
 
 // Returns whether an application has opened the old version for writing since guard().
 bool PathWriter::has_writer(const Current& current, const FileStat& came) {
   return current.guarded && current.file->guard_broken() &&
-         came.print.inode == current.stat.print.inode;
+         came.fingerprint.inode == current.stat.fingerprint.inode;
 }
 
 void PathWriter::swap_in(Built& built, Current& current) {
   if (!guard(current)) return discard(built);
-  const std::string at = swap_name(built.print.inode);
+  const std::string at = swap_name(built.fingerprint.inode);
   if (auto named = f_.fs.replace(built.at, at); !named) {
     fail_with(named.error());
     return discard(built);
@@ -78,7 +78,7 @@ void PathWriter::swap_in(Built& built, Current& current) {
 // For file systems without exchange. For a moment there is nothing at the path. One rename over the
 // path would avoid that, but it would destroy a file that an application has just put there.
 void PathWriter::swap_by_steps(Built& built, Current& current) {
-  const std::string aside = swap_name(built.print.inode);
+  const std::string aside = swap_name(built.fingerprint.inode);
   if (auto moved = f_.fs.rename_new(r_.path, aside); !moved) {
     if (moved.error().code == Error::Code::not_found) {
       set(Outcome::changed);
@@ -151,9 +151,9 @@ bool PathWriter::exchange_back(const std::string& at, Built& built) {
       return false;  // an application has put it there since: it stays
     (void)f_.fs.remove_file(at);
   } else {
-    const bool untouched = stat->print.inode == built.print.inode &&
-                           stat->print.size == built.print.size &&
-                           stat->print.mtime_ns == built.print.mtime_ns;
+    const bool untouched = stat->fingerprint.inode == built.fingerprint.inode &&
+                           stat->fingerprint.size == built.fingerprint.size &&
+                           stat->fingerprint.mtime_ns == built.fingerprint.mtime_ns;
     const auto file = untouched && built.was_staged ? f_.fs.open(at).value_or(nullptr) : nullptr;
     if (file && !file->open_for_writing().value_or(false)) {
       (void)f_.fs.replace(at,

@@ -27,7 +27,7 @@ struct LeftFile {
   names::Swap swap;
   FileStat stat;
 
-  bool was_never_visible() const { return stat.print.inode == swap.new_inode; }
+  bool was_never_visible() const { return stat.fingerprint.inode == swap.new_inode; }
   bool was_moving() const { return was_never_visible() && swap.old_hash.is_zero(); }
 };
 using LeftFiles = std::vector<LeftFile>;  // of one path
@@ -57,7 +57,7 @@ bool vacate(Folder::Impl& folder, const std::string& path, LeftFiles& files) {
     return std::ranges::any_of(
         files, [](const LeftFile& file) { return file.swap.new_inode == 0 || file.was_moving(); });
   }
-  const auto apply = std::ranges::find(files, visible->print.inode,
+  const auto apply = std::ranges::find(files, visible->fingerprint.inode,
                                        [](const LeftFile& file) { return file.swap.new_inode; });
   if (apply == files.end() || visible->type != FileType::file) return false;
   names::Swap removal;
@@ -75,7 +75,7 @@ bool vacate(Folder::Impl& folder, const std::string& path, LeftFiles& files) {
 bool undo_path(Folder::Impl& folder, const std::string& path, std::uint64_t known,
                LeftFiles& files) {
   const auto old = std::ranges::find_if(files, [known](const LeftFile& file) {
-    return file.stat.print.inode == known && (!file.was_never_visible() || file.was_moving());
+    return file.stat.fingerprint.inode == known && (!file.was_never_visible() || file.was_moving());
   });
   if (old == files.end()) return false;
   // A restored index also forgets synced applies. The seal's owner and mode must not spread.
@@ -87,7 +87,7 @@ bool undo_path(Folder::Impl& folder, const std::string& path, std::uint64_t know
 // File systems store a name before its bytes, so an empty file is the usual torn one. It is no
 // write that would be worth a conflict.
 void remove_if_emptied(FileSystem& fs, const LeftFile& left) {
-  if (left.stat.print.size > 0 || left.was_never_visible()) return;
+  if (left.stat.fingerprint.size > 0 || left.was_never_visible()) return;
   auto file = fs.open(left.at).value_or(nullptr);
   if (!file || file->open_for_writing().value_or(false)) return;
   file.reset();

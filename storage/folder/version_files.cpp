@@ -41,7 +41,7 @@ bool VersionFiles::has(const Hash128& hash, bool verify) {
   const auto stat = f_.fs.stat(name);
   if (!stat || !verify) return stat.has_value();
   const auto file = f_.fs.open(name);
-  const auto hashed = file ? hash_file(**file, stat->print.size, f_.key)
+  const auto hashed = file ? hash_file(**file, stat->fingerprint.size, f_.key)
                            : Result<HashedFile>(tl::unexpected(file.error()));
   if (hashed && hashed->hash == hash) return true;
   if (hashed) (void)f_.fs.remove_file(name);

@@ -14,12 +14,12 @@ namespace {
 enum : std::uint8_t {
   kLive = 1,
   kDisk = 2,
-  kSameVersion = 4,  // disk's dot, context, HLC and revision are those of live
-  kSameContent = 8,  // so is its content
-  kLineage = 16,     // live has a lineage
-  kPlainPrint = 32,  // the fingerprint's size and mtime are those of disk's content
-  kInexact = 64,     // the fingerprint is not exact, and a byte with its trust follows
-  kMore = 128,       // a byte with the hold and kLocal follows
+  kSameVersion = 4,        // disk's dot, context, HLC and revision are those of live
+  kSameContent = 8,        // so is its content
+  kLineage = 16,           // live has a lineage
+  kPlainFingerprint = 32,  // the fingerprint's size and mtime are those of disk's content
+  kInexact = 64,           // the fingerprint is not exact, and a byte with its trust follows
+  kMore = 128,             // a byte with the hold and kLocal follows
 };
 constexpr unsigned kLocal = 128;  // the local attributes follow
 
@@ -61,10 +61,10 @@ std::uint8_t flags_of(const PathEntry& e) {
       d.revision == e.live->revision)
     flags |= kSameVersion;
   if (e.live && d.state.content == e.live->content) flags |= kSameContent;
-  if (d.state.print.size == d.state.content.size &&
-      d.state.print.mtime_ns == d.state.content.mtime_ns)
-    flags |= kPlainPrint;
-  if (!d.state.print.is_exact()) flags |= kInexact;
+  if (d.state.fingerprint.size == d.state.content.size &&
+      d.state.fingerprint.mtime_ns == d.state.content.mtime_ns)
+    flags |= kPlainFingerprint;
+  if (!d.state.fingerprint.is_exact()) flags |= kInexact;
   return flags;
 }
 
@@ -82,11 +82,12 @@ void write_disk(Writer& w, std::uint8_t flags, const OnDisk& d) {
     if (d.revision) write(w, *d.revision);
   }
   if (!(flags & kSameContent)) write(w, d.state.content);
-  const Fingerprint& print = d.state.print;
-  w.varint(print.inode);
-  if (!(flags & kPlainPrint)) w.varint(print.size), w.signed_varint(print.mtime_ns);
-  w.signed_varint(minus(print.ctime_ns, print.mtime_ns));
-  if (flags & kInexact) w.u8(static_cast<std::uint8_t>(print.trust));
+  const Fingerprint& fingerprint = d.state.fingerprint;
+  w.varint(fingerprint.inode);
+  if (!(flags & kPlainFingerprint))
+    w.varint(fingerprint.size), w.signed_varint(fingerprint.mtime_ns);
+  w.signed_varint(minus(fingerprint.ctime_ns, fingerprint.mtime_ns));
+  if (flags & kInexact) w.u8(static_cast<std::uint8_t>(fingerprint.trust));
 }
 
 OnDisk read_disk(Reader& r, std::uint8_t flags, const std::optional<Record>& live) {
@@ -101,15 +102,15 @@ OnDisk read_disk(Reader& r, std::uint8_t flags, const std::optional<Record>& liv
     if (r.count(1) == 1) d.revision = read_revision(r);
   }
   d.state.content = (flags & kSameContent) ? live->content : read_content(r);
-  Fingerprint& print = d.state.print;
-  print.inode = r.varint();
-  print.size = (flags & kPlainPrint) ? d.state.content.size : r.varint();
-  print.mtime_ns = (flags & kPlainPrint) ? d.state.content.mtime_ns : r.signed_varint();
-  print.ctime_ns = plus(print.mtime_ns, r.signed_varint());
-  print.trust = Fingerprint::Trust::exact;
+  Fingerprint& fingerprint = d.state.fingerprint;
+  fingerprint.inode = r.varint();
+  fingerprint.size = (flags & kPlainFingerprint) ? d.state.content.size : r.varint();
+  fingerprint.mtime_ns = (flags & kPlainFingerprint) ? d.state.content.mtime_ns : r.signed_varint();
+  fingerprint.ctime_ns = plus(fingerprint.mtime_ns, r.signed_varint());
+  fingerprint.trust = Fingerprint::Trust::exact;
   if (!(flags & kInexact)) return d;
-  print.trust = static_cast<Fingerprint::Trust>(r.u8());
-  if (print.trust >= Fingerprint::Trust::exact) r.fail();
+  fingerprint.trust = static_cast<Fingerprint::Trust>(r.u8());
+  if (fingerprint.trust >= Fingerprint::Trust::exact) r.fail();
   return d;
 }
 
@@ -246,7 +247,8 @@ std::optional<NamedEntry> decode_entry(FolderId folder, BytesView key, BytesView
   Reader r(value);
   const std::uint8_t flags = r.u8();
   const bool needs_live = (flags & (kSameVersion | kSameContent | kLineage)) != 0;
-  const bool needs_disk = (flags & (kSameVersion | kSameContent | kPlainPrint | kInexact)) != 0;
+  const bool needs_disk =
+      (flags & (kSameVersion | kSameContent | kPlainFingerprint | kInexact)) != 0;
   if ((needs_live && !(flags & kLive)) || (needs_disk && !(flags & kDisk))) return std::nullopt;
   auto path = path_of(key, key.size() < kPathKeyBytes ? BytesView{} : r.bytes(limits::path_bytes));
   if (!path) return std::nullopt;

@@ -14,10 +14,10 @@ class Reserve {
  public:
   explicit Reserve(std::string directory);
 
-  // Makes the missing files, if the disk has room for twice as many. The reserve grows with the
+  // Makes the missing files, if the disk has space for twice as many. The reserve grows with the
   // database. A failure only leaves it smaller.
   void refill();
-  // Calls `write`, and again with more room for as long as it fails with Error::full.
+  // Calls `write`, and again with more space for as long as it fails with Error::full.
   template <class Write>
   Status spend_on(Write write) {
     Status written = write();

@@ -8,7 +8,7 @@ void MissingContents::add(const DiskState& file) {
   ++files_;
   const Hash128& hash = file.content.hash;
   if (sample_end_ && hash >= *sample_end_) return;
-  const Identity identity{file.print.inode, file.print.size, file.print.mtime_ns};
+  const Identity identity{file.fingerprint.inode, file.fingerprint.size, file.fingerprint.mtime_ns};
   const auto [lost, is_new] = lost_.try_emplace(hash, Lost{identity, file.content.size});
   ++lost->second.files;
   ++sampled_;
@@ -23,8 +23,8 @@ void MissingContents::add(const DiskState& file) {
   forget(greatest);
 }
 
-std::optional<Hash128> MissingContents::renamed_to(const Fingerprint& print) const {
-  const auto known = by_identity_.find({print.inode, print.size, print.mtime_ns});
+std::optional<Hash128> MissingContents::renamed_to(const Fingerprint& fingerprint) const {
+  const auto known = by_identity_.find({fingerprint.inode, fingerprint.size, fingerprint.mtime_ns});
   return known == by_identity_.end() ? std::nullopt : std::optional(known->second);
 }
 

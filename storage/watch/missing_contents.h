@@ -18,7 +18,7 @@ class MissingContents {
   // True if a file of this size may hold a missing content.
   bool wants(std::uint64_t size) const { return sizes_.contains(size); }
   // Returns the content of the missing file that was renamed to one with this fingerprint.
-  std::optional<Hash128> renamed_to(const Fingerprint& print) const;
+  std::optional<Hash128> renamed_to(const Fingerprint& fingerprint) const;
   // Notes that the folder still holds this content.
   void found(const Hash128& hash);
   // Returns the number of missing files whose content was not found.

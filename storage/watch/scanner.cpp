@@ -31,10 +31,10 @@ bool differs(const PathEntry* known, const FileStat& found, const DiskTraits& tr
   if (known == nullptr || !is_present(*known)) return true;
   const DiskState& state = known->disk->state;
   if (!has_attributes(found, state) || (traits.has_extended() && !state.local)) return true;
-  if (found.type != FileType::directory) return state.print != found.print;
+  if (found.type != FileType::directory) return state.fingerprint != found.fingerprint;
   // Only the ctime shows a new ACL. A directory that could not be removed may be empty by now.
-  if (traits.has_extended() || known->behind()) return state.print != found.print;
-  return state.print.inode != found.print.inode;
+  if (traits.has_extended() || known->behind()) return state.fingerprint != found.fingerprint;
+  return state.fingerprint.inode != found.fingerprint.inode;
 }
 
 }  // namespace
@@ -81,17 +81,17 @@ void Scanner::search_contents(std::size_t budget) {
   for (std::uint64_t spent = 0; spent < budget && search_->current() && is_too_much_gone();
        ++spent, search_->advance()) {
     const WalkEntry& entry = *search_->current();
-    const Fingerprint& print = entry.stat.print;
+    const Fingerprint& fingerprint = entry.stat.fingerprint;
     if (entry.state != WalkEntry::State::found || entry.stat.type != FileType::file ||
-        !missing_contents_.wants(print.size))
+        !missing_contents_.wants(fingerprint.size))
       continue;
-    std::optional<Hash128> hash = missing_contents_.renamed_to(print);
+    std::optional<Hash128> hash = missing_contents_.renamed_to(fingerprint);
     if (const auto known = index_.get(options_.folder, entry.path);
-        known && is_present(*known) && known->disk->state.print == print)
+        known && is_present(*known) && known->disk->state.fingerprint == fingerprint)
       hash = known->disk->state.content.hash;
     if (!hash && options_.hash_of) {
       hash = options_.hash_of(entry.path);
-      spent += print.size / kBytesPerEntry;
+      spent += fingerprint.size / kBytesPerEntry;
     }
     if (hash) missing_contents_.found(*hash);
   }
@@ -225,7 +225,7 @@ void Scanner::met(const WalkEntry& entry, const PathEntry* known, ScanSlice& sli
   ReadRequest read{.path = entry.path,
                    .directory = entry.stat.type == FileType::directory,
                    .file = entry.stat.type == FileType::file};
-  if (read.file) read.file_bytes = entry.stat.print.size;
+  if (read.file) read.file_bytes = entry.stat.fingerprint.size;
   if (!options_.moved_from.empty())
     read.moved_from = options_.moved_from + entry.path.substr(options_.subtree.size());
   slice.reads.push_back(std::move(read));

@@ -143,7 +143,7 @@ MemoryTree DiskRecorder::after(const CrashState& state) const {
       changes_[i](tree);
     if (operation.kind == Operation::Kind::names) continue;
     const auto* inode = tree.find(operation.file);
-    const std::int64_t now = inode == nullptr ? 0 : inode->stat.print.mtime_ns;
+    const std::int64_t now = inode == nullptr ? 0 : inode->stat.fingerprint.mtime_ns;
     for (const auto& [at, size] : kept_parts(operation, fate))
       tree.write(operation.file, operation.offset + at,
                  std::make_shared<std::string>(written_.at(i).substr(at, size)), now);

@@ -335,7 +335,7 @@ TEST(FolderCrash, WhatIsKeptOfEverythingIsTheDiskItself) {
     for (const std::string& path : copy->app_paths()) {
       EXPECT_EQ(copy->app_read(path), m.disk().app_read(path)) << scenario.name << ": " << path;
       const auto is = copy->stat(path), was = m.disk().stat(path);
-      EXPECT_TRUE(is->type == FileType::directory || is->print == was->print)
+      EXPECT_TRUE(is->type == FileType::directory || is->fingerprint == was->fingerprint)
           << scenario.name << ": " << path;
       EXPECT_EQ(is->mode, was->mode) << scenario.name << ": " << path;
     }

@@ -159,7 +159,7 @@ void Machine::applied(const ApplyRequest& request, const ApplyResult& result) {
     Content made;
     made.kind = Kind::directory;
     made.mode = stat->mode;
-    put(parent, {std::nullopt, OnDisk{{made, stat->print}, {}, {}, {}}});
+    put(parent, {std::nullopt, OnDisk{{made, stat->fingerprint}, {}, {}, {}}});
   }
   entry.disk.reset();
   if (request.content.kind != Kind::deleted)

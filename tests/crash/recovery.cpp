@@ -62,7 +62,7 @@ class Recovery {
     if (crash_.power) {
       folder_->undo_forgotten([this](const std::string& path) {
         const auto entry = index_->get(kFolder, path);
-        return entry && entry->disk ? entry->disk->state.print.inode : 0;
+        return entry && entry->disk ? entry->disk->state.fingerprint.inode : 0;
       });
     }
     folder_->clean_staging([this](const Hash128& hash) { return wanted_.contains(hash); });

@@ -99,11 +99,11 @@ MemoryTree::Id MemoryFileSystem::State::make(const Spot& at, FileType type, std:
   stat.type = type;
   stat.mode = windows ? default_mode(type == FileType::file ? Kind::file : Kind::directory) : mode;
   stat.uid = stat.gid = uid;
-  stat.print = {next_number, 0, now, now, Fingerprint::Trust::exact};
+  stat.fingerprint = {next_number, 0, now, now, Fingerprint::Trust::exact};
   if (free_numbers.empty()) {
     ++next_number;
   } else {
-    stat.print.inode = free_numbers.back();
+    stat.fingerprint.inode = free_numbers.back();
     free_numbers.pop_back();
   }
   commit(0, [at, id, stat, now, target = std::move(target)](MemoryTree& tree) {

@@ -8,7 +8,7 @@ MemoryTree::MemoryTree() {
   FileStat stat;
   stat.type = FileType::directory;
   stat.mode = 0755;
-  stat.print = {.inode = kRoot, .trust = Fingerprint::Trust::exact};
+  stat.fingerprint = {.inode = kRoot, .trust = Fingerprint::Trust::exact};
   inodes_[kRoot].stat = stat;
 }
 
@@ -34,14 +34,15 @@ void MemoryTree::create(Id id, const FileStat& stat, std::string target) {
   Inode& inode = inodes_[id];
   inode.stat = stat;
   inode.stat.links = 0;
-  inode.stat.print.size = target.size();
+  inode.stat.fingerprint.size = target.size();
   inode.target = std::move(target);
   static const auto nothing = std::make_shared<std::string>();
   inode.bytes = nothing;
 }
 
 void MemoryTree::touch_directory(Id id, std::int64_t now_ns) {
-  if (Inode* inode = edit(id)) inode->stat.print.mtime_ns = inode->stat.print.ctime_ns = now_ns;
+  if (Inode* inode = edit(id))
+    inode->stat.fingerprint.mtime_ns = inode->stat.fingerprint.ctime_ns = now_ns;
 }
 
 void MemoryTree::name(Id directory, const std::string& name, Id id, std::int64_t now_ns) {
@@ -51,7 +52,7 @@ void MemoryTree::name(Id directory, const std::string& name, Id id, std::int64_t
   if (parent->children.contains(name)) unname(directory, name, now_ns);
   parent->children[name] = id;
   ++inode->stat.links;
-  inode->stat.print.ctime_ns = now_ns;
+  inode->stat.fingerprint.ctime_ns = now_ns;
   touch_directory(directory, now_ns);
 }
 
@@ -62,7 +63,7 @@ void MemoryTree::unname(Id directory, const std::string& name, std::int64_t now_
   touch_directory(directory, now_ns);
   if (Inode* inode = edit(*id)) {
     --inode->stat.links;
-    inode->stat.print.ctime_ns = now_ns;
+    inode->stat.fingerprint.ctime_ns = now_ns;
     drop_if_unused(*id);
   }
 }
@@ -75,7 +76,7 @@ void MemoryTree::exchange(Id directory_a, const std::string& a, Id directory_b,
   edit(directory_a)->children[a] = *second;
   edit(directory_b)->children[b] = *first;
   for (const Id id : {*first, *second}) {
-    if (Inode* inode = edit(id)) inode->stat.print.ctime_ns = now_ns;
+    if (Inode* inode = edit(id)) inode->stat.fingerprint.ctime_ns = now_ns;
   }
   touch_directory(directory_a, now_ns);
   touch_directory(directory_b, now_ns);
@@ -103,8 +104,8 @@ void MemoryTree::truncate(Id id, std::uint64_t size, std::int64_t now_ns) {
   if (inode == nullptr) return;
   bytes_ += size - inode->bytes->size();
   if (size != inode->bytes->size()) own_bytes(*inode).resize(size);
-  inode->stat.print.size = size;
-  inode->stat.print.mtime_ns = inode->stat.print.ctime_ns = now_ns;
+  inode->stat.fingerprint.size = size;
+  inode->stat.fingerprint.mtime_ns = inode->stat.fingerprint.ctime_ns = now_ns;
 }
 
 void MemoryTree::flip(Id id, std::uint64_t offset) {
@@ -119,8 +120,8 @@ void MemoryTree::set_attributes(Id id, std::optional<std::uint32_t> mode,
   Inode* inode = edit(id);
   if (inode == nullptr) return;
   if (mode) inode->stat.mode = *mode;
-  if (mtime_ns) inode->stat.print.mtime_ns = *mtime_ns;
-  inode->stat.print.ctime_ns = now_ns;
+  if (mtime_ns) inode->stat.fingerprint.mtime_ns = *mtime_ns;
+  inode->stat.fingerprint.ctime_ns = now_ns;
 }
 
 void MemoryTree::set_owner(Id id, std::uint32_t uid, std::uint32_t gid, std::int64_t now_ns) {
@@ -128,7 +129,7 @@ void MemoryTree::set_owner(Id id, std::uint32_t uid, std::uint32_t gid, std::int
   if (inode == nullptr) return;
   inode->stat.uid = uid;
   inode->stat.gid = gid;
-  inode->stat.print.ctime_ns = now_ns;
+  inode->stat.fingerprint.ctime_ns = now_ns;
 }
 
 void MemoryTree::unpin(Id id) {
@@ -149,7 +150,7 @@ void MemoryTree::drop_if_unused(Id id) {
   const Inode* inode = find(id);
   if (inode == nullptr || inode->stat.links > 0 || pins_.contains(id)) return;
   bytes_ -= inode->bytes ? inode->bytes->size() : 0;
-  const std::uint64_t number = inode->stat.print.inode;
+  const std::uint64_t number = inode->stat.fingerprint.inode;
   inodes_.erase(id);
   if (on_drop_) on_drop_(number);
 }

@@ -11,10 +11,11 @@ ApplyResult applied(const Content& content) {
   ApplyResult out;
   out.outcome = ApplyResult::Outcome::applied;
   out.disk.content = content;
-  std::memcpy(&out.disk.print.inode, content.hash.bytes.data(), sizeof out.disk.print.inode);
-  out.disk.print.size = content.size;
-  out.disk.print.mtime_ns = out.disk.print.ctime_ns = content.mtime_ns;
-  out.disk.print.trust = Fingerprint::Trust::exact;
+  std::memcpy(&out.disk.fingerprint.inode, content.hash.bytes.data(),
+              sizeof out.disk.fingerprint.inode);
+  out.disk.fingerprint.size = content.size;
+  out.disk.fingerprint.mtime_ns = out.disk.fingerprint.ctime_ns = content.mtime_ns;
+  out.disk.fingerprint.trust = Fingerprint::Trust::exact;
   return out;
 }
 

@@ -112,17 +112,18 @@ DiskState file_on_disk(const std::string& path, std::uint64_t version, std::uint
                    .size = size,
                    .mode = 0644};
   state.content.mtime_ns = kMtimeNs + static_cast<std::int64_t>(version) * 1'000'000'000;
-  std::memcpy(&state.print.inode, state.content.hash.bytes.data(), sizeof state.print.inode);
-  state.print.size = size;
-  state.print.mtime_ns = state.print.ctime_ns = state.content.mtime_ns;
-  state.print.trust = Fingerprint::Trust::exact;
+  std::memcpy(&state.fingerprint.inode, state.content.hash.bytes.data(),
+              sizeof state.fingerprint.inode);
+  state.fingerprint.size = size;
+  state.fingerprint.mtime_ns = state.fingerprint.ctime_ns = state.content.mtime_ns;
+  state.fingerprint.trust = Fingerprint::Trust::exact;
   return state;
 }
 
 DiskState directory_on_disk() {
   DiskState state;
   state.content = {.kind = Kind::directory, .mode = 0755};
-  state.print = {1, 0, kMtimeNs, kMtimeNs, Fingerprint::Trust::exact};
+  state.fingerprint = {1, 0, kMtimeNs, kMtimeNs, Fingerprint::Trust::exact};
   return state;
 }
 

@@ -49,7 +49,7 @@ bool Application::holds(const std::string& path) const {
 // Returns whether the open file still has its name. Without leases, an apply may have replaced it.
 bool Application::is_in_place(const Hold& hold) {
   const auto stat = disk_.app_stat(hold.path);
-  return !hold.unlinked && stat && stat->print.inode == hold.inode;
+  return !hold.unlinked && stat && stat->fingerprint.inode == hold.inode;
 }
 
 bool Application::holds_half(const std::string& path) const {
@@ -164,7 +164,7 @@ void Application::hold(const std::string& path) {
   history_.half_written(node_, path, h->bytes.substr(0, h->written));
   h->writer = disk_.app_open(path, true);
   h->writer->append(h->bytes.substr(0, h->written));
-  h->inode = disk_.app_stat(path)->print.inode;
+  h->inode = disk_.app_stat(path)->fingerprint.inode;
   holds_.push_back(std::move(h));
   if (!old) note(Change::created, path);
   note(Change::modified, path);
@@ -180,7 +180,7 @@ void Application::linger(const std::string& path) {
   h->written = h->bytes.size();
   h->bytes += fresh_bytes(200);
   h->writer = disk_.app_open(path, false);
-  h->inode = disk_.app_stat(path)->print.inode;
+  h->inode = disk_.app_stat(path)->fingerprint.inode;
   holds_.push_back(std::move(h));
 }
 

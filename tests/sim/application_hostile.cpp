@@ -27,7 +27,7 @@ void Application::wrote_through_links(const std::string& path, const State& befo
   const auto stat = disk_.app_stat(path);
   if (stat->links <= 1) return;
   for (const auto& [other, now] : read_tree(disk_, history_)) {
-    if (other != path && now.inode == stat->print.inode) wrote(other, before, now.state);
+    if (other != path && now.inode == stat->fingerprint.inode) wrote(other, before, now.state);
   }
 }
 

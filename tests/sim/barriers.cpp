@@ -98,9 +98,9 @@ void BarrierChecker::on(std::size_t number, const BarrierOver& over) {
   using Result = BarrierResult::Outcome;
   const Request request = std::move(requests_.extract({number, over.barrier}).mapped());
   const Result result = over.result.outcome;
-  const std::uint64_t patience_ms =
+  const std::uint64_t timeout_ms =
       request.visit.may_wait_long ? to_ms(limits::barrier_long) : to_ms(limits::barrier_short);
-  if (world_.queue.now_us() > request.started_us + (patience_ms + 5) * 1000)
+  if (world_.queue.now_us() > request.started_us + (timeout_ms + 5) * 1000)
     world_.violation("barrier", fmt::format("n{} has answered too late", number));
   if (result == Result::refused && request.visit.kind == Visit::Kind::read)
     world_.violation("barrier", fmt::format("n{} has refused a reader", number));

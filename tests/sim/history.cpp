@@ -240,7 +240,10 @@ std::string History::describe(const std::optional<State>& state) const {
 std::optional<Shown> read_path(MemoryFileSystem& disk, History& history, const std::string& path) {
   const auto stat = disk.app_stat(path);
   if (!stat) return std::nullopt;
-  Shown out{{stat->type, 0, 0, {}}, stat->print.mtime_ns, stat->print.inode, stat->print.ctime_ns};
+  Shown out{{stat->type, 0, 0, {}},
+            stat->fingerprint.mtime_ns,
+            stat->fingerprint.inode,
+            stat->fingerprint.ctime_ns};
   if (stat->type == FileType::file) out.state.content = history.content(disk.app_bytes(path));
   if (stat->type == FileType::symlink)
     out.state.target = disk.app_read_link(path);

@@ -201,9 +201,9 @@ std::string IntruderFarm::find_lost_member() const {
 }
 
 Outcome IntruderFarm::judge() {
-  constexpr std::size_t kPatienceSeconds = 60, kCalmSeconds = 3;
+  constexpr std::size_t kTimeoutSeconds = 60, kCalmSeconds = 3;
   split(0);
-  for (std::size_t waited = 0, calm = 0; waited < kPatienceSeconds && calm < kCalmSeconds;
+  for (std::size_t waited = 0, calm = 0; waited < kTimeoutSeconds && calm < kCalmSeconds;
        ++waited) {
     run_for(kSecondUs);
     calm = find_intruder().empty() && find_lost_member().empty() ? calm + 1 : 0;

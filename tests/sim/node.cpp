@@ -250,7 +250,7 @@ void Node::run_application(const Step& step) {
   const auto before = disk_->app_stat(step.path);
   notice(application_->run(step, world_.queue.now_us()));
   const auto after = disk_->app_stat(step.path);
-  if (jump_ms_ != 0 && before && after && before->print == after->print)
+  if (jump_ms_ != 0 && before && after && before->fingerprint == after->fingerprint)
     world_.history.left_no_trace(number_, step.path);
   world_.history.set_unwatched(false);
   if (step.verb != Verb::hold && step.verb != Verb::linger) return;

@@ -25,13 +25,13 @@ void Node::rot(const std::string& path, const Whole& is_elsewhere) {
   if (!shown || shown->state.type != FileType::file || !entry || !entry->disk || !entry->live ||
       entry->live->dot != entry->disk->dot)
     return;
-  const Fingerprint print = disk_->app_stat(path)->print;
-  if (print.size == 0 || !(print == entry->disk->state.print) || !is_told(path, shown->state) ||
-      !is_elsewhere(path, shown->state))
+  const Fingerprint fingerprint = disk_->app_stat(path)->fingerprint;
+  if (fingerprint.size == 0 || !(fingerprint == entry->disk->state.fingerprint) ||
+      !is_told(path, shown->state) || !is_elsewhere(path, shown->state))
     return;
   // Within a clock tick of the last change, bit rot cannot be told from a write.
-  if (disk_->now_ns() - print.ctime_ns <= 2 * disk_->stamp_tick_ns()) return;
-  disk_->rot(path, random_.below(print.size));
+  if (disk_->now_ns() - fingerprint.ctime_ns <= 2 * disk_->stamp_tick_ns()) return;
+  disk_->rot(path, random_.below(fingerprint.size));
   const std::string bytes = *disk_->app_read(path);
   world_.history.half_written(number_, path, bytes);  // may be seen here, and nowhere else
   world_.rotten.insert(world_.hash_key.hash(bytes));

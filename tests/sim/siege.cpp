@@ -78,14 +78,14 @@ void Siege::check_alarms() {
 }
 
 std::optional<HistoryView> Siege::carry_out(Node& node, const HistoryOrder& order) {
-  constexpr int kPatienceSeconds = 300;
+  constexpr int kTimeoutSeconds = 300;
   const auto run = node.replica().start_history(order, node.now());
   if (!run) {
     world_.violation(kWayBack, run.error().message);
     return std::nullopt;
   }
   node.feed(Tick{});
-  for (int second = 0; second < kPatienceSeconds; ++second) {
+  for (int second = 0; second < kTimeoutSeconds; ++second) {
     if (const HistoryView* view = node.replica().history_state(*run); view->over) return *view;
     run_for(kSecondUs);
   }
@@ -111,8 +111,8 @@ std::string Siege::find_difference() {
   return {};
 }
 
-// The administrator makes room only where the dry run says that there is none, or where a node says
-// so in the end. No node may say so if the dry run has promised room.
+// The administrator frees space only where the dry run says that there is none, or where a node
+// says so in the end. No node may say so if the dry run has promised space.
 void Siege::check_way_back() {
   constexpr int kRounds = 45;
   Node& node = *nodes_[Random(world_.schedule.seed, 71).below(nodes_.size())];
@@ -122,13 +122,13 @@ void Siege::check_way_back() {
   if (!preview) return;
   std::set<const Node*> promised;
   for (const auto& each : nodes_) {
-    const auto room =
-        std::ranges::find(preview->room, node_id(each->number()), &HistoryView::Room::member);
-    if (room == preview->room.end()) continue;
+    const auto space = std::ranges::find(preview->space, node_id(each->number()),
+                                         &HistoryView::SpaceEstimate::member);
+    if (space == preview->space.end()) continue;
     world_.trace(fmt::format("==== {} needs {}, has {}, may get {}", each->name(),
-                             room->needed_bytes, room->free_bytes, room->replaced_bytes));
-    if (room->needed_bytes <= room->free_bytes) promised.insert(each.get());
-    if (room->needed_bytes <= room->free_bytes + room->replaced_bytes) continue;
+                             space->needed_bytes, space->free_bytes, space->replaced_bytes));
+    if (space->needed_bytes <= space->free_bytes) promised.insert(each.get());
+    if (space->needed_bytes <= space->free_bytes + space->replaced_bytes) continue;
     each->set_disk_bytes(10 * each->disk_bytes());
     ++world_.stats.enlarged_disks;
   }

@@ -112,7 +112,7 @@ void expect_exact_rewind(std::uint64_t hostile_seed) {
 TEST(WayBackTest, AnApprovalReleasesNoFileThatIsNotBackYet) { expect_exact_rewind(11846); }
 TEST(WayBackTest, ARewindOnFullDisksFinishes) { expect_exact_rewind(20122); }
 TEST(WayBackTest, ADryRunCountsTheFilesThatWerePendingBefore) { expect_exact_rewind(10364); }
-TEST(WayBackTest, NoFileWaitsForTheRoomOfItsOwnStagingFile) { expect_exact_rewind(11079); }
+TEST(WayBackTest, NoFileWaitsForTheSpaceOfItsOwnStagingFile) { expect_exact_rewind(11079); }
 TEST(WayBackTest, ASecondAttemptLeavesNoStagingFile) { expect_exact_rewind(32212); }
 TEST(WayBackTest, WhatStandsInForABackdatedFileIsNew) { expect_exact_rewind(10248); }
 
@@ -331,7 +331,7 @@ TEST(ExpectedFailure, RotInARetiredFilePassesForAWriteAfterAKill) {
 }
 
 TEST(ExpectedFailure, ARewindOnAFullDiskMayNeedHelp) {
-  expect_failure("hostile_dry_run_promises_room", "the way back is exact");
+  expect_failure("hostile_dry_run_promises_space", "the way back is exact");
 }
 
 TEST(ExpectedFailure, WindowsKeepsATornFileThatASymlinkHasReplaced) {

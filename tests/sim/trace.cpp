@@ -258,7 +258,7 @@ std::string to_text(const Event& event, const World&) {
       const Observation& o = e.observation;
       return fmt::format("observed {} {} {} inode {} ctime {} {}", o.path, state_text(o.state),
                          o.state == Observation::State::present ? to_text(o.disk.content) : "",
-                         o.disk.print.inode, o.disk.print.ctime_ns, o.problem);
+                         o.disk.fingerprint.inode, o.disk.fingerprint.ctime_ns, o.problem);
     }
     std::string operator()(const FileDone& e) const {
       return fmt::format("done {}: {}", e.id, to_text(e.outcome));

@@ -211,7 +211,7 @@ TEST_F(WindowsDisk, ErrorsAreThoseOfTheContract) {
 TEST_F(WindowsDisk, TimesAreRoundedDownAndSurviveTheRename) {
   ASSERT_TRUE(fs->open(kStaged).value()->set_attributes(0600, 1'600'000'000'123'456'789));
   ASSERT_TRUE(fs->replace(kStaged, kFile));
-  EXPECT_EQ(fs->stat(kFile).value().print.mtime_ns, 1'600'000'000'123'456'700);
+  EXPECT_EQ(fs->stat(kFile).value().fingerprint.mtime_ns, 1'600'000'000'123'456'700);
 }
 
 TEST_F(WindowsDisk, AFileGetsThePermissionsOfItsNewPlace) {

@@ -44,11 +44,11 @@ std::string LbSite::path_of(const std::string& pattern, const std::string& name)
 
 httplib::Client LbSite::client() const {
   // An upload may wait for the other servers before it is answered.
-  constexpr std::chrono::seconds kPatience{10};
+  constexpr std::chrono::seconds kSiteTimeout{10};
   httplib::Client made(origin);
-  made.set_connection_timeout(kPatience);
-  made.set_read_timeout(kPatience);
-  made.set_write_timeout(kPatience);
+  made.set_connection_timeout(kSiteTimeout);
+  made.set_read_timeout(kSiteTimeout);
+  made.set_write_timeout(kSiteTimeout);
   made.set_keep_alive(false);
   const auto given = headers.find("User-Agent");
   const std::string agent = given == headers.end() ? "syncline-lb-check" : given->second;

@@ -16,7 +16,7 @@ Findings check_copies(const StatusReply& status);
 Findings check_clocks(const StatusReply& status);
 
 // Judges the free bytes and inodes of the disk that holds the directory.
-Findings check_room(const std::string& directory);
+Findings check_free_space(const std::string& directory);
 
 // Has synclined try what the folder's disk can do, in a directory that it removes again. Returns a
 // finding for each experiment, or an error if it cannot work there.

@@ -13,7 +13,7 @@ namespace {
 constexpr std::uint64_t kPlentyOfBytes = 1 << 30, kPlentyOfInodes = 100'000;
 
 // A small share of a large disk is no emergency.
-Finding::Grade grade_of_room(std::uint64_t free, std::uint64_t total, std::uint64_t plenty) {
+Finding::Grade grade_of_free_space(std::uint64_t free, std::uint64_t total, std::uint64_t plenty) {
   if (total == 0) return Finding::Grade::ok;  // unknown
   if (free <= total / 50 && free < plenty) return Finding::Grade::bad;
   return free < total / 10 ? Finding::Grade::note : Finding::Grade::ok;
@@ -26,7 +26,7 @@ Finding::Grade grade_named(const std::string& name) {
 
 }  // namespace
 
-Findings check_room(const std::string& directory) {
+Findings check_free_space(const std::string& directory) {
   using enum Finding::Grade;
   uv_fs_t request;
   const int error = uv_fs_statfs(nullptr, &request, directory.c_str(), nullptr);
@@ -37,10 +37,10 @@ Findings check_room(const std::string& directory) {
 
   const std::uint64_t free = disk.f_bavail * disk.f_bsize, total = disk.f_blocks * disk.f_bsize;
   Findings found{
-      {grade_of_room(free, total, kPlentyOfBytes), "disk space",
+      {grade_of_free_space(free, total, kPlentyOfBytes), "disk space",
        fmt::format("{}: {} of {} free", directory, human_size(free), human_size(total))}};
   if (disk.f_files > 0) {  // btrfs and NTFS have no fixed number
-    found.push_back({grade_of_room(disk.f_ffree, disk.f_files, kPlentyOfInodes), "inodes",
+    found.push_back({grade_of_free_space(disk.f_ffree, disk.f_files, kPlentyOfInodes), "inodes",
                      fmt::format("{}: {} of {} free", directory, human_count(disk.f_ffree),
                                  human_count(disk.f_files))});
   }

@@ -41,7 +41,7 @@ Findings check_disk_briefly(const std::string& folder, bool lists_all) {
 Result<Findings> examine_directory(const RunDoctor& options) {
   auto found = try_disk(options.folder);
   if (!found) return found;
-  append(*found, check_room(options.folder));
+  append(*found, check_free_space(options.folder));
   found->push_back(check_site_user(options.folder, options.user));
   append(*found, check_rsync(options.folder));
   return found;
@@ -50,13 +50,13 @@ Result<Findings> examine_directory(const RunDoctor& options) {
 // synclined reads the folders from the home, or says on standard error what is wrong with it.
 Findings examine_stopped(const std::string& home, const RunDoctor& options, const Error& why) {
   Findings found{{Finding::Grade::bad, "service", why.message}};
-  append(found, check_room(home));
+  append(found, check_free_space(home));
   const auto needs = run_process({synclined_program(), "needs", "--home=" + home});
   std::istringstream fields(needs ? needs->output : "");
   std::string hook;
   std::getline(fields, hook, '\0');
   for (std::string folder; std::getline(fields, folder, '\0');) {
-    append(found, check_room(folder));
+    append(found, check_free_space(folder));
     found.push_back(check_site_user(folder, options.user));
     append(found, check_rsync(folder));
   }
@@ -102,9 +102,9 @@ Findings examine_running(const std::string& home, const RunDoctor& options, cons
   append(found, check_links(s, members));
   for (const auto check : {check_copies, check_clocks, check_watches}) append(found, check(s));
   append(found, check_disposable(home));
-  append(found, check_room(home));
+  append(found, check_free_space(home));
   for (const FolderStatus& folder : s.folders) {
-    append(found, check_room(folder.path));
+    append(found, check_free_space(folder.path));
     // The disk of such a folder may not be mounted, and its path may lead anywhere.
     if (folder.state != FolderState::stopped && folder.state != FolderState::paused) {
       append(found, check_disk_briefly(folder.path, options.report));

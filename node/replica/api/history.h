@@ -52,7 +52,7 @@ struct HistoryView {
   };
   // What a member's disk has to take at most, and has free. The files that are replaced or
   // removed may free up to `replaced_bytes` more, but nothing if they are sparse or hard links.
-  struct Room {
+  struct SpaceEstimate {
     NodeId member;
     std::uint64_t needed_bytes = 0, free_bytes = 0, replaced_bytes = 0;
   };
@@ -68,7 +68,7 @@ struct HistoryView {
   std::uint64_t directories = 0, failed = 0;
   std::uint64_t spared = 0;  // files that a reject leaves as another member has changed them
   std::vector<Line> changes, failures, spared_paths;  // the first limits::history_listed of each
-  std::vector<Room> room;                             // once all versions are chosen
+  std::vector<SpaceEstimate> space;                   // once all versions are chosen
   std::uint64_t doubted = 0;  // paths that may not be as they were, although nothing has failed
   std::vector<Line> doubts;   // the first limits::history_listed
   std::set<NodeId> writers;   // the members whose changes are undone

@@ -369,7 +369,7 @@ void Applier::on_not_moved(const std::string& source,
                            const std::optional<Fingerprint>& given_back) {
   const DiskState known = disk_state(folder_.peek(source));
   if (RULE(failed_move_refreshes_source,
-           given_back && known.present() && known.print.inode == given_back->inode))
+           given_back && known.present() && known.fingerprint.inode == given_back->inode))
     folder_.paths.refresh(source, {known.content, *given_back, known.local});
   retry(tasks_.at(source));
 }
@@ -507,7 +507,7 @@ void Applier::record_success(const Task& task, const ApplyResult& result) {
   folder_.progress_ms = folder_.now_ms();
   folder_.problems.clear_stuck(path);
   // A directory that was made in the tree has no fingerprint yet.
-  if (target.content.kind == Kind::directory && result.disk.print.inode == 0)
+  if (target.content.kind == Kind::directory && result.disk.fingerprint.inode == 0)
     folder_.table.mark(path);
   if (folder_.policy.traits.keeps_access && is_closed_directory(task.expected)) {
     folder_.scan(path);  // nothing in it could be read or changed

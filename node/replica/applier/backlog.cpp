@@ -16,7 +16,7 @@ void Backlog::defer() {
   waiting_.on_deferred(folder_.now_ms(), true);
 }
 
-void Backlog::defer_for_room() {
+void Backlog::defer_for_capacity() {
   defer();
   pass_.crowded = true;
   due_ms_ = 0;
@@ -32,7 +32,7 @@ void Backlog::tick(const std::function<bool(const std::string&)>& take) {
   if (folder_.now_ms() < next_tick_ms()) return;
   const std::size_t tasks_before = budget_.tasks;
   for (std::size_t slices = 0;; ++slices) {
-    if (slices == kSlicesPerTick || !budget_.has_room_for_backlog()) return;
+    if (slices == kSlicesPerTick || !budget_.has_capacity_for_backlog()) return;
     const auto slice = folder_.index.pending(folder_.id, pass_.cursor, kBacklogSlice);
     for (const std::string& path : slice) {
       if (!take(path)) pass_.incomplete = true;

@@ -21,8 +21,8 @@ class Backlog {
   }
   // Notes that a path could not begin. Another pass follows after a pause.
   void defer();
-  // Notes that a path has found no room in the Budget. Another pass follows when there is room.
-  void defer_for_room();
+  // Notes that a path has found the Budget exhausted. Another pass follows when there is capacity.
+  void defer_for_capacity();
   // No path is offered while the taker is blocked.
   void set_blocked(bool blocked) { blocked_ = blocked; }
   // Returns true if deletions have to wait for their own pass.
@@ -34,8 +34,9 @@ class Backlog {
   // Offers pending paths to `take`, which returns false if the path needs another pass.
   void tick(const std::function<bool(const std::string& path)>& take);
   std::uint64_t next_tick_ms() const {
-    return active_ && !blocked_ && !folder_.stopped() && budget_.has_room_for_backlog() ? due_ms_
-                                                                                        : kNever;
+    return active_ && !blocked_ && !folder_.stopped() && budget_.has_capacity_for_backlog()
+               ? due_ms_
+               : kNever;
   }
 
  private:

@@ -5,13 +5,13 @@
 namespace syncline::core {
 
 // Protects the minimum free space from the changes that have caused an alarm, and lets the history
-// give way to all others. A deletion needs no room, and neither does a rename.
-bool DiskSpace::find_room(const std::string& path, const Content& content) {
+// give way to all others. A deletion needs no space, and neither does a rename.
+bool DiskSpace::find_space(const std::string& path, const Content& content) {
   constexpr std::size_t kNamesSearched = 4;
-  Room& room = history_.room;
+  FreeSpace& space = history_.space;
   const Footprint need = Footprint::of_file(content.size);
   if (content.kind == Kind::deleted || content.kind == Kind::directory ||
-      room.take_above_min_free(need))
+      space.take_above_min_free(need))
     return true;
   const PathEntry entry = folder_.get(path);
   const auto is_leaving = [&](const std::string& source) {
@@ -22,11 +22,11 @@ bool DiskSpace::find_room(const std::string& path, const Content& content) {
       std::ranges::any_of(folder_.index.paths_with(folder_.id, content.hash, kNamesSearched),
                           is_leaving))
     return true;
-  if (!folder_.policy.may_wait_for_room(entry)) {
+  if (!folder_.policy.may_wait_for_space(entry)) {
     // A disk that is full already is probed, and says so.
-    if (room.take_below_min_free(need, history_.table.totals().kept) || shortage_) return true;
-  } else if (room.is_measured()) {
-    room.hold(need);
+    if (space.take_below_min_free(need, history_.table.totals().kept) || shortage_) return true;
+  } else if (space.is_measured()) {
+    space.hold(need);
     folder_.paths.hold(path, Held::unapplied);
     return false;
   }
@@ -35,7 +35,7 @@ bool DiskSpace::find_room(const std::string& path, const Content& content) {
 }
 
 bool DiskSpace::reserve(const std::string& path, const Content& content) {
-  if (RULE(apply_needs_room, !find_room(path, content))) return false;
+  if (RULE(apply_needs_space, !find_space(path, content))) return false;
   if (!shortage_) return true;
   if (RULE(small_file_fits_shortage, content.size <= shortage_->free_bytes)) {
     shortage_->free_bytes -= content.size;
@@ -43,8 +43,8 @@ bool DiskSpace::reserve(const std::string& path, const Content& content) {
   }
   const bool may_be_a_move =
       !folder_.problems.is_stuck(path) && !folder_.path_with(content.hash).empty();
-  if (RULE(move_needs_no_room, may_be_a_move)) return true;
-  // The staging file of an earlier attempt may take the very room that the path would wait for.
+  if (RULE(move_needs_no_space, may_be_a_move)) return true;
+  // The staging file of an earlier attempt may take the very space that the path would wait for.
   if (retries_.contains(path)) fetcher_.drop_staged(content.hash);
   wait_for_space(path, content.size);
   return false;

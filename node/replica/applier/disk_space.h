@@ -38,7 +38,7 @@ class DiskSpace {
     std::string refusal{};
     ProblemKind kind = ProblemKind::disk_full;  // of the paths that wait
   };
-  bool find_room(const std::string& path, const Content& content);
+  bool find_space(const std::string& path, const Content& content);
   void wait_for_space(const std::string& path, std::uint64_t bytes);
   void on_probed(const Result<std::uint64_t>& free_bytes);
 

@@ -112,7 +112,7 @@ PathReason Scheduler::try_to_begin(const PathEntry& entry, Payload payload) {
     return PathReason::queued;
   }
   if (!has_capacity(path, payload.size())) {
-    applier_.backlog.defer_for_room();
+    applier_.backlog.defer_for_capacity();
     return PathReason::queued;
   }
   const auto grant = admit_transfer(entry, payload);
@@ -169,7 +169,7 @@ bool Scheduler::awaits_directory(const std::string& path) {
 
 // The thousands of changes of a `chmod -R` must not take the tasks that sessions and uploads need.
 bool Scheduler::yields_to_uploads(const PathEntry& entry) const {
-  return !budget_.has_room_for_backlog() && entry.live->revision &&
+  return !budget_.has_capacity_for_backlog() && entry.live->revision &&
          same_bytes(disk_state(entry).content, entry.live->content) &&
          !folder_.urgent.contains(entry.live->path);
 }
@@ -187,7 +187,7 @@ std::size_t Scheduler::task_limit(const std::string& path) const {
 
 bool Scheduler::has_capacity(const std::string& path, std::size_t bytes) const {
   return !folder_.stopped() &&
-         (budget_.has_room_for_backlog() || budget_.tasks < task_limit(path)) &&
+         (budget_.has_capacity_for_backlog() || budget_.tasks < task_limit(path)) &&
          budget_.payload_bytes + bytes <= Budget::kMaxPayloadBytes;
 }
 

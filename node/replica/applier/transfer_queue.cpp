@@ -34,19 +34,19 @@ std::optional<TransferGrant> TransferQueue::admit(const Record& version, const N
 
 void TransferQueue::defer() { waiting_.on_deferred(folder_.now_ms(), !cursor_.empty()); }
 
-bool TransferQueue::has_room(std::size_t spare_bytes) const {
-  return backlog_bytes_ + spare_bytes < kBacklogBytes && budget_.has_room_for_backlog();
+bool TransferQueue::has_capacity(std::size_t spare_bytes) const {
+  return backlog_bytes_ + spare_bytes < kBacklogBytes && budget_.has_capacity_for_backlog();
 }
 
 bool TransferQueue::is_due() const {
-  return since_ms() != kNever && !folder_.stopped() && has_room(kRefillBytes);
+  return since_ms() != kNever && !folder_.stopped() && has_capacity(kRefillBytes);
 }
 
 void TransferQueue::tick(const std::function<void(const std::string&)>& take) {
   for (std::size_t slices = 0; slices < kQueueSlicesPerTick && is_due(); ++slices) {
     const auto slice = folder_.index.pending(folder_.id, cursor_, kQueueSlice);
     for (const std::string& path : slice) {
-      if (!has_room(0)) return;
+      if (!has_capacity(0)) return;
       cursor_ = path;
       take(path);
     }

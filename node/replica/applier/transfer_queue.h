@@ -19,15 +19,15 @@ class TransferQueue {
   TransferQueue(const FolderScope& folder, const Budget& budget)
       : folder_(folder), budget_(budget) {}
 
-  // Returns nullopt if there is no room. `sender` has just sent the version; zero if nobody has.
-  // A path that a reader waits for always gets room.
+  // Returns nullopt if the queue is full. `sender` has just sent the version; zero if nobody has. A
+  // path that a reader waits for is always accepted.
   std::optional<TransferGrant> admit(const Record& version, const NodeId& sender);
-  // Notes that a pending path has to be offered again when there is room.
+  // Notes that a pending path has to be offered again when there is capacity.
   void defer();
   // Returns since when the oldest deferred path may have been waiting, or kNever.
   std::uint64_t since_ms() const { return waiting_.since_ms(); }
 
-  // Offers pending paths to `take` while there is room. Call at the end of each step.
+  // Offers pending paths to `take` while there is capacity. Call at the end of each step.
   void tick(const std::function<void(const std::string& path)>& take);
   std::uint64_t next_tick_ms() const { return is_due() ? 0 : kNever; }
 
@@ -35,7 +35,7 @@ class TransferQueue {
   enum class Account : std::uint8_t { photos, videos, rest };  // told apart by size and age
 
   Account account_of(const Record& version) const;
-  bool has_room(std::size_t spare_bytes) const;
+  bool has_capacity(std::size_t spare_bytes) const;
   bool is_due() const;
 
   const FolderScope& folder_;

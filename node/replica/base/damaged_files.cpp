@@ -29,7 +29,7 @@ std::string DamagedFiles::name_of(const Key& key) const {
 }
 
 void DamagedFiles::add(const std::string& path, const DiskState& known) {
-  const Key key{known.content.hash, known.print.inode};
+  const Key key{known.content.hash, known.fingerprint.inode};
   if (files_.contains(key) || files_.size() >= kMaxDamagedFiles) return;
   files_[key] = {path, env_.now.wall_ms};
   Writer out;
@@ -42,7 +42,7 @@ void DamagedFiles::add(const std::string& path, const DiskState& known) {
 }
 
 void DamagedFiles::remove(const DiskState& found) {
-  const Key key{found.content.hash, found.print.inode};
+  const Key key{found.content.hash, found.fingerprint.inode};
   if (files_.erase(key) > 0) env_.discard(name_of(key));
 }
 
@@ -55,7 +55,7 @@ std::string DamagedFiles::locate(const Key& key, const File& file) const {
   for (const std::string& path : paths) {
     const PathEntry* entry = env_.index.peek(folder_, path);
     // While a repair waits for the right bytes, the damaged file is a placeholder.
-    if (entry && entry->disk && entry->disk->state.print.inode == inode &&
+    if (entry && entry->disk && entry->disk->state.fingerprint.inode == inode &&
         (entry->disk->state.content.hash == key.first || shown(*entry) == Shown::placeholder))
       return path;
   }

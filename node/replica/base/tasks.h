@@ -41,7 +41,7 @@ struct Budget {
   std::size_t writing_bytes = 0;  // contents that apply jobs are writing
 
   // The last quarter of the tasks is kept for fresh versions.
-  bool has_room_for_backlog() const {
+  bool has_capacity_for_backlog() const {
     return tasks < kMaxTasks * 3 / 4 && payload_bytes <= kMaxPayloadBytes;
   }
 };

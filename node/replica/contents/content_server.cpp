@@ -30,7 +30,7 @@ void ContentServer::serve(const NodeId& peer, const Want::Item& want) {
       !path.empty()) {
     const DiskState file = disk_state(folder_.peek(path));
     if (file.content.size == want.size)
-      return start_read(peer, want, {.path = path, .expect = file.print});
+      return start_read(peer, want, {.path = path, .expect = file.fingerprint});
   }
   if (kept_.may_have(want.hash)) return start_read(peer, want, {});
   // The index may have forgotten a file that has these bytes.

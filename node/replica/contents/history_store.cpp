@@ -11,7 +11,7 @@ HistoryStore::HistoryStore(FolderScope& folder, const Peers& peers, const Tasks&
       table(folder.ledger.history_table(folder.id)),
       clock(folder, peers),
       ages(folder, policy),
-      room(folder.env, policy),
+      space(folder.env, policy),
       conflicts(folder, table),
       folder_(folder),
       tasks_(tasks),
@@ -61,7 +61,7 @@ void HistoryStore::release(HistoryRow& row) {
   if (!row.has_bytes) return;
   const Footprint before = table.totals().kept;
   table.set_has_bytes(row, false);
-  room.on_dropped(before - table.totals().kept);
+  space.on_dropped(before - table.totals().kept);
   drop_if_unclaimed(row.record.content.hash);
 }
 
@@ -73,7 +73,7 @@ void HistoryStore::drop_second_copy(const Content& content) {
                            stays))
     return;
   table.set_in_tree(content, true);
-  room.on_dropped(Footprint::of_file(content.size));
+  space.on_dropped(Footprint::of_file(content.size));
   unclaimed_.insert(content.hash);
   needs_sync_ = true;
 }
@@ -113,7 +113,7 @@ void HistoryStore::flush(std::function<void(bool)> done) {
   const bool syncs = std::exchange(needs_sync_, false);
   const auto finish = [this, syncs, done = std::move(done)](const Result<DiskUsage>& usage) {
     flushing_ = false;
-    if (usage) room.on_measured(*usage, unwritten(), table.totals().kept);
+    if (usage) space.on_measured(*usage, unwritten(), table.totals().kept);
     if (!usage) {
       unclaimed_.merge(dropping_);
       needs_sync_ |= syncs;

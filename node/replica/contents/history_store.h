@@ -6,8 +6,8 @@
 #include "node/replica/contents/conflict_budget.h"
 #include "node/replica/contents/content_ages.h"
 #include "node/replica/contents/fetcher.h"
+#include "node/replica/contents/free_space.h"
 #include "node/replica/contents/retention_clock.h"
-#include "node/replica/contents/room.h"
 
 namespace syncline::core {
 
@@ -24,7 +24,7 @@ class HistoryStore {
   HistoryTable table;
   RetentionClock clock;
   ContentAges ages;
-  Room room;
+  FreeSpace space;
   ConflictBudget conflicts;
 
   // Call before an apply replaces the file `disk` by `successor`. Returns whether the history wants
@@ -60,7 +60,7 @@ class HistoryStore {
 
   bool needs_flush() const { return !unclaimed_.empty(); }
   bool is_flushing() const { return flushing_; }
-  // Removes the unclaimed contents, then measures the disk for `room`. One flush runs at a time.
+  // Removes the unclaimed contents, then measures the disk for `space`. One flush runs at a time.
   // `done` is told whether it worked.
   void flush(std::function<void(bool)> done);
 

@@ -65,12 +65,12 @@ void Census::count(const HistoryRow& row, const NodeId& writer) {
     return alarm.over_quota && alarm.writer == writer && row.until_ms > alarm.period.first_ms;
   };
   if (!retention_.protects(row) || std::ranges::any_of(alarms_, explains)) return;
-  const Footprint room = table_.share_of(row);
+  const Footprint space = table_.share_of(row);
   Share& share = shares_[writer];
-  share.room += room;
+  share.space += space;
   ++share.rows;
   const bool is_late = row.until_ms + kFineMs > folder_.env.now.wall_ms;
-  share.timeline.add(row.until_ms, 1, room.bytes, is_late ? 1'000 : 60'000);
+  share.timeline.add(row.until_ms, 1, space.bytes, is_late ? 1'000 : 60'000);
 }
 
 // The change holds at least the excess and a quarter of the limit, so that approving it lasts.
@@ -87,12 +87,12 @@ std::optional<MassChange> Census::find_excess(std::uint64_t max_versions) const 
     const auto of = [&](std::uint64_t all) {
       return static_cast<std::uint64_t>(static_cast<double>(all) * std::min(part, 1.0));
     };
-    const std::uint64_t files = of(most.rows), bytes = of(most.room.bytes);
+    const std::uint64_t files = of(most.rows), bytes = of(most.space.bytes);
     return MassChange{
         writer, most.timeline.burst(files, bytes > 0 ? bytes : kNever), files, bytes, false, true};
   };
-  auto change = excess_of(allowance.bytes, [](const Share& s) { return s.room.bytes; });
-  if (!change) change = excess_of(allowance.inodes, [](const Share& s) { return s.room.inodes; });
+  auto change = excess_of(allowance.bytes, [](const Share& s) { return s.space.bytes; });
+  if (!change) change = excess_of(allowance.inodes, [](const Share& s) { return s.space.inodes; });
   return change ? change : excess_of(max_versions, [](const Share& s) { return s.rows; });
 }
 

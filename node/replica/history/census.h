@@ -35,7 +35,7 @@ class Census {
 
  private:
   struct Share {
-    Footprint room;
+    Footprint space;
     std::uint64_t rows = 0;
     Timeline timeline;
   };

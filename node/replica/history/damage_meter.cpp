@@ -24,7 +24,7 @@ DamageMeter::Slot* DamageMeter::take(Files Slot::*files, const Content& content)
   return nullptr;
 }
 
-bool DamageMeter::has_room() const {
+bool DamageMeter::has_capacity() const {
   std::size_t unpaired = 0;
   for (const auto& [start, slot] : slots_) unpaired += slot.losses.size() + slot.copies.size();
   return unpaired < kMaxUnpaired;
@@ -51,14 +51,14 @@ void DamageMeter::add(std::uint64_t at_ms, const Record& replaced, const Content
   slot.folder_bytes = std::max(slot.folder_bytes, folder_bytes);
   if (take(&Slot::copies, before)) return;
   slot.bytes += before.size;
-  if (has_room()) slot.losses.emplace(before.hash, before.size);
+  if (has_capacity()) slot.losses.emplace(before.hash, before.size);
 }
 
 void DamageMeter::add_copy(std::uint64_t at_ms, const Content& content) {
   Slot& slot = slot_at(at_ms);
   if (Slot* lost = take(&Slot::losses, content)) {
     lost->bytes -= content.size;
-  } else if (has_room()) {
+  } else if (has_capacity()) {
     slot.copies.emplace(content.hash, content.size);
   }
 }

@@ -37,7 +37,7 @@ class DamageMeter {
   };
   Slot& slot_at(std::uint64_t ms);
   Slot* take(Files Slot::*files, const Content& content);
-  bool has_room() const;
+  bool has_capacity() const;
   bool has_counted(std::size_t path_hash) const;
 
   std::map<std::uint64_t, Slot> slots_;  // by their start

@@ -158,7 +158,7 @@ void FolderHistory::on_conflict(const Conflict& conflict) {
 
 HistoryPage FolderHistory::read_page(const HistoryQuery& query) const {
   HistoryPage page{.id = query.id, .since_ms = retention.since_ms().value_or(0)};
-  if (store.room.is_measured()) page.free_bytes = store.room.measured_free().bytes;
+  if (store.space.is_measured()) page.free_bytes = store.space.measured_free().bytes;
   page.pending_bytes = folder.counts().pending_bytes;
   auto rows = store.table.list(query.path, query.subtree, query.after, limits::history_page);
   if (rows.size() == limits::history_page) page.upto = history_position(rows.back().record);

@@ -35,7 +35,7 @@ void MassChangeGuard::on_replaced(const PastVersion& past, const Record& success
   if (writer.is_zero() || same_data(content, successor.content)) return;
   DamageMeter& meter = meters_[writer];
   meter.add(past.until_ms, past.record, successor.content, folder_bytes);
-  const auto change = meter.judge(store_.policy, store_.room.quota());
+  const auto change = meter.judge(store_.policy, store_.space.quota());
   if (!change) return;
   MassChange own = book_.own(writer);
   own.merge(*change);
@@ -130,12 +130,12 @@ void MassChangeGuard::publish_counts() {
 
 // Tells the members what this node holds back, and when its history fits again.
 void MassChangeGuard::update_reports() {
-  const bool fits = store_.room.is_measured() && retention_.fits();
+  const bool fits = store_.space.is_measured() && retention_.fits();
   for (const MassChange& alarm : std::vector(book_.open())) {
     const Policy& policy = folder_.policy;
     MassChange own = book_.own(alarm.writer);
     const bool holds = policy.held_writers.contains(alarm.writer) ||
-                       (policy.crowding.contains(alarm.writer) && store_.room.is_holding());
+                       (policy.crowding.contains(alarm.writer) && store_.space.is_holding());
     if (holds != own.held_on.empty() && !(own.over_quota && fits)) continue;
     own.period = alarm.period;
     own.files = alarm.files;
@@ -147,16 +147,16 @@ void MassChangeGuard::update_reports() {
 }
 
 void MassChangeGuard::release_page() {
-  if (release_after_->empty()) store_.room.forget_held();
+  if (release_after_->empty()) store_.space.forget_held();
   const auto page = folder_.index.held(folder_.id, *release_after_, kPageEntries);
   for (const std::string& path : page) {
     PathEntry entry = folder_.get(path);
-    if (entry.held == Held::unapplied && folder_.policy.may_wait_for_room(entry)) {
+    if (entry.held == Held::unapplied && folder_.policy.may_wait_for_space(entry)) {
       const Footprint need = Footprint::of_file(entry.live->content.size);
-      if (store_.room.fits_above_min_free(need)) {
+      if (store_.space.fits_above_min_free(need)) {
         entry.held = Held::no;
       } else {
-        store_.room.hold(need);
+        store_.space.hold(need);
       }
     }
     if (folder_.policy.hold_for(path, entry) == Held::no)
@@ -167,7 +167,7 @@ void MassChangeGuard::release_page() {
 
 void MassChangeGuard::tick(const Peers& peers) {
   if (book_.is_stale()) load();
-  if (!release_after_ && store_.room.take_news_for_held()) release_after_.emplace();
+  if (!release_after_ && store_.space.take_news_for_held()) release_after_.emplace();
   if (release_after_) return release_page();
   if (!census_) begin_census();
   if (census_ && !census_->read_page()) end_census(peers);

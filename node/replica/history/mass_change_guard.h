@@ -7,8 +7,8 @@ namespace syncline::core {
 
 // Raises the alarms of one folder: a warning of a mass change, and an alarm when protected versions
 // exceed the quota. Holds back the changes of their writers: at the minimum free space those that
-// need room, and with MassChangeMode::hold all that destroy something. Ends an alarm
-// when a rewind has undone its change.
+// need space, and with MassChangeMode::hold all that destroy something. Ends an alarm when a rewind
+// has undone its change.
 class MassChangeGuard {
  public:
   MassChangeGuard(FolderScope& folder, HistoryStore& store, AlarmBook& book, Retention& retention);

@@ -4,8 +4,8 @@ namespace syncline::core {
 
 // An offer may pass the changes that it is about. It waits for them, but not for so long that its
 // sender repeats it.
-constexpr std::uint64_t kOfferRecheckMs = 100, kOfferPatienceMs = kRequestTimeoutMs / 2;
-constexpr const char* kNoRoomForVersions =
+constexpr std::uint64_t kOfferRecheckMs = 100, kOfferTimeoutMs = kRequestTimeoutMs / 2;
+constexpr const char* kNoSpaceForVersions =
     "no room for the past versions of other servers; free some disk space";
 
 OfferReceiver::OfferReceiver(FolderScope& folder, Contents& contents, const ArchiveClock& dates,
@@ -20,7 +20,7 @@ OfferReceiver::OfferReceiver(FolderScope& folder, Contents& contents, const Arch
 void OfferReceiver::on_offer(const NodeId& peer, HistoryOffer offer) {
   Open& open = open_[peer];
   if (open.is_checking) return;  // one job for each peer; the peer asks again
-  open = {.offer = std::move(offer), .deadline_ms = folder_.now_ms() + kOfferPatienceMs};
+  open = {.offer = std::move(offer), .deadline_ms = folder_.now_ms() + kOfferTimeoutMs};
   if (!folder_.stopped()) check_files(peer, open);
 }
 
@@ -46,7 +46,7 @@ void OfferReceiver::check_files(const NodeId& peer, Open& open) {
 
 void OfferReceiver::on_link_down(const NodeId& peer) {
   open_.erase(peer);
-  set_lacks_room(peer, false);
+  set_lacks_space(peer, false);
 }
 
 void OfferReceiver::tick(bool is_leaving) {
@@ -82,7 +82,7 @@ void OfferReceiver::take_items(const NodeId& peer, Open& open) {
       open.due_ms = folder_.now_ms() + kOfferRecheckMs;
       return false;
     }
-    if (step == Step::no_room) set_lacks_room(peer, true);
+    if (step == Step::no_space) set_lacks_space(peer, true);
     open.has_failed = true;
     return true;
   });
@@ -90,7 +90,7 @@ void OfferReceiver::take_items(const NodeId& peer, Open& open) {
   if (open.has_failed) return answer(peer, open, OfferAnswer::What::failed);
   if (open.offer.since_ms > 0) {
     retention_.reach_back_to(open.offer.since_ms);
-    set_lacks_room(peer, false);
+    set_lacks_space(peer, false);
   }
   answer(peer, open, OfferAnswer::What::taken);
 }
@@ -145,8 +145,8 @@ OfferReceiver::Step OfferReceiver::find_bytes(const NodeId& peer, Open& open,
   }
   if (!fetcher_.is_fetching(content.hash)) {
     if (!fetcher_.has_turn(peer)) return Step::no_turn;
-    if (!store_.room.is_measured() || !fetcher_.may_start(content.hash)) return Step::too_early;
-    if (!store_.room.take_above_min_free(Footprint::of_file(content.size))) return Step::no_room;
+    if (!store_.space.is_measured() || !fetcher_.may_start(content.hash)) return Step::too_early;
+    if (!store_.space.take_above_min_free(Footprint::of_file(content.size))) return Step::no_space;
   }
   fetcher_.fetch(peer, row.record);
   open.awaited.insert(content.hash);
@@ -172,11 +172,11 @@ void OfferReceiver::answer(const NodeId& peer, const Open& open, OfferAnswer::Wh
   open_.erase(open_.find(peer));
 }
 
-void OfferReceiver::set_lacks_room(const NodeId& peer, bool lacks) {
+void OfferReceiver::set_lacks_space(const NodeId& peer, bool lacks) {
   if (lacks) {
-    lacking_room_.insert(peer);
-    folder_.problems.report("", kNoRoomForVersions, ProblemKind::history_room);
-  } else if (lacking_room_.erase(peer) > 0 && lacking_room_.empty()) {
+    lacking_space_.insert(peer);
+    folder_.problems.report("", kNoSpaceForVersions, ProblemKind::history_room);
+  } else if (lacking_space_.erase(peer) > 0 && lacking_space_.empty()) {
     folder_.problems.clear("");
   }
 }

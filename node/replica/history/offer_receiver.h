@@ -33,7 +33,7 @@ class OfferReceiver {
     done,
     too_early,  // this node has yet to catch up
     no_turn,    // enough fetches from the peer are running
-    no_room,
+    no_space,
   };
 
   void check_files(const NodeId& peer, Open& open);
@@ -43,7 +43,7 @@ class OfferReceiver {
   Step find_bytes(const NodeId& peer, Open& open, const HistoryRow& row);
   void on_fetched(const Hash128& content, const NodeId& source, VersionFetcher::Outcome outcome);
   void answer(const NodeId& peer, const Open& open, OfferAnswer::What what);
-  void set_lacks_room(const NodeId& peer, bool lacks);
+  void set_lacks_space(const NodeId& peer, bool lacks);
 
   FolderScope& folder_;
   HistoryStore& store_;
@@ -51,8 +51,8 @@ class OfferReceiver {
   const Purges& purges_;
   Retention& retention_;
   VersionFetcher fetcher_;
-  std::map<NodeId, Open> open_;    // of linked peers
-  std::set<NodeId> lacking_room_;  // linked peers whose versions have not fitted
+  std::map<NodeId, Open> open_;     // of linked peers
+  std::set<NodeId> lacking_space_;  // linked peers whose versions have not fitted
 };
 
 }  // namespace syncline::core

@@ -62,7 +62,7 @@ void Restorer::carry_out(const FoundVersion& version) {
   count(record, entry);
   if (entry.live && entry.live->cause == Cause::edit)
     view_.writers.insert(folder_.ledger.members.node_of(entry.live->dot.actor));
-  count_room(version, entry);
+  count_space(version, entry);
   if (!order_.dry_run) return write(record);
   if (record.content.kind == Kind::directory && exists(entry)) planned_directory_ = record.path;
 }
@@ -146,7 +146,7 @@ void Restorer::count(const Record& version, const PathEntry& entry) {
   }
 }
 
-void Restorer::count_room(const FoundVersion& version, const PathEntry& entry) {
+void Restorer::count_space(const FoundVersion& version, const PathEntry& entry) {
   const std::uint64_t bytes = Footprint::of_file(version.record.content.size).bytes;
   coming_bytes_ += bytes;
   largest_bytes_ = std::max(largest_bytes_, bytes);
@@ -155,11 +155,11 @@ void Restorer::count_room(const FoundVersion& version, const PathEntry& entry) {
   for (const NodeId& member : version.at_hand_on) at_hand_bytes_[member] += bytes;
 }
 
-// Even a file that is at hand needs room while it is copied.
-void Restorer::report_room(const HistoryView::Room& room) {
-  const std::uint64_t at_hand = std::max(at_hand_bytes_[room.member], largest_bytes_);
-  const std::uint64_t needed = room.needed_bytes + coming_bytes_ - (at_hand - largest_bytes_);
-  view_.room.push_back({room.member, needed, room.free_bytes, going_bytes_});
+// Even a file that is at hand needs space while it is copied.
+void Restorer::report_estimate(const HistoryView::SpaceEstimate& space) {
+  const std::uint64_t at_hand = std::max(at_hand_bytes_[space.member], largest_bytes_);
+  const std::uint64_t needed = space.needed_bytes + coming_bytes_ - (at_hand - largest_bytes_);
+  view_.space.push_back({space.member, needed, space.free_bytes, going_bytes_});
 }
 
 // Comes first in the list, because it may show newer files of the directory to more users.
@@ -180,10 +180,10 @@ void Restorer::report_failure(const std::string& path, std::string why) {
 }
 
 // A member that trickles the bytes, or keeps the path pending, never makes it count as stuck. A
-// path that lacks space gets a second turn at the end: the removals that follow it may make room.
+// path that lacks space gets a second turn at the end: the removals that follow it may free some.
 // That turn lasts for as long as the pending paths become fewer.
 std::size_t Restorer::poll_unapplied() {
-  constexpr std::uint64_t kPatienceMs = 600'000, kMinBytesPerMs = 100, kSecondTurnMs = 20'000;
+  constexpr std::uint64_t kRestoreTimeoutMs = 600'000, kMinBytesPerMs = 100, kSecondTurnMs = 20'000;
   constexpr std::size_t kMaxPostponed = 32'768;
   const std::uint64_t now_ms = folder_.now_ms();
   if (folder_.counts().pending < least_pending_) {
@@ -193,7 +193,7 @@ std::size_t Restorer::poll_unapplied() {
   for (; !unapplied_.empty(); unapplied_.pop_front(), first_since_ms_ = kNever) {
     const auto& [path, size] = unapplied_.front();
     first_since_ms_ = std::min(first_since_ms_, now_ms);
-    const bool is_late = now_ms > first_since_ms_ + kPatienceMs + size / kMinBytesPerMs;
+    const bool is_late = now_ms > first_since_ms_ + kRestoreTimeoutMs + size / kMinBytesPerMs;
     const bool lacks_space = folder_.problems.lacks_space(path);
     if (!folder_.peek(path).pending() || folder_.problems.is_unholdable(path)) continue;
     if (lacks_space && !is_finished_ && postponed_.size() < kMaxPostponed)

@@ -23,7 +23,7 @@ class Restorer {
   void restore(FoundVersion version);
   void finish();
   // Adds what the versions so far take at most on a member's disk, and reports the sum.
-  void report_room(const HistoryView::Room& room);
+  void report_estimate(const HistoryView::SpaceEstimate& space);
   void report_failure(const std::string& path, std::string why);
   // Returns how many of the written versions may not be on this disk yet.
   std::size_t poll_unapplied();
@@ -35,7 +35,7 @@ class Restorer {
   bool restore_parents(const std::string& path);
   void write(const Record& version);
   void count(const Record& version, const PathEntry& entry);
-  void count_room(const FoundVersion& version, const PathEntry& entry);
+  void count_space(const FoundVersion& version, const PathEntry& entry);
   void count_permissions(const Record& directory, const Content& live);
 
   FolderHistory& history_;

@@ -88,7 +88,7 @@ bool Retention::has_expired(const HistoryRow& row) const {
 
 Retention::Rank Retention::rank_of(const HistoryRow& row) const {
   if (protects(row) || is_needed(row)) return Rank::kept;
-  if (row.record.content.size > store_.room.quota().bytes) return Rank::oversized;
+  if (row.record.content.size > store_.space.quota().bytes) return Rank::oversized;
   const auto was_live = [&](std::uint64_t ms) { return Period{ms, ms}.overlaps(row); };
   const auto precedes = [&](const MassChange& alarm) { return was_live(alarm.period.first_ms); };
   if (was_live(rewind_ms_) || std::ranges::any_of(book_.open(), precedes)) return Rank::pinned;
@@ -97,22 +97,22 @@ Retention::Rank Retention::rank_of(const HistoryRow& row) const {
 
 // A history that is much smaller than the minimum free space is not what has filled the disk.
 Footprint Retention::allowance() const {
-  const Room& room = store_.room;
-  return room.is_measured() && room.is_at_min_free() ? room.quota().least(room.min_free() / 2)
-                                                     : room.quota();
+  const FreeSpace& space = store_.space;
+  return space.is_measured() && space.is_at_min_free() ? space.quota().least(space.min_free() / 2)
+                                                       : space.quota();
 }
 
 // Under an alarm, its writer's uploads wait until the disk is measured. So that does not wait for
 // the first scan, as the dropping of versions does.
 static bool measures_early(const FolderScope& folder, const HistoryStore& store) {
-  return !folder.policy.crowding.empty() && !store.room.is_measured() && store.policy.days > 0 &&
+  return !folder.policy.crowding.empty() && !store.space.is_measured() && store.policy.days > 0 &&
          !folder.stopped() && !store.needs_flush();
 }
 
 std::uint64_t Retention::next_tick_ms() const {
   if (store_.is_flushing()) return kNever;
   if (!folder_.scanned) return measures_early(folder_, store_) ? ticked_ms_ + kTrimEveryMs : kNever;
-  const bool is_wanted = !flush_failed_ && (store_.needs_flush() || store_.room.wants_measuring());
+  const bool is_wanted = !flush_failed_ && (store_.needs_flush() || store_.space.wants_measuring());
   return has_more_ ? 0 : ticked_ms_ + (is_wanted ? kTrimSoonMs : kTrimEveryMs);
 }
 
@@ -132,7 +132,7 @@ void Retention::tick() {
   ticked_ms_ = now.mono_ms;
   if (!folder_.scanned) return flush();
   store_.ages.forget_the_aged();
-  store_.conflicts.update(store_.room.quota());
+  store_.conflicts.update(store_.space.quota());
   if (now.mono_ms >= restart_ms_) {  // rows that were passed over may be free by now
     cursors_ = {};
     rewind_ms_ = kNever;
@@ -141,12 +141,12 @@ void Retention::tick() {
   const Bytes renewed = age_position(store_.take_renewed_ms());
   for (Bytes& cursor : cursors_) cursor = std::min(cursor, renewed);
   has_more_ = store_.table.totals().versions > 0 && (expire() || shrink());
-  if (!has_more_ && !store_.needs_flush()) store_.room.on_trimmed();
+  if (!has_more_ && !store_.needs_flush()) store_.space.on_trimmed();
   if (!has_more_) is_crowded_ = !fits();
   const bool may_have_changed =
       store_.table.totals().kept.bytes + folder_.counts().bytes != measured_bytes_ ||
-      now.mono_ms >= measure_ms_ || store_.room.wants_measuring() ||
-      (store_.room.is_holding() && now.mono_ms + kMeasureIdleMs >= measure_ms_ + kTrimEveryMs);
+      now.mono_ms >= measure_ms_ || store_.space.wants_measuring() ||
+      (store_.space.is_holding() && now.mono_ms + kMeasureIdleMs >= measure_ms_ + kTrimEveryMs);
   if (store_.needs_flush() || (policy_.days > 0 && may_have_changed)) flush();
   store_.sweep();
 }
@@ -187,9 +187,9 @@ static bool outgrows_folder(const FolderScope& folder, const Footprint& history)
 }
 
 bool Retention::shrink() {
-  const Room& room = store_.room;
+  const FreeSpace& space = store_.space;
   const auto too_large = [&] {
-    return !used().fits(room.quota()) || !room.deficit().empty() ||
+    return !used().fits(space.quota()) || !space.deficit().empty() ||
            outgrows_folder(folder_, used());
   };
   const auto too_many = [&] { return has_too_many(); };
@@ -217,7 +217,7 @@ bool Retention::shrink() {
   return pass(too_large, bytes_of(Rank::oversized)) ||
          pass(too_large, bytes_of(Rank::short_lived)) || pass(too_large, second_copies) ||
          pass(too_large, bytes_of(Rank::released)) ||
-         pass([&] { return !room.urgent_deficit().empty(); }, bytes_of(Rank::pinned)) ||
+         pass([&] { return !space.urgent_deficit().empty(); }, bytes_of(Rank::pinned)) ||
          pass(too_many, rows_of(Rank::short_lived)) || pass(too_many, rows_of(Rank::pinned));
 }
 
@@ -244,7 +244,7 @@ void Retention::flush() {
   measure_ms_ = folder_.now_ms() + kMeasureIdleMs;
   store_.flush([this](bool worked) {
     flush_failed_ = !worked;
-    has_more_ |= worked && !store_.room.deficit().empty();
+    has_more_ |= worked && !store_.space.deficit().empty();
   });
 }
 

@@ -14,7 +14,7 @@ constexpr std::size_t kVersionsPerTick = 256;
 constexpr std::size_t kMaxUnapplied = 128;   // an upload may have to wait behind these
 constexpr unsigned kMaxAwaitedLinkUps = 10;  // of one member, or a flapping link stalls the run
 // A run that writes waits long enough for a member to restart.
-constexpr std::uint64_t kReadPatienceMs = kRequestTimeoutMs, kWritePatienceMs = 60'000;
+constexpr std::uint64_t kReadTimeoutMs = kRequestTimeoutMs, kWriteTimeoutMs = 60'000;
 
 // An alarm starts at the first destruction, but a program may write a new file before that, such as
 // a.jpg.locked. So the burst's new files begin one pause earlier: see Timeline::burst().
@@ -55,7 +55,7 @@ Run::Run(FolderHistory& history, const Peers& peers, Requests& requests, Survey:
          HistoryOrder what, Hlc began, bool resumed)
     : order(std::move(what)),
       survey(history.folder, peers, query_of(order), std::move(ask),
-             order.writes() ? kWritePatienceMs : kReadPatienceMs, resumed),
+             order.writes() ? kWriteTimeoutMs : kReadTimeoutMs, resumed),
       pacer(history.folder, peers, requests),
       history_(history),
       restorer_(history, order, began, view_, pacer),
@@ -73,7 +73,7 @@ void Run::on_link_up(const Peer& peer) {
   survey.on_link_up(peer.node);
   if (++link_ups_[peer.node] > kMaxAwaitedLinkUps) return;
   awaited_.merge(peer.vector);
-  await_until_ms_ = history_.folder.now_ms() + kWritePatienceMs;
+  await_until_ms_ = history_.folder.now_ms() + kWriteTimeoutMs;
 }
 
 // A change that this node has not heard of yet would look as if it needed no undoing.
@@ -275,7 +275,7 @@ void Run::end_survey() {
   if (choice_) restore_choice();
   restorer_.finish();
   gaps_.finish();
-  for (const auto& [member, room] : survey.rooms()) restorer_.report_room(room);
+  for (const auto& [member, space] : survey.estimates()) restorer_.report_estimate(space);
   if (found_any_ || order.lists() || order.what == Action::check) return;
   if (order.what == Action::undelete)
     end(Error{Error::Code::not_found,

@@ -6,21 +6,21 @@
 namespace syncline::core {
 
 // A hostile member could send pages without end. What this node knows sets the limit.
-static std::uint64_t total_patience_ms(const FolderScope& folder, std::uint64_t patience_ms) {
+static std::uint64_t total_timeout_ms(const FolderScope& folder, std::uint64_t timeout_ms) {
   constexpr std::uint64_t kSlowPages = 10, kMsPerVersion = 5;
   const std::uint64_t versions =
       folder.ledger.history_table(folder.id).totals().versions + folder.counts().files;
-  return kSlowPages * patience_ms + kMsPerVersion * versions;
+  return kSlowPages * timeout_ms + kMsPerVersion * versions;
 }
 
 Survey::Survey(const FolderScope& folder, const Peers& peers, HistoryQuery query, Ask ask,
-               std::uint64_t patience_ms, bool awaits_all)
+               std::uint64_t timeout_ms, bool awaits_all)
     : folder_(folder),
       peers_(peers),
       query_(std::move(query)),
       ask_(std::move(ask)),
-      patience_ms_(patience_ms),
-      total_patience_ms_(total_patience_ms(folder, patience_ms)) {
+      timeout_ms_(timeout_ms),
+      total_timeout_ms_(total_timeout_ms(folder, timeout_ms)) {
   members_[folder.env.options.self];
   for (const NodeId& member : folder.ledger.members.ids()) {
     if (awaits_all || peers.greeted(member)) members_[member];
@@ -34,9 +34,9 @@ void Survey::ask(const NodeId& member, Source& source) {
   HistoryQuery query = query_;
   source.is_asked = true;
   query.after = source.after;
-  source.deadline_ms = folder_.now_ms() + patience_ms_;
+  source.deadline_ms = folder_.now_ms() + timeout_ms_;
   source.asked_ms = std::min(source.asked_ms, folder_.now_ms());
-  const std::uint64_t left_ms = total_patience_ms_ - std::min(total_patience_ms_, source.waited_ms);
+  const std::uint64_t left_ms = total_timeout_ms_ - std::min(total_timeout_ms_, source.waited_ms);
   if (member != folder_.env.options.self)
     source.deadline_ms = std::min(source.deadline_ms, source.asked_ms + left_ms);
   if (member != folder_.env.options.self && !peers_.greeted(member)) return;
@@ -65,7 +65,7 @@ void Survey::on_page(const NodeId& member, const HistoryPage& page) {
   source.waited_ms += folder_.now_ms() - std::exchange(source.asked_ms, kNever);
   source.ended = page.upto <= source.after;
   source.since_ms = page.since_ms;
-  if (page.free_bytes) rooms_.insert({member, {member, page.pending_bytes, *page.free_bytes}});
+  if (page.free_bytes) estimates_.insert({member, {member, page.pending_bytes, *page.free_bytes}});
   const HistoryTable own = folder_.ledger.history_table(folder_.id);
   for (const PastVersion& version : page.versions) {
     const Record& record = version.record;

@@ -16,10 +16,10 @@ class Survey {
   // Sends a query to a member, or to this node.
   using Ask = std::function<Request(const NodeId&, HistoryQuery, Requests::Handler<HistoryPage>)>;
 
-  // A member that is silent for `patience_ms` counts as absent. So does a member that is not linked
+  // A member that is silent for `timeout_ms` counts as absent. So does a member that is not linked
   // now, unless `awaits_all`. So does a member whose pages take far too long in total.
   Survey(const FolderScope& folder, const Peers& peers, HistoryQuery query, Ask ask,
-         std::uint64_t patience_ms, bool awaits_all);
+         std::uint64_t timeout_ms, bool awaits_all);
 
   // Which of this node's live versions the stream has. Set it before the first fill().
   enum class Live : std::uint8_t { none, existing, with_tombstones };
@@ -36,7 +36,7 @@ class Survey {
   std::optional<std::uint64_t> since_ms() const;
   const std::vector<NodeId>& absent() const { return absent_; }
   // What the members' disks have free, and need for the files that were pending before.
-  const std::map<NodeId, HistoryView::Room>& rooms() const { return rooms_; }
+  const std::map<NodeId, HistoryView::SpaceEstimate>& estimates() const { return estimates_; }
   // True if fill() returned false only to keep its step short.
   bool has_local_work() const;
 
@@ -61,11 +61,11 @@ class Survey {
   const Peers& peers_;
   const HistoryQuery query_;
   const Ask ask_;
-  const std::uint64_t patience_ms_, total_patience_ms_;
+  const std::uint64_t timeout_ms_, total_timeout_ms_;
   std::map<NodeId, Source> members_;
   Source live_;  // its `after` is a path
   std::vector<NodeId> absent_;
-  std::map<NodeId, HistoryView::Room> rooms_;
+  std::map<NodeId, HistoryView::SpaceEstimate> estimates_;
 };
 
 }  // namespace syncline::core

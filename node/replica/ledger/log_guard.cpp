@@ -55,7 +55,7 @@ Result<std::size_t> LogGuard::check(const NodeId& sender, Entries& entries) {
   if (needs_proof && (!entries.head || entries.head->seq < entries.upto ||
                       !verify(*entries.head, entries.actor, known ? &*known : nullptr)))
     return fail(Error::Code::refused, "changes that their writer has not signed");
-  if (!logs_.contains(entries.actor) && !make_room(sender, entries))
+  if (!logs_.contains(entries.actor) && !free_a_slot(sender, entries))
     return fail(Error::Code::refused, "changes of more writers than a cluster can hold");
   Log& log = logs_[entries.actor];
   if (needs_proof) {
@@ -73,7 +73,7 @@ Result<std::size_t> LogGuard::check(const NodeId& sender, Entries& entries) {
 
 // The version vector must stay within its limit, or no link would come up again. After a flood of
 // actors the reserve still lets each peer introduce its own.
-bool LogGuard::make_room(const NodeId& sender, const Entries& entries) {
+bool LogGuard::free_a_slot(const NodeId& sender, const Entries& entries) {
   if (logs_.size() < max_actors_) return true;
   return logs_.size() < max_actors_ + limits::reserved_actors && entries.head &&
          entries.head->node == sender && reserve_used_[sender]++ < limits::reserved_actors_per_peer;

@@ -35,7 +35,7 @@ Held Policy::hold_for(const std::string& path, const PathEntry& entry) const {
   if (!entry.behind()) return Held::no;
   if (entry.held == Held::unapplied && entry.live->cause == Cause::repeat && !held_writers.empty())
     return Held::unapplied;
-  if (entry.held == Held::unapplied && may_wait_for_room(entry)) return Held::unapplied;
+  if (entry.held == Held::unapplied && may_wait_for_space(entry)) return Held::unapplied;
   if (is_by_held_writer(entry) ||
       (!held_writers.empty() && is_below_held_file(path, Held::unapplied)))
     return Held::unapplied;
@@ -60,7 +60,7 @@ PathReason Policy::reason_of_hold(const PathEntry& entry) const {
   if (entry.held == Held::kept) return PathReason::directory_not_empty;
   if (entry.held == Held::unpublished) return PathReason::receive_only;
   if (send_only()) return PathReason::send_only;
-  if (may_wait_for_room(entry)) return PathReason::min_free_space;
+  if (may_wait_for_space(entry)) return PathReason::min_free_space;
   return held_writers.empty() && receive_only() ? PathReason::receive_only
                                                 : PathReason::mass_change;
 }
@@ -73,7 +73,7 @@ bool Policy::is_by_held_writer(const PathEntry& entry) const {
 }
 
 // A directory is never held: others' uploads into it need its rights.
-bool Policy::may_wait_for_room(const PathEntry& entry) const {
+bool Policy::may_wait_for_space(const PathEntry& entry) const {
   return !crowding.empty() && exists(entry) && live_kind(entry) != Kind::directory &&
          entry.live->cause != Cause::restore &&
          !same_data(disk_state(entry).content, entry.live->content) &&

@@ -18,7 +18,7 @@ class Policy {
   bool awaits_scan = false;                  // the rules have changed, and no scan has used them
   DiskTraits traits;
   std::set<NodeId> held_writers;  // whose changes may replace nothing on this disk
-  std::set<NodeId> crowding;      // whose changes get no room below the minimum free space
+  std::set<NodeId> crowding;      // whose changes get no space below the minimum free space
 
   bool receive_only() const;
   bool send_only() const;
@@ -33,9 +33,9 @@ class Policy {
   Held hold_for(const std::string& path, const PathEntry& entry) const;
   // The entry must be held.
   PathReason reason_of_hold(const PathEntry& entry) const;
-  // True if the live version needs room, and is held if the disk has none above its minimum free
+  // True if the live version needs space, and is held if the disk has none above its minimum free
   // space.
-  bool may_wait_for_room(const PathEntry& entry) const;
+  bool may_wait_for_space(const PathEntry& entry) const;
   // True if a live path below `directory` needs it. An ignored path does not: its record stays live
   // when the application removes it.
   bool has_synced_child(const std::string& directory) const;

@@ -40,8 +40,8 @@ bool CrashRecovery::explain(Finding& finding) {
              !same_data(target.content, finding.content()) ||
                  same_data(disk_state(finding.entry).content, finding.content())))
       continue;
-    finding.entry = folder_.paths.show_version(finding.path(),
-                                               {target.content, finding.seen.disk.print}, target);
+    finding.entry = folder_.paths.show_version(
+        finding.path(), {target.content, finding.seen.disk.fingerprint}, target);
     return false;
   }
   // The apply ran in the tree that a restore has replaced. Nobody has written this file over it.
@@ -69,7 +69,7 @@ bool CrashRecovery::adopt(Finding& finding, const Record& target) {
     // Still pending: the mode or the time is yet to be set.
     entry = entry.disk ? paths.refresh(path, found) : paths.show_placeholder(path, found);
   } else {
-    entry = paths.show_version(path, {target.content, found.print}, target);
+    entry = paths.show_version(path, {target.content, found.fingerprint}, target);
     return false;
   }
   for (auto above = parent_of(finding.path()); !above.empty() && !folder_.peek(above).disk;
@@ -90,7 +90,9 @@ bool CrashRecovery::follow_rename(Finding& finding) {
       continue;
     const std::string old_path = rename.from + path.substr(rename.to.size());
     const PathEntry old = folder_.get(old_path);
-    if (!is_on_disk(old) || old.disk->state.print.inode != finding.seen.disk.print.inode) continue;
+    if (!is_on_disk(old) ||
+        old.disk->state.fingerprint.inode != finding.seen.disk.fingerprint.inode)
+      continue;
     entry = folder_.paths.show_version(path, old.disk->state, *entry.live);
     folder_.paths.vacate(old_path);
   }

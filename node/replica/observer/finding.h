@@ -26,7 +26,7 @@ struct Finding {
   bool is_absent() const { return seen.state == Seen::absent; }
   bool is_directory() const { return is_present() && content().kind == Kind::directory; }
   bool has_other_inode() const {
-    return entry.disk && entry.disk->state.print.inode != seen.disk.print.inode;
+    return entry.disk && entry.disk->state.fingerprint.inode != seen.disk.fingerprint.inode;
   }
   // True if the look has established what is at the path.
   bool is_conclusive() const {

@@ -19,8 +19,8 @@ const DiskState* FirstScan::private_directory(std::uint64_t inode) {
     any_below(folder_.index, folder_.id, "", [&](const std::string&, const PathEntry& entry) {
       if (disk_kind(entry) != Kind::directory) return false;
       const DiskState& state = entry.disk->state;
-      if (state.print.is_known() && (state.content.mode & kOpenToAll) != kOpenToAll)
-        all.emplace(state.print.inode, state);
+      if (state.fingerprint.is_known() && (state.content.mode & kOpenToAll) != kOpenToAll)
+        all.emplace(state.fingerprint.inode, state);
       return all.size() >= kMaxPrivateDirectories;
     });
   }

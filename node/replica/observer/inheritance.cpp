@@ -21,7 +21,8 @@ std::optional<DiskState> state_before_rename(const FolderScope& folder, const Di
   constexpr std::size_t kMaxCopies = 8;
   for (const auto& path : folder.index.paths_with(folder.id, found.content.hash, kMaxCopies)) {
     DiskState other = disk_state(folder.peek(path));
-    if (RULE(renamed_file_inherits, other.print.inode == found.print.inode)) return other;
+    if (RULE(renamed_file_inherits, other.fingerprint.inode == found.fingerprint.inode))
+      return other;
   }
   return std::nullopt;
 }
@@ -57,8 +58,8 @@ Content completed_content(const FolderScope& folder, const CrashRecovery& crash,
   }
   if (RULE(renamed_directory_stays_private,
            found.content.kind == Kind::directory && !traits.modes && !folder.scanned &&
-               found.print.inode != disk_state(entry).print.inode)) {
-    if (const auto* before = first_scan.private_directory(found.print.inode))
+               found.fingerprint.inode != disk_state(entry).fingerprint.inode)) {
+    if (const auto* before = first_scan.private_directory(found.fingerprint.inode))
       states.insert(states.begin(), *before);
   }
   if (states.empty()) return found.content;

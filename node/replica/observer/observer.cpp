@@ -189,13 +189,14 @@ bool Observer::is_no_news(Finding& finding) {
   PathEntry& entry = finding.entry;
   const DiskState& known = entry.disk->state;
   const bool untouched = !seen.written && known.content.kind == Kind::file &&
-                         known.print.is_exact() && known.print == seen.disk.print;
+                         known.fingerprint.is_exact() && known.fingerprint == seen.disk.fingerprint;
   if (RULE(rot_is_not_published, untouched && known.content.hash != finding.content().hash)) {
     folder_.damaged.add(seen.path, known);
     return true;
   }
   // An equal copy in the path's place is a write: a deletion elsewhere has not seen it.
-  const bool replaced = !finding.offline && known.print.is_known() && finding.has_other_inode();
+  const bool replaced =
+      !finding.offline && known.fingerprint.is_known() && finding.has_other_inode();
   if (replaced || known.content != finding.content()) return false;
   if (known != seen.disk) {
     entry = folder_.paths.refresh(seen.path, seen.disk);
@@ -228,8 +229,8 @@ bool Observer::start_delta(const Finding& finding) {
   if (!signature || signature->file_bytes == 0) return false;
   folder_.table.begin_publishing(seen.path);
   const auto max_bytes = std::min<std::size_t>(content.size / 2, DeltaCache::kMaxDeltaBytes);
-  MakeDeltaJob job{seen.path, seen.disk.print, signature, seen.signature,
-                   base,      content.hash,    max_bytes};
+  MakeDeltaJob job{seen.path, seen.disk.fingerprint, signature, seen.signature,
+                   base,      content.hash,          max_bytes};
   const auto done = [this, seen, offline = finding.offline, base](const auto& delta) {
     on_delta(seen, offline, base, delta);
   };
@@ -288,7 +289,7 @@ bool Observer::do_peers_have(const Finding& finding) {
 bool Observer::proves_vacated(const Observation& moved) const {
   return !moved.vacated.empty() && moved.disk.content.kind == Kind::file &&
          disk_state(folder_.peek(moved.path)) == moved.disk &&
-         disk_state(folder_.peek(moved.vacated)).print.inode == moved.disk.print.inode;
+         disk_state(folder_.peek(moved.vacated)).fingerprint.inode == moved.disk.fingerprint.inode;
 }
 
 }  // namespace syncline::core

@@ -99,7 +99,7 @@ bool PathReader::is_unsure(const PendingRead& read, const Observation& seen) con
   const DiskState known = disk_state(folder_.peek(seen.path));
   const bool is_same_directory = seen.disk.content.kind == Kind::directory &&
                                  known.content.kind == Kind::directory &&
-                                 known.print.inode == seen.disk.print.inode;
+                                 known.fingerprint.inode == seen.disk.fingerprint.inode;
   if (RULE(lost_directory_is_read_alone, !read.claims_subtree && !is_same_directory)) return true;
   // The new ctime may be that of a write. With the old hash beside it in the index, an apply would
   // take the file for unchanged, and drop the write.

@@ -104,10 +104,10 @@ std::optional<std::uint64_t> Publisher::written_ms(const Finding& finding,
   const bool is_copy =
       brought_along && !content.metadata.empty() && folder_.ledger.members.may_be_latecomer();
   if (is_copy && finding.is_directory()) return Draft::kEarliest;
-  const Fingerprint& print = finding.seen.disk.print;
+  const Fingerprint& fingerprint = finding.seen.disk.fingerprint;
   std::uint64_t ms = folder_.env.now.wall_ms;  // a racy fingerprint is that of a write just now
-  if (print.is_exact() && print.ctime_ns >= 1'000'000)
-    ms = static_cast<std::uint64_t>(print.ctime_ns / 1'000'000);
+  if (fingerprint.is_exact() && fingerprint.ctime_ns >= 1'000'000)
+    ms = static_cast<std::uint64_t>(fingerprint.ctime_ns / 1'000'000);
   if (brought_along && content.kind == Kind::file) {  // a copy's ctime is the time of copying
     const auto mtime_ms = static_cast<std::uint64_t>(
         std::max<std::int64_t>(content.mtime_ns / 1'000'000 - is_copy, 1));

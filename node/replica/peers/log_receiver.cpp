@@ -42,8 +42,8 @@ void LogReceiver::fill_gaps(Peer& peer, bool at_once) {
     if (claims_.keep_waiting(actor, peer.vector.get(actor))) continue;
     const bool lost = pull.lost_pushes == actor;
     if (lost) pull.lost_pushes = {};
-    if (!at_once && !lost && env_.now.mono_ms < since_ms + patience_ms(peer, actor)) continue;
-    if (actor == peer.actor || (queues && has_room(peer)))
+    if (!at_once && !lost && env_.now.mono_ms < since_ms + timeout_ms(peer, actor)) continue;
+    if (actor == peer.actor || (queues && has_capacity(peer)))
       request(peer.node, actor);
     else if (queues)
       pull.waiting.push_back(actor);
@@ -51,19 +51,20 @@ void LogReceiver::fill_gaps(Peer& peer, bool at_once) {
   ask_waiting(peer);
 }
 
-// A peer drops the answers that its link has no room for.
-bool LogReceiver::has_room(const Peer& peer) const {
+// A peer drops the answers that do not fit into its link's queue.
+bool LogReceiver::has_capacity(const Peer& peer) const {
   return peer.pull.asked.size() < kRequestsPerFewLogs * env_.options.gossip.few_logs;
 }
 
 void LogReceiver::ask_waiting(Peer& peer) {
-  for (auto& waiting = peer.pull.waiting; !waiting.empty() && has_room(peer); waiting.pop_front()) {
+  for (auto& waiting = peer.pull.waiting; !waiting.empty() && has_capacity(peer);
+       waiting.pop_front()) {
     const ActorId& actor = waiting.front();
     if (claims_.taken_upto(actor) < peer.vector.get(actor)) request(peer.node, actor);
   }
 }
 
-std::uint64_t LogReceiver::patience_ms(const Peer& peer, const ActorId& actor) const {
+std::uint64_t LogReceiver::timeout_ms(const Peer& peer, const ActorId& actor) const {
   const auto is_writer = [&](const Peer& other) { return other.actor == actor; };
   return !is_writer(peer) && peers_.any(is_writer) ? kSecondHandGapMs : kGapMs;
 }

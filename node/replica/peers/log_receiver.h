@@ -49,10 +49,10 @@ class LogReceiver {
   bool is_caught_up() const { return requests_.empty() && gap_since_ms_.empty(); }
   void take_ahead(Peer& peer, Entries& entries);
   bool take_request(const NodeId& peer, const Entries& reply);
-  std::uint64_t patience_ms(const Peer& peer, const ActorId& actor) const;
+  std::uint64_t timeout_ms(const Peer& peer, const ActorId& actor) const;
   void ask_waiting(Peer& peer);
   void take_entries(Peer& peer, Entries& entries);
-  bool has_room(const Peer& peer) const;
+  bool has_capacity(const Peer& peer) const;
   void advance(const VersionVector& positions);
   void confirm_logs_of(const NodeId& node);
 

@@ -44,9 +44,9 @@ void Positions::enqueue(const Scope& scope, const Query& query) {
 
 void Positions::begin_round(const Scope& scope, std::vector<Query> queries) {
   const bool is_long = scope.role == ClientRole::uploader;
-  const std::uint64_t patience_ms = to_ms(is_long ? limits::barrier_long : limits::barrier_short);
+  const std::uint64_t timeout_ms = to_ms(is_long ? limits::barrier_long : limits::barrier_short);
   Round& round = rounds_[++last_round_];
-  round = {scope, std::move(queries), scope.everything ? kNever : env_.now.mono_ms + patience_ms};
+  round = {scope, std::move(queries), scope.everything ? kNever : env_.now.mono_ms + timeout_ms};
   for (const auto& [id, tree] : trees_) {
     if (tree.folder().stopped() || !scope.has(id)) continue;
     round.unflushed.insert(id);

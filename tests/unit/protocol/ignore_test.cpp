@@ -150,7 +150,7 @@ TEST(Ignore, many_long_rules_cost_no_more_than_a_few) {
   EXPECT_FALSE(rules.ignores(path + "b6", false));
 }
 
-TEST(Ignore, plain_paths_and_names_need_no_room_and_keep_their_order) {
+TEST(Ignore, plain_paths_and_names_need_no_capacity_and_keep_their_order) {
   std::string text = "+ /2026/a-long-name-of-a-picture-7.jpg\n+ *-8.jpg\n+ keep/\nkeep\n";
   for (int i = 0; i < 900; ++i)
     text += "/2026/a-long-name-of-a-picture-" + std::to_string(i) + ".jpg\n";

@@ -5,10 +5,10 @@
 namespace syncline {
 namespace {
 
-TEST(RenderRewind, PromisesRoomOnlyWhereItIsFreeAlready) {
+TEST(RenderRewind, PromisesSpaceOnlyWhereItIsFreeAlready) {
   const auto text_for = [](std::uint64_t free_bytes, std::uint64_t replaced_bytes) {
     RewindReply reply;
-    reply.room = {{"web1", 100, free_bytes, replaced_bytes}};
+    reply.space = {{"web1", 100, free_bytes, replaced_bytes}};
     return render_rewind(reply, false);
   };
   EXPECT_THAT(text_for(100, 0), ::testing::HasSubstr("there is room"));

@@ -338,8 +338,8 @@ class KnownTreeTest : public FolderRunnerTest {
       state.content = {.kind = Kind::file,
                        .hash = key_.hash(""),
                        .mode = stat.mode,
-                       .mtime_ns = stat.print.mtime_ns};
-      state.print = stat.print;
+                       .mtime_ns = stat.fingerprint.mtime_ns};
+      state.fingerprint = stat.fingerprint;
       index_->put(1, path, entry);
     }
     ASSERT_TRUE(index_->commit());
@@ -586,7 +586,7 @@ class KeptBytesTest : public FolderRunnerTest {
                           .size = bytes_.size(),
                           .mode = 0644,
                           .mtime_ns = 1'000'000'000};
-    disk.state.print = file->stat()->print;
+    disk.state.fingerprint = file->stat()->fingerprint;
     disk.dot.seq = 1;
     index_->put(1, "file", entry);
     ASSERT_TRUE(index_->commit());

@@ -35,7 +35,7 @@ class ReadRunnerTest : public ::testing::Test {
         std::make_shared<OpenFolder>(OpenFolder{disk_, *Folder::open(*disk_, key_, {})}));
     disk_->app_write("f", "bytes");
     known_ = read({.path = "f"}).observation.disk;
-    known_.print = disk_->app_stat("f")->print;
+    known_.fingerprint = disk_->app_stat("f")->fingerprint;
   }
   Observed read(ReadRequest request, bool is_reported = true) {
     runner_.start(context_.options.slot->get(),

@@ -64,7 +64,7 @@ class StamperTest : public ::testing::Test {
     EXPECT_GT(stamp_ns(), before_ns);
   }
 
-  std::int64_t stamp_ns() { return read_marker(*disk_, {}).value().print.mtime_ns; }
+  std::int64_t stamp_ns() { return read_marker(*disk_, {}).value().fingerprint.mtime_ns; }
   TreeOrigin origin_after_a_kill() {
     const std::unique_ptr<Index> committed = *Index::open(*kv_);
     return tree_origin(*committed, *disk_, context_.options).value();

@@ -9,7 +9,7 @@ using ::testing::HasSubstr;
 using Verdict = FailureDetector::Verdict;
 
 // Returns how long a silent peer is tolerated, at most 10 s.
-milliseconds patience(FailureDetector detector, milliseconds round_trip, bool urgent) {
+milliseconds timeout(FailureDetector detector, milliseconds round_trip, bool urgent) {
   milliseconds gone{0};
   for (; gone < seconds(10); ++gone) {
     detector.expect_answer(true, Clock::time_point(gone));
@@ -20,17 +20,17 @@ milliseconds patience(FailureDetector detector, milliseconds round_trip, bool ur
 }
 
 TEST(FailureDetector, TheTimeoutGrowsWithTheRoundTripAndAppliesOnlyIfUrgent) {
-  EXPECT_EQ(patience({}, milliseconds(0), true), milliseconds(700));
-  EXPECT_EQ(patience({}, milliseconds(300), true), milliseconds(1300));
-  EXPECT_EQ(patience({}, milliseconds(0), false), seconds(10));
+  EXPECT_EQ(timeout({}, milliseconds(0), true), milliseconds(700));
+  EXPECT_EQ(timeout({}, milliseconds(300), true), milliseconds(1300));
+  EXPECT_EQ(timeout({}, milliseconds(0), false), seconds(10));
 }
 
 TEST(FailureDetector, AnAnswerRefutesAClosedPort) {
   FailureDetector detector;
   detector.report_port_closed();
-  EXPECT_EQ(patience(detector, milliseconds(0), false), milliseconds(100));
+  EXPECT_EQ(timeout(detector, milliseconds(0), false), milliseconds(100));
   detector.heard();
-  EXPECT_EQ(patience(detector, milliseconds(0), false), seconds(10));
+  EXPECT_EQ(timeout(detector, milliseconds(0), false), seconds(10));
 }
 
 TEST(FailureDetector, OurOwnStallIsNotSilence) {

@@ -289,8 +289,8 @@ class TransportTest : public ::testing::Test {
       if (node->transport) next_ = std::min(next_, node->transport->service(now()));
   }
   ::testing::AssertionResult until(const std::function<bool()>& done,
-                                   seconds patience = seconds(20)) {
-    const auto end = Clock::now() + patience;
+                                   seconds timeout = seconds(20)) {
+    const auto end = Clock::now() + timeout;
     while (!done()) {
       if (Clock::now() > end)
         return ::testing::AssertionFailure() << "still not so after a long time";

@@ -316,7 +316,7 @@ TEST_F(TransportTest, ManySmallMessagesTakeALongLineAsALargeOneDoes) {
       << relay_->most_under_way;
 }
 
-TEST_F(TransportTest, QueuesAreBoundedAndSayWhenThereIsRoom) {
+TEST_F(TransportTest, QueuesAreBoundedAndSayWhenTheyHaveCapacity) {
   link(a_, b_);
   const Bytes piece(limits::message_bytes, 'x');
   for (Lane lane : {Lane::small, Lane::bulk}) {

@@ -200,7 +200,7 @@ TEST_F(ArchiveTest, ItFetchesWhatWasOverwrittenOnItself) {
   EXPECT_EQ(kept(), "a");
 }
 
-TEST_F(ArchiveTest, ItSaysThatItLacksRoomAndTriesAgain) {
+TEST_F(ArchiveTest, ItSaysThatItLacksSpaceAndTriesAgain) {
   start();
   destroy_unseen("a");
   disk().sized({100 * kFileBytes, 10'000});

@@ -27,8 +27,8 @@ class RotTest : public ::testing::Test {
     farm.upload(0, "picture", "as it was");
     farm.run();
     auto entry = farm.machines[0].index->get(1, "picture");
-    entry->disk->state.print.ctime_ns = 1'700'000'000'000'000'000;  // long ago: stamps tell
-    entry->disk->state.print.trust = Fingerprint::Trust::exact;
+    entry->disk->state.fingerprint.ctime_ns = 1'700'000'000'000'000'000;  // long ago: stamps tell
+    entry->disk->state.fingerprint.trust = Fingerprint::Trust::exact;
     farm.machines[0].index->put(1, "picture", *entry);
     live = entry->live->dot;
   }

@@ -165,7 +165,7 @@ TEST_F(ConcurrentChangeTest, ALoserStandsInForLostBytes) {
   }
 }
 
-TEST_F(ConcurrentChangeTest, AFullDiskIsLeftAloneOnceNothingWaitsForRoom) {
+TEST_F(ConcurrentChangeTest, AFullDiskIsLeftAloneOnceNothingWaitsForSpace) {
   farm_.link(0, 1);
   disk(1).space_left(10'000);
   upload(0, std::string(300'000, 'x'));

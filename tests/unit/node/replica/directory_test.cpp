@@ -41,7 +41,9 @@ class DirectoryTest : public ::testing::Test {
     farm_.run();
     farm_.advance(1000);
   }
-  std::int64_t mtime(std::size_t n) { return farm_.machines[n].disk->stat("d")->print.mtime_ns; }
+  std::int64_t mtime(std::size_t n) {
+    return farm_.machines[n].disk->stat("d")->fingerprint.mtime_ns;
+  }
 
   Farm farm_{2};
 };

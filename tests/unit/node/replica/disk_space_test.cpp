@@ -9,7 +9,7 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::SizeIs;
 
-class Room : public Ready {
+class FreeSpaceTest : public Ready {
  protected:
   MemoryFileSystem& disk() { return *farm_.machines[1].disk; }
   void wait(unsigned seconds) {
@@ -42,7 +42,7 @@ class Room : public Ready {
   }
 };
 
-TEST_F(Room, nothing_is_fetched_that_a_full_disk_has_no_room_for) {
+TEST_F(FreeSpaceTest, nothing_is_fetched_that_a_full_disk_has_no_space_for) {
   start();
   disk().space_left(0);
   bring(20, 100'000);
@@ -66,7 +66,7 @@ TEST_F(Room, nothing_is_fetched_that_a_full_disk_has_no_room_for) {
   EXPECT_THAT(replica(1).problems(), IsEmpty());
 }
 
-TEST_F(Room, a_large_file_that_does_not_fit_keeps_no_small_one_away) {
+TEST_F(FreeSpaceTest, a_large_file_that_does_not_fit_keeps_no_small_one_away) {
   start();
   disk().space_left(600'000);
   bring(1, 1'000'000);
@@ -82,7 +82,7 @@ TEST_F(Room, a_large_file_that_does_not_fit_keeps_no_small_one_away) {
   EXPECT_EQ(of(1).state, State::ready) << of(1).reason;
 }
 
-TEST_F(Room, deletions_elsewhere_relieve_a_full_disk_however_much_waits) {
+TEST_F(FreeSpaceTest, deletions_elsewhere_relieve_a_full_disk_however_much_waits) {
   start();
   farm_.upload(0, "old", std::string(1'000, 'o'));
   farm_.run();
@@ -96,7 +96,7 @@ TEST_F(Room, deletions_elsewhere_relieve_a_full_disk_however_much_waits) {
   EXPECT_EQ(farm_.shown(1, "old"), "(nothing)");
 }
 
-TEST_F(Room, a_disk_that_takes_nothing_is_unhealthy) {
+TEST_F(FreeSpaceTest, a_disk_that_takes_nothing_is_unhealthy) {
   start();
   farm_.upload(0, "a", "old");
   farm_.run();
@@ -112,7 +112,7 @@ TEST_F(Room, a_disk_that_takes_nothing_is_unhealthy) {
   EXPECT_EQ(farm_.shown(1, "a"), "new");
 }
 
-TEST_F(Room, files_that_cannot_be_written_make_no_node_unready_however_many) {
+TEST_F(FreeSpaceTest, files_that_cannot_be_written_make_no_node_unready_however_many) {
   start();
   constexpr std::size_t count = 1'200;
   for (std::size_t i = 0; i < count; ++i) disk().io_error_on("f" + std::to_string(i));
@@ -127,7 +127,7 @@ TEST_F(Room, files_that_cannot_be_written_make_no_node_unready_however_many) {
   EXPECT_THAT(replica(1).problems(), IsEmpty());
 }
 
-TEST_F(Room, a_file_held_open_makes_no_node_unready) {
+TEST_F(FreeSpaceTest, a_file_held_open_makes_no_node_unready) {
   start();
   farm_.upload(0, "log", "old");
   farm_.run();
@@ -145,7 +145,7 @@ TEST_F(Room, a_file_held_open_makes_no_node_unready) {
 }
 
 // As a FIFO does, which no look can take for a version.
-TEST_F(Room, what_stays_in_the_place_of_a_file_makes_no_node_unready) {
+TEST_F(FreeSpaceTest, what_stays_in_the_place_of_a_file_makes_no_node_unready) {
   start();
   farm_.machines[1].fifo = "a";
   disk().app_write("a", "in its place");
@@ -157,7 +157,8 @@ TEST_F(Room, what_stays_in_the_place_of_a_file_makes_no_node_unready) {
   EXPECT_EQ(replica(1).problems().front().path, "a");
 }
 
-TEST_F(Room, nothing_stays_in_staging_of_a_version_that_was_replaced_before_its_next_attempt) {
+TEST_F(FreeSpaceTest,
+       nothing_stays_in_staging_of_a_version_that_was_replaced_before_its_next_attempt) {
   start();
   farm_.held = [&](const ReplicaFarm::Packet& p) {
     if (p.is<Piece>() && !staged().empty()) disk().fail_at(disk().operations());
@@ -173,7 +174,7 @@ TEST_F(Room, nothing_stays_in_staging_of_a_version_that_was_replaced_before_its_
   EXPECT_THAT(staged(), IsEmpty());
 }
 
-TEST_F(Room, a_restart_makes_nobody_late) {
+TEST_F(FreeSpaceTest, a_restart_makes_nobody_late) {
   start();
   hold_contents();
   bring(3, 100'000);

@@ -210,7 +210,7 @@ TEST_F(FindOfAChangedFileTest, a_chmod_that_its_writer_has_not_looked_at_is_no_o
 
 TEST_F(FindOfAChangedFileTest, an_edit_that_keeps_size_and_mtime_is_not_taken_for_the_version) {
   const std::string edited(photo_.size(), 'y');
-  const std::int64_t mtime_ns = disk_.app_stat("p")->print.mtime_ns;
+  const std::int64_t mtime_ns = disk_.app_stat("p")->fingerprint.mtime_ns;
   disk_.app_write("p", edited);
   disk_.app_set_mtime("p", mtime_ns);
   let_go();

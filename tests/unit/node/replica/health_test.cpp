@@ -91,7 +91,7 @@ TEST_F(Ready, a_large_file_that_does_not_come_counts_like_a_small_one) {
   EXPECT_EQ(of(1).state, State::catching_up);
 }
 
-TEST_F(Ready, a_full_disk_is_told_until_there_is_room) {
+TEST_F(Ready, a_full_disk_is_told_until_there_is_space) {
   start();
   farm_.machines[1].disk->space_left(100);
   farm_.upload(0, "a", std::string(5'000, 'a'));

@@ -216,16 +216,16 @@ TEST_F(HostileMember, CannotUndoAStatement) {
 }
 
 TEST_F(HostileMember, AFloodOfActorsLeavesRoomForHonestOnes) {
-  constexpr std::size_t kRoom = 10;
+  constexpr std::size_t kCapacity = 10;
   ReplicaOptions options = guard_options();
-  options.gossip.actors = index().vector().size() + kRoom;
+  options.gossip.actors = index().vector().size() + kCapacity;
   LogGuard guard(index(), options);
   std::size_t taken = 0;
   for (std::uint8_t i = 1; i < 200; ++i) {
     Entries entries = Farm::log_of(kAttacker, {{.path = "any"}}, i);
     taken += guard.check(Farm::node(kAttacker), entries).has_value();
   }
-  EXPECT_EQ(taken, kRoom + limits::reserved_actors_per_peer);
+  EXPECT_EQ(taken, kCapacity + limits::reserved_actors_per_peer);
   LogSigner restarted(Farm::node(kWriter), {});
   Entries entries{restarted.actor(), 0, 1, {}, {}, restarted.head_at(1)};
   EXPECT_TRUE(guard.check(Farm::node(kWriter), entries));

@@ -21,7 +21,7 @@ class MoveTest : public ::testing::Test {
   }
   std::uint64_t inode(const std::string& path) {
     const auto stat = farm_.machines[1].disk->stat(path);
-    return stat ? stat->print.inode : 0;
+    return stat ? stat->fingerprint.inode : 0;
   }
   // As the watcher has it noticed on the first machine.
   void rename(const std::string& from, const std::string& to) {
@@ -103,7 +103,7 @@ TEST_F(MoveTest, AStepThatAnotherFollowsSpeaksWithThat) {
   EXPECT_EQ(farm_.shown(1, "a") + farm_.shown(1, "b"), "ab");
 }
 
-TEST_F(MoveTest, AFullDiskHasRoomForARename) {
+TEST_F(MoveTest, AFullDiskHasSpaceForARename) {
   farm_.machines[1].disk->space_left(10'000);
   farm_.upload(0, "large", std::string(400'000, 'y'));
   farm_.run();

@@ -29,7 +29,7 @@ class PowerLossTest : public ::testing::Test {
   }
   // Leaves `bytes` at the path of node 1, under its mtime and with a much later ctime.
   void tear(const std::string& path, const std::string& bytes) {
-    const std::int64_t mtime_ns = disk(1).app_stat(path)->print.mtime_ns;
+    const std::int64_t mtime_ns = disk(1).app_stat(path)->fingerprint.mtime_ns;
     farm_.now_ms += 60'000;
     disk(1).app_write(path, bytes);
     disk(1).app_set_mtime(path, mtime_ns);
@@ -93,7 +93,7 @@ TEST_F(PowerLossTest, SmallChangesOfFilesAppearBeforeTheDiskIsSynced) {
   EXPECT_EQ(farm_.shown(1, "new"), "new");
   EXPECT_EQ(farm_.shown(1, "old"), "replaced");
   EXPECT_EQ(farm_.shown(1, "to"), "from");
-  EXPECT_EQ(disk(1).app_stat("touched")->print.mtime_ns, kSomeMtimeNs);
+  EXPECT_EQ(disk(1).app_stat("touched")->fingerprint.mtime_ns, kSomeMtimeNs);
   EXPECT_FALSE(disk(1).app_stat("gone"));
   EXPECT_FALSE(disk(1).app_stat("from"));
   EXPECT_FALSE(farm_.machines[1].flushing);
@@ -324,7 +324,8 @@ TEST_F(PowerLossTest, AFoundTouchLosesToOneThatTheIndexHadNotKnown) {
   farm_.advance(1000);
   farm_.observe(1, "old", true);
   scan("old");
-  for (std::size_t n : {0u, 1u}) EXPECT_EQ(disk(n).app_stat("old")->print.mtime_ns, kToldNs) << n;
+  for (std::size_t n : {0u, 1u})
+    EXPECT_EQ(disk(n).app_stat("old")->fingerprint.mtime_ns, kToldNs) << n;
 }
 
 TEST_F(PowerLossTest, AnEditBeatsAnInterruptedChmod) {

@@ -10,7 +10,7 @@ namespace {
 
 using Farm = testing::ReplicaFarm;
 
-TEST(PushTest, WhatTheLaneDidNotTakeIsAskedForAsSoonAsItHasRoom) {
+TEST(PushTest, WhatTheLaneDidNotTakeIsAskedForAsSoonAsItHasCapacity) {
   Farm farm(2);
   for (std::size_t n : {0u, 1u}) farm.feed(n, ScanFinished{1});
   farm.link_all();

@@ -28,7 +28,7 @@ class RenameTest : public ::testing::Test {
   }
   std::uint64_t inode(const std::string& path) {
     const auto stat = farm_.machines[1].disk->stat(path);
-    return stat ? stat->print.inode : 0;
+    return stat ? stat->fingerprint.inode : 0;
   }
   // As the watcher has it noticed on the first machine: the new names come first.
   void notice(const std::string& name) { notice("old" + name, "new" + name); }

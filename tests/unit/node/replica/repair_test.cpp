@@ -24,7 +24,8 @@ class Repair : public ::testing::Test {
     farm_.now_ms = now_ms + 10'000;
     known_ = farm_.machines[0].index->get(1, "a")->disk->state;
     seen_ = farm_.machines[0].folder->observe("a", known_, Reading::always);
-    EXPECT_TRUE(seen_.disk.print == known_.print && seen_.disk.content.hash != known_.content.hash);
+    EXPECT_TRUE(seen_.disk.fingerprint == known_.fingerprint &&
+                seen_.disk.content.hash != known_.content.hash);
     EXPECT_TRUE(farm_.machines[0].folder->are_unchanged({{"a", known_}}).front())
         << "no stamp tells it";
   }

@@ -1,4 +1,4 @@
-// The history's rule, its alarms, and the room on the disk.
+// The history's rule, its alarms, and the free space on the disk.
 #include "protocol/arrival.h"
 #include "storage/folder/version_files.h"
 #include "tests/unit/node/replica/history_fixture.h"
@@ -215,7 +215,7 @@ TEST_F(ThreeHistoriesTest, AtMinFreeOnlyTheChangesThatCauseItAreHeld) {
   EXPECT_TRUE(summary().alarms.empty());
 }
 
-TEST_F(HistoryTest, ARestartUnderAnAlarmHoldsNothingWhileThereIsRoom) {
+TEST_F(HistoryTest, ARestartUnderAnAlarmHoldsNothingWhileThereIsSpace) {
   set_quota(2);
   start(kNoWarning);
   write_old("abc");
@@ -248,7 +248,7 @@ TEST_F(HistoryTest, ARestartLetsNoChangeOfAnAlarmsWriterBelowMinFree) {
   EXPECT_EQ(summary().alarms.at(0).held_on, std::vector{farm.node(1)});
 }
 
-TEST_F(HistoryTest, AHardLinkedFileIsKeptEvenWithoutRoomForACopy) {
+TEST_F(HistoryTest, AHardLinkedFileIsKeptEvenWithoutSpaceForACopy) {
   start();
   write_old("a");
   disk().app_link("p0", ".syncline/elsewhere");
@@ -258,7 +258,7 @@ TEST_F(HistoryTest, AHardLinkedFileIsKeptEvenWithoutRoomForACopy) {
   EXPECT_EQ(kept(), "a");
 }
 
-TEST_F(HistoryTest, ARewindNeedsNoSecondCopyAndItsDryRunKnowsTheRoom) {
+TEST_F(HistoryTest, ARewindNeedsNoSecondCopyAndItsDryRunKnowsTheSpace) {
   set_quota(1);
   start(kNoWarning);
   write_old("abcdefg");
@@ -266,10 +266,10 @@ TEST_F(HistoryTest, ARewindNeedsNoSecondCopyAndItsDryRunKnowsTheRoom) {
   for (int n = 0; n < 7; ++n) remove("p" + std::to_string(n));
   farm.machines[0].disk->space_left(kFileBytes);
   pass(60'000);
-  const auto room = run({.what = What::rewind, .at_ms = before, .dry_run = true}).room;
-  EXPECT_EQ(room.at(0).needed_bytes, 7 * kFileBytes);
-  EXPECT_EQ(room.at(0).free_bytes, kFileBytes);
-  EXPECT_EQ(room.at(1).needed_bytes, kFileBytes);
+  const auto space = run({.what = What::rewind, .at_ms = before, .dry_run = true}).space;
+  EXPECT_EQ(space.at(0).needed_bytes, 7 * kFileBytes);
+  EXPECT_EQ(space.at(0).free_bytes, kFileBytes);
+  EXPECT_EQ(space.at(1).needed_bytes, kFileBytes);
   farm.machines[0].disk->heal();
   pass(60'000);
   EXPECT_EQ(run({.what = What::rewind, .at_ms = before}).failed, 0u);
@@ -282,7 +282,7 @@ TEST_F(HistoryTest, ARewindNeedsNoSecondCopyAndItsDryRunKnowsTheRoom) {
   EXPECT_EQ(kept(), "ab");
 }
 
-TEST_F(HistoryTest, ADryRunCountsOnNoRoomThatMayNotComeFree) {
+TEST_F(HistoryTest, ADryRunCountsOnNoSpaceThatMayNotComeFree) {
   start(kNoWarning);
   write_old("aab");
   const std::uint64_t before = mark();
@@ -290,14 +290,14 @@ TEST_F(HistoryTest, ADryRunCountsOnNoRoomThatMayNotComeFree) {
   remove("p1");
   write("copy", 'b');
   remove("p2");
-  for (const auto& room :
-       run({.what = What::rewind, .at_ms = before, .remove_new = true, .dry_run = true}).room) {
-    EXPECT_EQ(room.needed_bytes, 3 * kFileBytes);
-    EXPECT_EQ(room.replaced_bytes, kFileBytes);
+  for (const auto& space :
+       run({.what = What::rewind, .at_ms = before, .remove_new = true, .dry_run = true}).space) {
+    EXPECT_EQ(space.needed_bytes, 3 * kFileBytes);
+    EXPECT_EQ(space.replaced_bytes, kFileBytes);
   }
 }
 
-TEST_F(HistoryTest, ARewindWaitsForTheRoomThatItsOwnRemovalsMake) {
+TEST_F(HistoryTest, ARewindWaitsForTheSpaceThatItsOwnRemovalsFree) {
   farm.machines[0].disk->sized({10 * kFileBytes + 1000, 10'000});
   start(kNoWarning);
   write_old("abc");
@@ -349,7 +349,7 @@ TEST_F(HistoryTest, AnApprovalIsRefusedWhileARewindRuns) {
   EXPECT_TRUE(try_to_approve());
 }
 
-TEST_F(HistoryTest, AllFilesThatLackRoomShareOneWait) {
+TEST_F(HistoryTest, AllFilesThatLackSpaceShareOneWait) {
   start(kNoWarning);
   write_old("abcdef");
   const std::uint64_t before = mark();
@@ -368,9 +368,9 @@ TEST_F(HistoryTest, ADryRunCountsTheFilesThatADiskHasYetToTake) {
   start(kNoWarning);
   disk().space_left(0);
   write("p", 'a');
-  const auto room = run({.what = What::rewind, .at_ms = mark(), .dry_run = true}).room;
-  EXPECT_EQ(room.at(0).needed_bytes, 0u);
-  EXPECT_EQ(room.at(1).needed_bytes, kFileBytes);
+  const auto space = run({.what = What::rewind, .at_ms = mark(), .dry_run = true}).space;
+  EXPECT_EQ(space.at(0).needed_bytes, 0u);
+  EXPECT_EQ(space.at(1).needed_bytes, kFileBytes);
 }
 
 TEST_F(HistoryTest, ARewindGoesByArrivalAndNotByTheDatesOfFiles) {
@@ -382,8 +382,9 @@ TEST_F(HistoryTest, ARewindGoesByArrivalAndNotByTheDatesOfFiles) {
   for (const char* path : {"p0", "new"}) {
     farm.machines[0].disk->app_write(path, bytes('x'));
     Observation seen = farm.machines[0].folder->observe(path, {});
-    seen.disk.print.trust = Fingerprint::Trust::exact;
-    seen.disk.print.ctime_ns = long_ago_ns;  // as in a directory that was prepared and moved in
+    seen.disk.fingerprint.trust = Fingerprint::Trust::exact;
+    seen.disk.fingerprint.ctime_ns =
+        long_ago_ns;  // as in a directory that was prepared and moved in
     farm.tell(0, seen);
   }
   ASSERT_LT(farm.machines[0].index->get(1, "p0")->live->hlc.ms(), before);

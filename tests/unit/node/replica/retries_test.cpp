@@ -8,7 +8,7 @@ namespace {
 
 using Farm = testing::ReplicaFarm;
 
-TEST(RetriesTest, AnAttemptGivenUpForAVersionThatFoundNoRoomIsNotTheLast) {
+TEST(RetriesTest, AnAttemptGivenUpForAVersionThatFoundNoSpaceIsNotTheLast) {
   Farm farm(2);
   for (std::size_t n : {0u, 1u}) farm.feed(n, ScanFinished{1});
   farm.link_all();

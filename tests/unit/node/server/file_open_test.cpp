@@ -55,7 +55,8 @@ class FileOpenTest : public ::testing::Test {
   PathEntry known(const std::string& path) const {
     PathEntry entry;
     const FileStat stat = *disk_->stat(path);
-    entry.disk = OnDisk{{{.kind = Kind::file, .size = stat.print.size}, stat.print}, {}, {}, {}};
+    entry.disk =
+        OnDisk{{{.kind = Kind::file, .size = stat.fingerprint.size}, stat.fingerprint}, {}, {}, {}};
     entry.disk->state.content.hash.bytes.fill(7);
     entry.live = Record{.folder = 1, .path = path, .content = entry.disk->state.content};
     return entry;

@@ -29,8 +29,8 @@ class RawClient {
   // Connects from the address `from` to the address `to`, at the port of `server`.
   explicit RawClient(const std::string& server, const char* from = "127.0.0.1",
                      const char* to = "127.0.0.1") {
-    const timeval patience{20, 0};
-    ::setsockopt(fd_, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+    const timeval timeout{20, 0};
+    ::setsockopt(fd_, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
     const int yes = 1;
     ::setsockopt(fd_, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &yes, sizeof yes);
     const sockaddr_in source = ipv4_address(from, 0);

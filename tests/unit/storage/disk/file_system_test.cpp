@@ -149,17 +149,17 @@ TEST_P(FileSystemTest, AttributesArriveExactly) {
   for (const std::int64_t mtime_ns :
        {std::int64_t{1'600'000'000'123'456'789}, std::int64_t{0}, before_1970_ns}) {
     ASSERT_TRUE((*fs_->open("a"))->set_attributes(04751, mtime_ns));
-    EXPECT_EQ(fs_->stat("a")->print.mtime_ns, mtime_ns);
+    EXPECT_EQ(fs_->stat("a")->fingerprint.mtime_ns, mtime_ns);
     EXPECT_EQ(fs_->stat("a")->mode, 04751u);
   }
   ASSERT_TRUE(fs_->make_directory("d", 0700));
   ASSERT_TRUE(fs_->set_attributes("d", 01777, 5));
   EXPECT_EQ(fs_->stat("d")->mode, 01777u);
-  EXPECT_EQ(fs_->stat("d")->print.mtime_ns, 5);
+  EXPECT_EQ(fs_->stat("d")->fingerprint.mtime_ns, 5);
   ASSERT_TRUE(fs_->make_symlink("l", "a"));
   ASSERT_TRUE(fs_->set_attributes("l", std::nullopt, 7));
-  EXPECT_EQ(fs_->stat("l")->print.mtime_ns, 7);
-  EXPECT_NE(fs_->stat("a")->print.mtime_ns, 7) << "the link, not what it leads to";
+  EXPECT_EQ(fs_->stat("l")->fingerprint.mtime_ns, 7);
+  EXPECT_NE(fs_->stat("a")->fingerprint.mtime_ns, 7) << "the link, not what it leads to";
 }
 
 TEST_P(FileSystemTest, NothingFollowsSymlinks) {
@@ -284,7 +284,7 @@ TEST(PosixFileSystem, ATimeBeyondWhatItCanTellStaysAsItIs) {
     ASSERT_EQ(::utimensat(AT_FDCWD, path.c_str(), times, 0), 0);
     if (seconds() != year_2300)
       GTEST_SKIP() << "skipped: needs a file system with times after 2262";
-    const std::int64_t told = fs->stat(name)->print.mtime_ns;
+    const std::int64_t told = fs->stat(name)->fingerprint.mtime_ns;
     EXPECT_EQ(told, INT64_MAX) << name;
     EXPECT_TRUE(name == "file" ? (*fs->open(name))->set_attributes(0700, told)
                                : fs->set_attributes(name, 0700, told));
@@ -292,7 +292,8 @@ TEST(PosixFileSystem, ATimeBeyondWhatItCanTellStaysAsItIs) {
   }
   ASSERT_TRUE(fs->open_write("copy"));
   EXPECT_TRUE((*fs->open("copy"))->set_attributes(std::nullopt, INT64_MAX));
-  EXPECT_EQ(fs->stat("copy")->print.mtime_ns, INT64_MAX) << "the same number on the other servers";
+  EXPECT_EQ(fs->stat("copy")->fingerprint.mtime_ns, INT64_MAX)
+      << "the same number on the other servers";
   std::filesystem::remove_all(root);
 }
 
@@ -414,10 +415,10 @@ TEST(MemoryFileSystem, LogsAccessesAndCopiesItsDisk) {
 TEST(MemoryFileSystem, AnInodeNumberIsUsedAgain) {
   MemoryFileSystem fs([] { return std::int64_t{1'700'000'000'000'000'000}; });
   fs.app_write("a", "1");
-  const std::uint64_t inode = fs.stat("a")->print.inode;
+  const std::uint64_t inode = fs.stat("a")->fingerprint.inode;
   fs.app_remove("a");
   fs.app_write("b", "1");
-  EXPECT_EQ(fs.stat("b")->print.inode, inode)
+  EXPECT_EQ(fs.stat("b")->fingerprint.inode, inode)
       << "as ext4 does: a fingerprint must not rest on it alone";
 }
 

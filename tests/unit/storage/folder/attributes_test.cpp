@@ -23,7 +23,7 @@ TEST_P(FolderAttributesTest, OnlyAttributesChange) {
   const ApplyResult changed = put("a", file("same", 0600), before);
   ASSERT_EQ(changed.outcome, Outcome::applied) << changed.problem;
   if (world->fs().restricts_hard_links()) {
-    EXPECT_EQ(changed.disk.print.inode, before.print.inode) << "no bytes were written";
+    EXPECT_EQ(changed.disk.fingerprint.inode, before.fingerprint.inode) << "no bytes were written";
   }
   EXPECT_EQ(folder->observe("a", {}).disk.content, file("same", 0600));
   const ApplyResult again = put("a", file("same", 0600), changed.disk);
@@ -56,10 +56,10 @@ TEST_P(FolderAttributesTest, TheRightToRunAsItsOwnerStaysWhereAFileIs) {
 
 // Nothing makes a marker where it is gone: that says that the folder is not what it was.
 TEST_P(FolderAttributesTest, OnlyAMarkerThatIsThereIsRenewed) {
-  const Fingerprint before = read_marker(world->fs(), identity)->print;
+  const Fingerprint before = read_marker(world->fs(), identity)->fingerprint;
   const std::int64_t later_ns = before.mtime_ns + 2'000'000'000;
   ASSERT_TRUE(date_marker(world->fs(), identity, later_ns));
-  const Fingerprint after = read_marker(world->fs(), identity)->print;
+  const Fingerprint after = read_marker(world->fs(), identity)->fingerprint;
   EXPECT_GT(after.mtime_ns, before.mtime_ns);
   EXPECT_EQ(after.inode, before.inode);
   ASSERT_TRUE(world->fs().remove_file(".syncline/folder"));

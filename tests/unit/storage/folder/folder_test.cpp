@@ -71,8 +71,8 @@ TEST_P(FolderTest, ObserveTellsWhatIsThere) {
   world->write("a", "hello");
   world->chmod("a", 0640);
   const DiskState a = known("a");
-  EXPECT_EQ(a.content, file("hello", 0640, a.print.mtime_ns));
-  EXPECT_TRUE(a.print.is_exact());
+  EXPECT_EQ(a.content, file("hello", 0640, a.fingerprint.mtime_ns));
+  EXPECT_TRUE(a.fingerprint.is_exact());
   EXPECT_EQ(folder->observe("a", a).state, State::unchanged);
   EXPECT_EQ(folder->observe("a", a, Reading::always).state, State::present) << "forced";
   EXPECT_EQ(folder->observe("a/below", {}).state, State::absent);
@@ -102,7 +102,8 @@ TEST_P(FolderTest, ObserveBringsContentAndSignature) {
 TEST_P(FolderTest, AFreshFileIsReadAgainLater) {
   world->write("a", "1");
   const Observation fresh = folder->observe("a", {});
-  EXPECT_FALSE(fresh.disk.print.is_exact()) << "a second write in the same tick would not show";
+  EXPECT_FALSE(fresh.disk.fingerprint.is_exact())
+      << "a second write in the same tick would not show";
   EXPECT_EQ(folder->observe("a", fresh.disk).state, State::present);
 }
 
@@ -192,7 +193,7 @@ TEST_P(FolderTest, AChangedFileIsReplaced) {
 TEST_P(FolderTest, AFreshFileIsReplacedOnlyIfItsBytesAreThoseExpected) {
   world->write("a", "old");
   DiskState expect = folder->observe("a", {}).disk;
-  ASSERT_FALSE(expect.print.is_exact());
+  ASSERT_FALSE(expect.fingerprint.is_exact());
   expect.content = file(
       "odd", 0644, expect.content.mtime_ns);  // as if it had been written again in the same tick
   const ApplyResult changed = put("a", "new", expect);
@@ -227,7 +228,7 @@ TEST_P(FolderLeaseTest, AFileOpenForWritingIsBusy) {
   writer->append("half");
   const auto stat = world->fs().stat("a");
   world->let_stamps_age();
-  const DiskState expect{file("half", stat->mode, stat->print.mtime_ns), stat->print};
+  const DiskState expect{file("half", stat->mode, stat->fingerprint.mtime_ns), stat->fingerprint};
   EXPECT_EQ(put("a", "theirs", expect).outcome, Outcome::busy);
   EXPECT_EQ(put("a", Content{}, expect).outcome, Outcome::busy);
   EXPECT_EQ(put("a", file("half", 0600), expect).outcome, Outcome::busy) << "attributes";
@@ -297,7 +298,7 @@ TEST_P(FolderTest, ALosersBytesAreKept) {
 }
 
 // It can be filed only once nobody can write into it any more: until then it is read where it lies.
-TEST_P(FolderBlindTest, ALoserThatFindsNoRoomCanBeHad) {
+TEST_P(FolderBlindTest, ALoserThatFindsNoSpaceCanBeHad) {
   world->write("a", "loser");
   const DiskState expected = known("a");
   memory().space_left(0);
@@ -444,7 +445,7 @@ TEST_P(FolderTest, ContentComesOutOfVersionsAndDeltas) {
   const Observation base = folder->observe("a", {});
   world->write("b", changed);
   const DiskState b = known("b");
-  const auto delta = folder->make_delta("b", b.print, *base.signature, nullptr,
+  const auto delta = folder->make_delta("b", b.fingerprint, *base.signature, nullptr,
                                         base.disk.content.hash, b.content.hash, 1 << 20);
   ASSERT_TRUE(delta) << delta.error().message;
   EXPECT_LT(delta->size(), 20'000u);
@@ -464,10 +465,10 @@ TEST_P(FolderTest, ContentComesOutOfVersionsAndDeltas) {
 TEST_P(FolderTest, ReadGivesOnlyWhatIsExpected) {
   world->write("a", "0123456789");
   const DiskState a = known("a");
-  EXPECT_EQ(BytesView(*folder->read("a", a.print, 3, 4)), "3456");
-  EXPECT_EQ(BytesView(*folder->read("a", a.print, 8, 4)), "89");
+  EXPECT_EQ(BytesView(*folder->read("a", a.fingerprint, 3, 4)), "3456");
+  EXPECT_EQ(BytesView(*folder->read("a", a.fingerprint, 8, 4)), "89");
   world->write("a", "abcdefghij");
-  EXPECT_EQ(folder->read("a", a.print, 0, 4).error().code, Error::Code::busy);
+  EXPECT_EQ(folder->read("a", a.fingerprint, 0, 4).error().code, Error::Code::busy);
 }
 
 TEST_P(FolderTest, CleaningKeepsWhatIsWanted) {
@@ -507,8 +508,10 @@ TEST_P(FolderBlindTest, AWriterThatWasLateIsReported) {
   writer->append("old");
   const auto stat = world->fs().stat("a");
   world->let_stamps_age();
-  ASSERT_EQ(put("a", "new", {file("old", stat->mode, stat->print.mtime_ns), stat->print}).outcome,
-            Outcome::applied);
+  ASSERT_EQ(
+      put("a", "new", {file("old", stat->mode, stat->fingerprint.mtime_ns), stat->fingerprint})
+          .outcome,
+      Outcome::applied);
   EXPECT_EQ(folder->retired_count(), 1u);
   EXPECT_TRUE(folder->settle_retired().empty()) << "not due yet";
   writer->append(" and more");

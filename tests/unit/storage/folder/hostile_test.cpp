@@ -120,7 +120,7 @@ TEST_F(HostileApplication, RaceToBeGivenRootsDirectoryAsAMissingParent) {
       ::rename(at(name).c_str(), at(".syncline/" + name).c_str());
     for (const std::string name : {".syncline/parent", ".syncline/roots"}) {
       const auto moved = world->fs().stat(name);  // the race may have kept "parent" from being made
-      const bool is_prize = moved && moved->print.inode == prize->stat()->print.inode;
+      const bool is_prize = moved && moved->fingerprint.inode == prize->stat()->fingerprint.inode;
       if (is_prize) {
         ::rename(at(name).c_str(), at("roots").c_str());
       } else {

@@ -42,7 +42,7 @@ TEST_P(FolderTakeTest, TheFileItselfMoves) {
   EXPECT_EQ(result.made_parents, std::vector<std::string>{"made"});
   EXPECT_EQ(world->read("made/new"), "bytes");
   EXPECT_FALSE(world->read("old"));
-  EXPECT_EQ(result.disk.print.inode, was_.print.inode);
+  EXPECT_EQ(result.disk.fingerprint.inode, was_.fingerprint.inode);
   EXPECT_EQ(folder->observe("made/new", result.disk).state, Observation::State::unchanged);
 }
 

@@ -33,10 +33,10 @@ TEST_P(PiecePipelineTest, HandsOverEqualPiecesInOrderHoweverTheyCome) {
   for (BytesView rest = given; !rest.empty(); step = step * 7 % 700'001) {
     const BytesView part = rest.substr(0, step);
     if (step % 2 == 0) {
-      const std::span<char> room = pieces.space();
-      const std::size_t fits = std::min(room.size(), part.size());
-      std::copy_n(part.data(), fits, room.data());
-      ASSERT_TRUE(pieces.add({room.data(), fits}));
+      const std::span<char> buffer = pieces.space();
+      const std::size_t fits = std::min(buffer.size(), part.size());
+      std::copy_n(part.data(), fits, buffer.data());
+      ASSERT_TRUE(pieces.add({buffer.data(), fits}));
       rest.remove_prefix(fits);
     } else {
       ASSERT_TRUE(pieces.add(part));

@@ -316,7 +316,7 @@ TEST(FolderRace, PowerLossTakesOnlyWhatWasNotSynced) {
       run.settle();
       const auto live = run.world->read(kPath);
       ASSERT_TRUE(live) << "seed " << seed;
-      const bool is_old = fs.stat(kPath)->print.inode == before->print.inode;
+      const bool is_old = fs.stat(kPath)->fingerprint.inode == before->fingerprint.inode;
       EXPECT_TRUE(!is_old || *live == kOld) << *live;
       EXPECT_TRUE(!synced || *live == kNew) << *live;
       EXPECT_TRUE(is_old || *live == kNew || live->size() < kNew.size()) << *live;

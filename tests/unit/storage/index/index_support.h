@@ -103,10 +103,10 @@ inline OnDisk random_disk(Rng& rng, Dots& dots, const std::optional<Record>& liv
   OnDisk d;
   const bool shows_live = live && rng() % 2 == 0;
   d.state.content = shows_live ? live->content : random_content(rng);
-  d.state.print = {rng() % 100, d.state.content.size, d.state.content.mtime_ns,
-                   static_cast<std::int64_t>(rng())};
-  if (rng() % 4 == 0) d.state.print.size += 7;
-  d.state.print.trust = static_cast<Fingerprint::Trust>(rng() % 3);
+  d.state.fingerprint = {rng() % 100, d.state.content.size, d.state.content.mtime_ns,
+                         static_cast<std::int64_t>(rng())};
+  if (rng() % 4 == 0) d.state.fingerprint.size += 7;
+  d.state.fingerprint.trust = static_cast<Fingerprint::Trust>(rng() % 3);
   if (shows_live) {
     d.dot = live->dot;
     d.context = live->context;

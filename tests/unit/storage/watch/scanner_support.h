@@ -63,13 +63,13 @@ class World {
     const auto stat = fs.stat(path);
     ASSERT_TRUE(stat) << path;
     OnDisk disk;
-    disk.state.print = stat->print;
+    disk.state.fingerprint = stat->fingerprint;
     Content& content = disk.state.content;
     content.kind = stat->type == FileType::directory ? Kind::directory
                    : stat->type == FileType::symlink ? Kind::symlink
                                                      : Kind::file;
     if (content.kind != Kind::symlink) content.mode = stat->mode;
-    content.mtime_ns = stat->print.mtime_ns;
+    content.mtime_ns = stat->fingerprint.mtime_ns;
     put(path, disk);
   }
   void learn_all() {

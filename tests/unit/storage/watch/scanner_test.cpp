@@ -52,7 +52,7 @@ TEST(Scanner, DifferencesAreFound) {
   world.write("new/file");
   for (const char* path : {"gone/1", "gone/2", "gone"}) world.fs.app_remove(path);
   OnDisk racy = *world.index->get(kFolder, "racy")->disk;
-  racy.state.print.make_racy();
+  racy.state.fingerprint.make_racy();
   world.put("racy", racy);
   const Found found = world.scan();
   EXPECT_EQ(found.state, State::done);
@@ -90,7 +90,7 @@ TEST(Scanner, WhatNodesKeepForThemselvesIsNotLookedAtAnywhere) {
 TEST(Scanner, ADirectorysChangeTimeAndSizeAreNobodysBusiness) {
   World world;
   world.write("d/1");
-  const std::int64_t mtime = world.fs.stat("d")->print.mtime_ns;
+  const std::int64_t mtime = world.fs.stat("d")->fingerprint.mtime_ns;
   world.learn_all();
   world.write("d/2");
   world.learn("d/2");
@@ -276,9 +276,9 @@ TEST_P(ScannerModel, FindsTheDifferenceOfTheTwoSets) {
       changed.insert(path);
     }
     const auto before = known.find(path);
-    if (before == known.end() || before->second.print.inode != stat.print.inode ||
+    if (before == known.end() || before->second.fingerprint.inode != stat.fingerprint.inode ||
         (stat.type != FileType::directory &&
-         before->second.print.mtime_ns != stat.print.mtime_ns)) {
+         before->second.fingerprint.mtime_ns != stat.fingerprint.mtime_ns)) {
       changed.insert(path);
     }
   }

@@ -1,19 +1,19 @@
-#include "node/replica/contents/room.h"
+#include "node/replica/contents/free_space.h"
 
 namespace syncline::core {
 
 // A replaced file stays on the disk for a second, in case an application still writes to it.
 constexpr std::uint64_t kDropDelayMs = 2'500;
 
-Footprint Room::quota() const {
+Footprint FreeSpace::quota() const {
   return disk_ ? disk_->total.percent(policy_.max_disk_percent) : Footprint{UINT64_MAX, UINT64_MAX};
 }
 
-bool Room::fits_above_min_free(const Footprint& need) const {
+bool FreeSpace::fits_above_min_free(const Footprint& need) const {
   return disk_ ? (min_free() + need).fits(free_) : policy_.days == 0;  // then it is never measured
 }
 
-bool Room::take_above_min_free(const Footprint& need) {
+bool FreeSpace::take_above_min_free(const Footprint& need) {
   if (!fits_above_min_free(need)) return false;
   free_ -= need;
   return true;
@@ -21,7 +21,7 @@ bool Room::take_above_min_free(const Footprint& need) {
 
 // A margin is left for the site's own writes, as long as waiting can help. Each fruitless wait lets
 // one file try its luck, and the disk has the last word.
-bool Room::take_below_min_free(const Footprint& need, const Footprint& history) {
+bool FreeSpace::take_below_min_free(const Footprint& need, const Footprint& history) {
   if (!disk_) return true;
   const Footprint usable = free_ - min_free().least(measured_free()) / 2;
   const Footprint coming = env_.now.mono_ms < dropped_until_ms_ ? dropped_ : Footprint{};
@@ -33,8 +33,8 @@ bool Room::take_below_min_free(const Footprint& need, const Footprint& history) 
   return true;
 }
 
-void Room::on_measured(const DiskUsage& disk, const Footprint& unwritten,
-                       const Footprint& history) {
+void FreeSpace::on_measured(const DiskUsage& disk, const Footprint& unwritten,
+                            const Footprint& history) {
   disk_ = disk;
   is_news_ = true;
   free_ = disk.free - unwritten;
@@ -44,7 +44,7 @@ void Room::on_measured(const DiskUsage& disk, const Footprint& unwritten,
   urgent_deficit_ = min_free() / 2 + asked - free_;
 }
 
-void Room::on_dropped(const Footprint& dropped) {
+void FreeSpace::on_dropped(const Footprint& dropped) {
   if (dropped.empty()) return;
   deficit_ -= dropped;
   urgent_deficit_ -= dropped;

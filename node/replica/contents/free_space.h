@@ -8,11 +8,11 @@
 namespace syncline::core {
 
 // Shares one folder's disk between the history and the files that arrive. The applier reserves
-// room here, and the history's Retention makes room. Between two measurements the free room is an
-// estimate. No past version depends on it: a wrong estimate only lets the disk run full.
-class Room {
+// space here, and the history's Retention frees space. Between two measurements the free space is
+// an estimate. No past version depends on it: a wrong estimate only lets the disk run full.
+class FreeSpace {
  public:
-  Room(const Env& env, const HistoryPolicy& policy) : env_(env), policy_(policy) {}
+  FreeSpace(const Env& env, const HistoryPolicy& policy) : env_(env), policy_(policy) {}
 
   // Until the disk has been measured, the quota is endless and the others are zero.
   bool is_measured() const { return disk_.has_value(); }
@@ -24,9 +24,9 @@ class Room {
   // True if the disk is below the minimum free space, or changes are held because it would be.
   bool is_at_min_free() const { return is_holding() || !min_free().fits(measured_free()); }
 
-  // Reserves the room if the minimum free space remains. Returns whether it did.
+  // Reserves `need` if the minimum free space remains. Returns whether it did.
   bool take_above_min_free(const Footprint& need);
-  // Reserves room below the minimum free space. Returns false if the file should wait a moment for
+  // Reserves space below the minimum free space. Returns false if the file should wait a moment for
   // the history to give way. `history` is what that has in all.
   bool take_below_min_free(const Footprint& need, const Footprint& history);
 
