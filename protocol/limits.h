@@ -140,12 +140,12 @@ inline constexpr std::size_t kv_readers = 64;                     // at once; mo
 inline constexpr std::size_t boot_id_bytes = 64;
 
 // Watching, scanning and staging.
-inline constexpr std::size_t intake_paths = 200'000;        // dirty paths; more cause a scan
-inline constexpr std::size_t watch_read_bytes = 64 * 1024;  // one read of kernel events
-inline constexpr std::size_t watch_open_renames = 4096;     // waiting for their second event
-inline constexpr std::size_t scan_held_absences = 65'536;   // deferred to the end of a scan
-inline constexpr std::size_t staged_parts = 4096;           // incoming files per folder
-inline constexpr std::size_t staged_gaps = 4096;            // out-of-order pieces per file
-inline constexpr std::size_t retired_files = 4096;          // replaced files that may still be open
+inline constexpr std::size_t debounce_queue_paths = 200'000;  // dirty paths; more cause a scan
+inline constexpr std::size_t watch_read_bytes = 64 * 1024;    // one read of kernel events
+inline constexpr std::size_t watch_open_renames = 4096;       // waiting for their second event
+inline constexpr std::size_t scan_held_absences = 65'536;     // deferred to the end of a scan
+inline constexpr std::size_t staged_parts = 4096;             // incoming files per folder
+inline constexpr std::size_t staged_gaps = 4096;              // out-of-order pieces per file
+inline constexpr std::size_t retired_files = 4096;  // replaced files that may still be open
 
 }  // namespace syncline::limits

@@ -11,7 +11,7 @@
 
 namespace syncline {
 
-// An HTTP client may have given up while its look is still queued.
+// An HTTP client may have given up while its read is still queued.
 constexpr long kMaxPendingWaits = 4 * limits::http_waits;
 constexpr std::chrono::milliseconds kWriterRetry{25};
 constexpr std::chrono::milliseconds kReasonTimeout{300};  // on top of a client's own timeout
@@ -25,7 +25,7 @@ ClientRequests::ClientRequests(const Home& home, Loop& loop, ReplicaDriver& driv
       folders_(folders),
       explainer_(explainer),
       wait_alarm_(loop.alarm([this] { expire_waits(); })),
-      retry_alarm_(loop.alarm([this] { look_again(); })) {}
+      retry_alarm_(loop.alarm([this] { read_again(); })) {}
 
 bool ClientRequests::need_every_member() const {
   const auto for_all = [](const auto& wait) { return wait.second.goal.who == WaitGoal::Who::all; };
@@ -62,34 +62,34 @@ void ClientRequests::wait(const WaitRequest& request, ControlAnswer answer) {
              : request.nodes.what == WaitFor::What::majority ? WaitGoal::Who::majority
                                                              : WaitGoal::Who::count;
   Waits waits{{*place, std::move(answer), deadline, goal, tickets_}};
-  if (place->second.empty()) return on_looked(*place, std::move(waits), true);
-  look(*place, std::move(waits));
+  if (place->second.empty()) return on_path_read(*place, std::move(waits), true);
+  read_path(*place, std::move(waits));
 }
 
 // A wait is for the version on disk now, even if the watcher has not reported it yet. A running
-// look may have begun before the write, so later waits share the next one.
-void ClientRequests::look(const Place& place, Waits waits) {
+// read may have begun before the write, so later waits share the next one.
+void ClientRequests::read_path(const Place& place, Waits waits) {
   if (!driver_.replica().path_table(place.first))
-    return on_looked(place, std::move(waits), true);  // the replica refuses them
-  std::erase_if(behind_look_, [](const auto& each) { return each.second.expired(); });
-  if (const auto later = behind_look_[place].lock())
+    return on_path_read(place, std::move(waits), true);  // the replica refuses them
+  std::erase_if(behind_read_, [](const auto& each) { return each.second.expired(); });
+  if (const auto later = behind_read_[place].lock())
     return void(std::ranges::move(waits, std::back_inserter(*later)));
   const auto later = std::make_shared<Waits>();
-  behind_look_[place] = later;
+  behind_read_[place] = later;
   const auto done = [=, this](bool is_indexed) {
     driver_.defer([=, this] {
-      behind_look_.erase(place);
+      behind_read_.erase(place);
       const bool is_stopped = !driver_.replica().folder_stopped(place.first).empty();
-      on_looked(place, waits, is_indexed || is_stopped);
-      if (!later->empty()) look(place, std::move(*later));
+      on_path_read(place, waits, is_indexed || is_stopped);
+      if (!later->empty()) read_path(place, std::move(*later));
     });
   };
   driver_.replica().read_path(place.first, place.second, done, current_time());
   driver_.post(Tick{});
 }
 
-// After an inconclusive look the index has an older version. That must not be confirmed.
-void ClientRequests::on_looked(const Place& place, Waits waits, bool conclusive) {
+// After an inconclusive read the index has an older version. That must not be confirmed.
+void ClientRequests::on_path_read(const Place& place, Waits waits, bool conclusive) {
   for (PendingWait& wait : waits) {
     if (conclusive) {
       const auto id =
@@ -112,8 +112,8 @@ void ClientRequests::on_looked(const Place& place, Waits waits, bool conclusive)
   expire_waits();
 }
 
-void ClientRequests::look_again() {
-  for (auto& [place, waits] : std::exchange(behind_writer_, {})) look(place, std::move(waits));
+void ClientRequests::read_again() {
+  for (auto& [place, waits] : std::exchange(behind_writer_, {})) read_path(place, std::move(waits));
 }
 
 void ClientRequests::end_wait(std::uint64_t id) {

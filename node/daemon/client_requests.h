@@ -39,9 +39,9 @@ class ClientRequests final : public FileSource {
   using Waits = std::vector<PendingWait>;
 
   Result<Place> place_of(const WaitRequest& request) const;
-  void look(const Place& place, Waits waits);
-  void on_looked(const Place& place, Waits waits, bool conclusive);
-  void look_again();
+  void read_path(const Place& place, Waits waits);
+  void on_path_read(const Place& place, Waits waits, bool conclusive);
+  void read_again();
   void expire_waits();
   void time_out(PendingWait wait, WaitReply reply);
   bool may_log();
@@ -54,8 +54,8 @@ class ClientRequests final : public FileSource {
   Explainer& explainer_;
   Loop::Alarm& wait_alarm_;
   Loop::Alarm& retry_alarm_;
-  // The waits that came during a look at their path. The look's callback owns them.
-  std::map<Place, std::weak_ptr<Waits>> behind_look_;
+  // The waits that came during a read of their path. The read's callback owns them.
+  std::map<Place, std::weak_ptr<Waits>> behind_read_;
   std::map<Place, Waits> behind_writer_;
   const std::shared_ptr<void> tickets_ = std::make_shared<char>();  // counts all PendingWaits
   std::map<std::uint64_t, PendingWait> waits_;

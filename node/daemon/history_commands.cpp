@@ -93,7 +93,7 @@ Result<HistoryOrder> HistoryCommands::order_of(const RewindRequest& request) con
 }
 
 // A command is about the disk as it is now, even if the watcher has not reported that yet.
-void HistoryCommands::after_look(FolderId folder, const std::string& path,
+void HistoryCommands::after_read(FolderId folder, const std::string& path,
                                  std::function<void()> then) {
   if (path.empty() || !driver_.replica().folder_stopped(folder).empty()) return then();
   const auto done = [this, then](bool) { driver_.defer(then); };
@@ -134,7 +134,7 @@ void HistoryCommands::rewind(const RewindRequest& request, ControlAnswer answer)
   const auto order = order_of(request);
   if (!order) return answer(tl::unexpected(order.error()));
   client.order = *order;
-  after_look(order->folder, order->path, [this, client] { start(client); });
+  after_read(order->folder, order->path, [this, client] { start(client); });
 }
 
 // Answers once the order is committed.
@@ -165,7 +165,7 @@ void HistoryCommands::purge(const PurgeRequest& request, ControlAnswer answer) {
   const auto place = paths_.locate(request.folder, request.path);
   if (!place) return answer(tl::unexpected(place.error()));
   const FolderId id = place->folder->id();
-  after_look(id, place->path, [this, id, path = place->path, answer] {
+  after_read(id, place->path, [this, id, path = place->path, answer] {
     LocalFolder* folder = folders_.find(id);
     if (!folder || !paths_.is_known({folder, path}))
       return answer(fail(Error::Code::not_found,

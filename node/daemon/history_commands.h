@@ -30,7 +30,7 @@ class HistoryCommands {
   };
   Result<Alarm> find_alarm(const std::string& folder, const std::string& server) const;
   Result<HistoryOrder> order_of(const RewindRequest& request) const;
-  void after_look(FolderId folder, const std::string& path, std::function<void()> then);
+  void after_read(FolderId folder, const std::string& path, std::function<void()> then);
   void start(Client client);
   void send_progress(const Client& client, const HistoryView& view);
   void drain_abandoned_runs();

@@ -7,7 +7,7 @@
 
 namespace syncline {
 
-// Finds out why a path is as it is on this server. The replica knows only what looks have reported,
+// Finds out why a path is as it is on this server. The replica knows only what reads have reported,
 // so this also asks the disk. It reads no file, and changes nothing.
 class PathInspector {
  public:

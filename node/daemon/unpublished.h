@@ -12,7 +12,7 @@ enum class Promise : std::uint8_t {
   hand_over  // also paused folders: nobody is there to decide that they may be lost
 };
 
-// True while a look has found a file open for writing, and waits for its close.
+// True while a read has found a file open for writing, and waits for its close.
 bool has_open_files(const Folders& folders, const ReplicaDriver& driver);
 
 // Fails with Error::refused if some paths would break the promise. The message counts them and

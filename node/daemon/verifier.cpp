@@ -115,7 +115,7 @@ void Verifier::take_kept(const Record& loser, bool intact) {
 void Verifier::take_file(const PathKey& key, const DiskState& known, const Observation& seen) {
   VerifyReply& r = run_.reply;
   const Verdict verdict = verdict_of(known, seen);
-  // The look finds the change, or lists the path as a problem.
+  // The read finds the change, or lists the path as a problem.
   if (verdict == Verdict::unreadable || verdict == Verdict::changed) {
     driver_.replica().read_path(key.folder, key.path, nullptr, current_time());
     driver_.post(Tick{});

@@ -7,8 +7,8 @@
 
 namespace syncline {
 
-// The subtrees in which a scan is about to search for writes that the watcher has missed. A look at
-// a file's attributes alone would hide such a write from that scan. One thread.
+// The subtrees in which a scan is about to search for writes that the watcher has missed. A stat
+// alone would hide such a write from that scan. One thread.
 class DoubtedSubtrees {
  public:
   // "" is the whole folder. Too many subtrees become that, too.

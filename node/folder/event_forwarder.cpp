@@ -54,10 +54,11 @@ void EventForwarder::complete(const OpenFolder& folder, std::vector<WatchEvent>&
 
 void EventForwarder::send() {
   std::vector<WatchEvent> events = std::exchange(events_, {});
-  if (events.empty() || untaken_ > limits::intake_paths) return;
+  if (events.empty() || untaken_ > limits::debounce_queue_paths) return;
   if (const auto folder = context_.options.slot->get()) complete(*folder, events);
   untaken_ += events.size();
-  if (untaken_ > limits::intake_paths)  // stands for the events that are dropped from now on
+  if (untaken_ >
+      limits::debounce_queue_paths)  // stands for the events that are dropped from now on
     events.push_back({EventKind::rescan, {}, {}, true, true, {}});
   context_.tell(PathsChanged{context_.options.id, std::move(events)});
 }

@@ -69,8 +69,8 @@ void MarkerKeeper::set_state(State state) {
 void MarkerKeeper::on_seen(const Marker& marker) {
   const FolderId id = context_.options.id;
   const auto known = known_stamps(context_.index, id);
-  // `cp -a` restores the marker in place. A stamp since the look can explain an older date as well,
-  // so overwrite() decides.
+  // `cp -a` restores the marker in place. A stamp since the check can explain an older date as
+  // well, so overwrite() decides.
   if (!is_marker_intact(context_.index, id, marker) ||
       (known && marker.fingerprint.mtime_ns < known->last_ns))
     on_altered();

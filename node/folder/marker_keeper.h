@@ -23,7 +23,7 @@ class MarkerKeeper {
   Status open(FileSystem& fs);
   // Makes earlier backups of a folder in service recognisable.
   void renew();
-  // Takes the result of a periodic look at the marker.
+  // Takes the result of a periodic check of the marker.
   void on_seen(const Marker& marker);
   // The marker is missing, or a deletion was held back because of that.
   void on_absence();

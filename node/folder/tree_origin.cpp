@@ -11,8 +11,7 @@ namespace syncline {
 namespace {
 
 constexpr std::size_t kComparedAtOnce = 500;
-constexpr std::size_t kFilesUntilForeign =
-    10'000;  // an unmounted disk is looked at again and again
+constexpr std::size_t kFilesUntilForeign = 10'000;  // an unmounted disk is checked again and again
 
 std::string doubt_name(FolderId folder) { return "doubt/" + std::to_string(folder); }
 

@@ -56,7 +56,7 @@ void CongestionWindow::update(const EnetLink::Path& path, bool limited, Clock::t
   rtt_ms_ = path.rtt_ms;
   if (path.least_ms > 0) {
     least_ms_ = least_ms_ == 0 ? path.least_ms : std::min(least_ms_, path.least_ms);
-    look_for_queue(path.least_ms, now);
+    detect_queue(path.least_ms, now);
   }
   if (slow_start_ && limited_) window_ += path.acked_bytes - last_acked_;
   last_acked_ = path.acked_bytes;
@@ -66,7 +66,7 @@ void CongestionWindow::update(const EnetLink::Path& path, bool limited, Clock::t
 }
 
 // Ends slow start when a queue forms. The queue shows one RTT late, when the window has doubled.
-void CongestionWindow::look_for_queue(std::uint32_t least_ms, Clock::time_point now) {
+void CongestionWindow::detect_queue(std::uint32_t least_ms, Clock::time_point now) {
   if (!slow_start_ || !limited_ || !is_far() || !is_queued(least_ms)) {
     queued_since_.reset();
   } else if (now - queued_since_.value_or(now) >= milliseconds(lowest_rtt_ms_ / 4)) {

@@ -28,7 +28,7 @@ class CongestionWindow {
   bool is_far() const;
   std::uint32_t unqueued_ms() const;
   bool is_queued(std::uint32_t least_ms) const;
-  void look_for_queue(std::uint32_t least_ms, Clock::time_point now);
+  void detect_queue(std::uint32_t least_ms, Clock::time_point now);
   void measure_lowest(std::uint32_t least_ms, Clock::time_point now);
   void end_round(const EnetLink::Path& path, Clock::time_point now);
   void settle(std::uint64_t bytes, std::size_t keep_percent);

@@ -27,7 +27,7 @@ std::optional<std::size_t> PathMtu::due(Clock::time_point now) {
     next_ = now + kDoubtAgain;
     return bytes_;
   }
-  if (state_ != State::looking) {
+  if (state_ != State::searching) {
     state_ = State::broken;
     next_ = Clock::time_point::max();
     return std::nullopt;
@@ -58,7 +58,7 @@ void PathMtu::refused() {
 }
 
 void PathMtu::revalidate(Clock::time_point now) {
-  if (bytes_ == first_ || state_ != State::looking) return;
+  if (bytes_ == first_ || state_ != State::searching) return;
   state_ = State::revalidating;
   tries_ = 0;
   next_ = now;
@@ -66,7 +66,7 @@ void PathMtu::revalidate(Clock::time_point now) {
 
 void PathMtu::confirm() {
   if (state_ != State::revalidating) return;
-  state_ = State::looking;
+  state_ = State::searching;
   at_ = tries_ = 0;
 }
 

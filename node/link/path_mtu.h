@@ -31,7 +31,7 @@ class PathMtu {
   bool is_broken() const { return state_ == State::broken; }  // revalidation failed
 
  private:
-  enum class State : std::uint8_t { looking, revalidating, broken };
+  enum class State : std::uint8_t { searching, revalidating, broken };
   void begin_next();
 
   const std::array<std::size_t, 3> lengths_;  // the longest first
@@ -39,7 +39,7 @@ class PathMtu {
   unsigned tries_ = 0;
   std::size_t bytes_;
   const std::size_t first_;
-  State state_ = State::looking;
+  State state_ = State::searching;
   Clock::time_point next_{};
 };
 

@@ -119,10 +119,10 @@ class Replica {
 
   // The table of open questions, for those that the daemon asks. A handler may run inside step().
   core::Requests& requests(Now now);
-  // Says why the path is as it is, as far as looks have told. Changes nothing. `on_disk` is the
+  // Says why the path is as it is, as far as reads have told. Changes nothing. `on_disk` is the
   // kind of a path that the index does not know.
   PathView explain(FolderId folder, const std::string& path, Kind on_disk, Now now);
-  // Returns the paths that gave no version at their last look, and the directories that a scan has
+  // Returns the paths that gave no version at their last read, and the directories that a scan has
   // failed to list. Some may be gone or readable by now: ask the disk.
   std::vector<std::string> unread_paths(FolderId folder) const;
   // Returns at most `limit` held paths, in preorder.

@@ -40,18 +40,21 @@ void HttpFetch::answer(HttpExchange& exchange) {
 
 void HttpFetch::open(HttpExchange& exchange, const Wanted& wanted) {
   // Returns where a missing file would be, after symlinks. Returns nullopt if the file is here.
-  const auto look = [this, wanted]() -> std::optional<std::string> {
+  const auto find_missing = [this, wanted]() -> std::optional<std::string> {
     std::string path = wanted.path;
     if (source_.open(wanted.folder, path)) return std::nullopt;
     return path;
   };
-  exchange.read_disk(look, [this, wanted, &exchange](const std::optional<std::string>& missing) {
-    if (!missing) return count(wanted.round == 0 ? served : fetched);
-    // Another round is needed only if what arrived is a symlink, and open() has followed it.
-    if (wanted.round > 0 && *missing == wanted.path) return count(fetched);
-    if (!is_canonical_path(*missing) || is_own_path(*missing)) return count(missed);
-    find(exchange, {wanted.folder, *missing, wanted.round + 1});
-  });
+  exchange.read_disk(find_missing,
+                     [this, wanted, &exchange](const std::optional<std::string>& missing) {
+                       if (!missing) return count(wanted.round == 0 ? served : fetched);
+                       // Another round is needed only if what arrived is a symlink, and open() has
+                       // followed it.
+                       if (wanted.round > 0 && *missing == wanted.path) return count(fetched);
+                       if (!is_canonical_path(*missing) || is_own_path(*missing))
+                         return count(missed);
+                       find(exchange, {wanted.folder, *missing, wanted.round + 1});
+                     });
 }
 
 // Has the node bring the path to this disk.

@@ -87,7 +87,7 @@ class ReopenedFile final : public HandleFile {
     return HandleFile::read_at(offset, into);
   }
 
-  // A look asks for the stat right after each probe for writers. That needs no second open.
+  // A reader asks for the stat right after each probe for writers. That needs no second open.
   Result<FileStat> stat() override {
     if (std::exchange(just_probed_, false)) return latest_;
     return HandleFile::stat();
@@ -95,8 +95,8 @@ class ReopenedFile final : public HandleFile {
 
   std::optional<bool> open_for_writing() override { return has_writer(reopen(kExcludeWriters)); }
 
-  // Timestamps miss a write in the same clock tick, so a look keeps its handle if it has an oplock.
-  // An application then waits for at most one read.
+  // Timestamps miss a write in the same clock tick, so a reader keeps its handle if it has an
+  // oplock. An application then waits for at most one read.
   std::optional<bool> guard(Purpose purpose) override {
     lease_.reset();
     const auto file = reopen(kExcludeWriters);

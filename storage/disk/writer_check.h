@@ -24,7 +24,7 @@ struct Tracking {
 //  - A file that we replace is probed after it has lost its name, when nobody can open it.
 //  - Otherwise the lease is given back by the very next system call, and is never taken while the
 //    file is hot. This is left for files that a scan or listing found, that were moved in, linked
-//    or truncated by name, or that an earlier look found open.
+//    or truncated by name, or that an earlier read found open.
 class WriterCheck {
  public:
   // `fd` is open read-only and outlives this object.

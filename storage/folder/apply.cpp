@@ -98,7 +98,7 @@ void PathWriter::create(Built& built) {
 void PathWriter::create_directory_in_tree() {
   const std::uint32_t mode = default_mode(Kind::directory);
   if (!occupy([&] { return f_.fs.make_directory(r_.path, mode); })) return;
-  out_.disk = {r_.content, {}, LocalAttributes{mode}};  // the next look takes the fingerprint
+  out_.disk = {r_.content, {}, LocalAttributes{mode}};  // the next read takes the fingerprint
   set(Outcome::applied);
 }
 
@@ -162,7 +162,7 @@ bool hides_a_write(const Fingerprint& fingerprint) {
   return fingerprint.mtime_ns == fingerprint.ctime_ns;
 }
 
-// If the directory has gone already, the next look finds that.
+// If the directory has gone already, the next read finds that.
 void PathWriter::set_narrow_mode() {
   const Status narrowed = f_.fs.set_attributes(r_.path, out_.disk.local->mode, {});
   if (narrowed || narrowed.error().code == Error::Code::not_found) return;
@@ -182,7 +182,7 @@ void PathWriter::record_applied(Built& built) {
   if (r_.content.kind == Kind::directory &&
       RULE(narrow_mode_is_set_last, (built.local->mode & 0700) != 0700))
     set_narrow_mode();
-  // An application may have changed the entry already. A racy fingerprint then forces another look.
+  // An application may have changed the entry already. A racy fingerprint then forces another read.
   const auto stat = f_.fs.stat(r_.path);
   const bool is_directory = r_.content.kind == Kind::directory;
   const bool is_ours = stat && (is_directory || stat->fingerprint.inode == built.fingerprint.inode);
@@ -205,7 +205,7 @@ void PathWriter::apply_present() {
   if (!f_.retired.has_capacity())
     return set(Outcome::busy, "too many replaced files are still open for writing");
   Current current;
-  if (!look(current)) return;
+  if (!stat_current(current)) return;
   if (r_.content.kind == Kind::deleted) return remove_visible(current);
   if (current.stat.type == FileType::directory) {
     const auto items = f_.fs.list(r_.path);
@@ -240,7 +240,7 @@ void PathWriter::replace(Current& current) {
   if (build(built, fallback_owner(current.stat))) swap_in(built, current);
 }
 
-bool PathWriter::look(Current& current) {
+bool PathWriter::stat_current(Current& current) {
   Result<FileStat> stat;
   if (r_.expect.content.kind == Kind::file) {
     // Without read permission there is no lease to be had, but the path can still be replaced.
@@ -356,7 +356,7 @@ void PathWriter::change_attributes() {
   if (!changed) return fail_with(changed.error());
   const auto after = f_.fs.stat(r_.path);
   out_.disk = {r_.content, after ? after->fingerprint : Fingerprint{}, *local};
-  // If an application has replaced the entry, the path needs a new look.
+  // If an application has replaced the entry, the path needs a new read.
   if (after && after->fingerprint.inode != stat->fingerprint.inode) {
     out_.disk.fingerprint = stat->fingerprint;
     out_.disk.fingerprint.make_racy();
@@ -382,7 +382,7 @@ bool PathWriter::may_have_other_names(const FileStat& stat) const {
 
 void PathWriter::change_file_attributes() {
   Current current;
-  if (!look(current)) return;
+  if (!stat_current(current)) return;
   if (r_.content == r_.expect.content) {
     out_.disk = r_.expect;
     return set(Outcome::applied);
@@ -402,7 +402,7 @@ void PathWriter::change_file_attributes() {
   const auto after = current.file->stat();
   set(Outcome::applied);
   out_.disk = {r_.content, after ? after->fingerprint : current.stat.fingerprint, *local};
-  // The new mtime hides a write that came just before it. Then the next look must read the file.
+  // The new mtime hides a write that came just before it. Then the next read must hash the file.
   const bool may_be_written = !current.guarded || current.file->written_since_guard();
   if (may_be_written) out_.disk.fingerprint.size = r_.content.size;
   if (RULE(write_during_chmod_is_noticed, may_be_written || !r_.expect.fingerprint.is_exact() ||

@@ -21,7 +21,7 @@ Hash128 hash_for_name(const Content& content, const HashKey& key);
 // - A write to the path after the exchange is an ordinary edit of the new version.
 // - A later write through an old descriptor is found by RetiredFiles.
 //
-// A file system without exchange takes two renames, neither of which replaces anything. Looks wait
+// A file system without exchange takes two renames, neither of which replaces anything. Reads wait
 // for the path's apply, so only applications can find the path empty in between.
 class PathWriter {
  public:
@@ -66,7 +66,7 @@ class PathWriter {
   void replace(Current& current);
 
   // Steps that return false have set the outcome.
-  bool look(Current& current);
+  bool stat_current(Current& current);
   bool guard(Current& current);
   bool build(Built& built, const std::optional<Folder::Impl::Owner>& owner);
   bool build_file(Built& built);

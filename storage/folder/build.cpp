@@ -115,7 +115,7 @@ Result<FileStat> PathWriter::set_metadata(Built& built, const AttributePlan& pla
   const bool is_set = now->mode == built.local->mode;
   if (Status set = is_set ? Status{} : file.set_attributes(built.local->mode, std::nullopt); !set)
     return tl::unexpected(set.error());
-  return now;  // record_applied() looks again
+  return now;  // record_applied() checks again
 }
 
 // Sets all but mode and mtime of a directory or symlink in staging. The result lacks the owner.

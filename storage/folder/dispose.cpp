@@ -46,14 +46,14 @@ void PathWriter::dispose_of_symlink(const std::string& at, const FileStat& came,
                                     Built* built) {
   if (RULE(unexpected_link_is_kept, !expected)) {
     auto target = f_.fs.read_link(at);
-    if (!target) {  // a disk error; the next look reads the link again
+    if (!target) {  // a disk error; the next read tries the link again
       if (!put_back(at, built)) return;
       out_.disk = {};
       return set(Outcome::changed);
     }
-    const bool failed_look =
+    const bool failed_stat =
         r_.expect.content.kind == Kind::symlink && *target == r_.expect.content.target;
-    if (failed_look) return void(f_.fs.remove_file(at));
+    if (failed_stat) return void(f_.fs.remove_file(at));
     Content content = displaced_content(came, nullptr, {}, std::move(*target));
     out_.displaced = DiskState{std::move(content), {}};
     return f_.retired.keep_note(at);
@@ -94,7 +94,7 @@ void PathWriter::dispose_of_file(const std::string& at, const FileStat& came,
 
 Content PathWriter::displaced_content(const FileStat& stat, File* file, const Hash128& hash,
                                       std::string target) {
-  std::string problem;  // the next look reports it
+  std::string problem;  // the next read reports it
   DiskState found =
       f_.attributes.read(stat, file, problem).value_or(DiskState{content_of(stat), {}});
   found.content.hash = hash;
@@ -109,7 +109,7 @@ Fingerprint PathWriter::fingerprint_after_move(const std::string& at, const File
   return came.fingerprint.same_but_for_ctime(stat->fingerprint) ? stat->fingerprint : Fingerprint{};
 }
 
-// An application wrote, or renamed a file over, between the last look and the exchange.
+// An application wrote, or renamed a file over, between the last stat and the exchange.
 void PathWriter::dispose_of_displaced_file(const std::string& at, const Current& current) {
   auto file = f_.fs.open(at);
   const bool writer = file && (*file)->open_for_writing().value_or(false);

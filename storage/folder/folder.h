@@ -18,13 +18,13 @@ class HistoryFiles;
 class Staging;
 class VersionFiles;
 
-// The result of looking at one path.
+// The result of reading one path.
 struct Observation {
   enum class State : std::uint8_t {
     unchanged,  // equal to what the caller knew
     present,    // see `disk`
     absent,
-    busy,         // being written: look again later
+    busy,         // being written: read it again later
     unsupported,  // a device, socket, FIFO or overlong name; see `problem`
     failed,       // see `problem`
   };
@@ -46,7 +46,7 @@ struct Observation {
   // Set by the caller: when the watcher reported the removal of an absent path, or of `vacated`.
   // In milliseconds since 1970.
   std::optional<std::uint64_t> removed_ms;
-  std::uint64_t read_bytes = 0;  // the size of the file, if the look began to read it
+  std::uint64_t read_bytes = 0;  // the size of the file, if reading its bytes had begun
   std::uint32_t links = 1;       // the number of names of a file that is `present`
 };
 
@@ -56,7 +56,7 @@ struct KnownFile {
   DiskState disk;
 };
 
-// How Folder::observe() looks. Sizes and stamps are compared with what the caller knows.
+// How Folder::observe() reads. Sizes and stamps are compared with what the caller knows.
 enum class Reading : std::uint8_t {
   if_changed,  // hashes a file if it differs
   always,      // hashes a file in any case
@@ -164,7 +164,7 @@ class Folder {
                                               const Identity& identity);
 
   // Says what to sync besides modes and times; at first nothing. With `strict`, syncs each file
-  // before it becomes visible. Call it only while no look or apply runs.
+  // before it becomes visible. Call it only while no read or apply runs.
   void configure(const AttributeOptions& attributes, bool strict = false);
   const DiskTraits& traits() const;
 
@@ -175,7 +175,7 @@ class Folder {
   std::vector<bool> are_unchanged(const std::vector<KnownFile>& known);
   Observation observe(std::string_view path, const DiskState& known,
                       Reading reading = Reading::if_changed);
-  // Looks at `path` after a rename from `from`. Does not read a file that is still as `known`.
+  // Reads `path` after a rename from `from`. Does not read a file that is still as `known`.
   Observation observe_moved(std::string_view path, const std::string& from, const DiskState& known);
 
   // Makes a version visible. Readers see the old version or the new one, never a part. A file that

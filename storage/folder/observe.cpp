@@ -24,12 +24,12 @@ class PathObserver {
     out_.path = path;
   }
 
-  Observation look(const DiskState& known, Reading reading);
-  Observation look_at_attributes(const DiskState& known);
+  Observation read_path(const DiskState& known, Reading reading);
+  Observation read_attributes_only(const DiskState& known);
 
  private:
-  void look_at_file(File& file);
-  void look_at_symlink(const FileStat& stat);
+  void read_file(File& file);
+  void read_symlink(const FileStat& stat);
   bool take(const FileStat& stat, File* file = nullptr);
   bool take_attributes(const FileStat& stat, const DiskState& known);
   bool take_directory(const FileStat& stat, const DiskState& known);
@@ -133,18 +133,18 @@ bool is_as_known(const Result<FileStat>& stat, const DiskState& known) {
               : !known.present() && stat.error().code == Error::Code::not_found;
 }
 
-// The fingerprint of our own apply is young, but not racy. If a look made it racy, bit rot would
+// The fingerprint of our own apply is young, but not racy. If a read made it racy, bit rot would
 // pass for an edit (tests/regress/rot_read_right_after_a_chmod.txt).
 void PathObserver::keep_trust(const DiskState& known) {
   if (out_.state == State::present && fingerprint_ == known.fingerprint)
     out_.disk.fingerprint = fingerprint_;
 }
 
-Observation PathObserver::look(const DiskState& known, Reading reading) {
+Observation PathObserver::read_path(const DiskState& known, Reading reading) {
   now_ns_ = fs_.now_ns();
   if (const auto file =
           reading == Reading::new_file ? fs_.open(out_.path).value_or(nullptr) : nullptr) {
-    look_at_file(*file);
+    read_file(*file);
     return out_;
   }
   const bool force = reading == Reading::always || reading == Reading::new_file;
@@ -166,11 +166,11 @@ Observation PathObserver::look(const DiskState& known, Reading reading) {
     case FileType::directory:
       break;
     case FileType::symlink:
-      look_at_symlink(*stat);
+      read_symlink(*stat);
       break;
     case FileType::file:
       if (const auto file = fs_.open(out_.path))
-        look_at_file(**file);
+        read_file(**file);
       else
         refuse(file.error());
       keep_trust(known);
@@ -183,17 +183,17 @@ Observation PathObserver::look(const DiskState& known, Reading reading) {
   return out_;
 }
 
-Observation PathObserver::look_at_attributes(const DiskState& known) {
+Observation PathObserver::read_attributes_only(const DiskState& known) {
   now_ns_ = fs_.now_ns();
   const auto stat = fs_.stat(out_.path);
   // A write through a hard link is reported under that other name.
   if (RULE(more_than_a_touch_is_read, !stat || stat->links > 1 || !has_same_bytes(*stat, known) ||
                                           shows(*stat, known) || !take_attributes(*stat, known)))
-    return look(known, Reading::if_changed);
+    return read_path(known, Reading::if_changed);
   return std::move(out_);
 }
 
-void PathObserver::look_at_symlink(const FileStat& stat) {
+void PathObserver::read_symlink(const FileStat& stat) {
   auto target = fs_.read_link(out_.path);
   const auto after = fs_.stat(out_.path);
   if (!target) {
@@ -213,7 +213,7 @@ void PathObserver::look_at_symlink(const FileStat& stat) {
 }
 
 // Writers are not held back, so what was read counts only if no write came in the meantime.
-void PathObserver::look_at_file(File& file) {
+void PathObserver::read_file(File& file) {
   const std::optional<bool> writer = file.guard(File::Purpose::read);
   if (writer == true) return void(busy("open for writing"));
   const auto stat = file.stat();
@@ -285,8 +285,8 @@ Observation Folder::observe(std::string_view path, const DiskState& known, Readi
   }
   PathObserver reader(*impl_, path);
   if (reading == Reading::attributes && known.content.kind == Kind::file)
-    return reader.look_at_attributes(known);
-  return reader.look(known, reading);
+    return reader.read_attributes_only(known);
+  return reader.read_path(known, reading);
 }
 
 Observation Folder::observe_moved(std::string_view path, const std::string& from,

@@ -78,17 +78,17 @@ void IndexView::damaged(const char* what) const {
 std::optional<PathEntry> IndexView::entry(FolderId folder, std::string_view path) const {
   Bytes key = entry_key(Table::live, folder, path);
   const std::size_t path_at = key.size() - std::min(path.size(), kPathKeyBytes);
-  const auto look = [&](Table table) {
+  const auto get_from = [&](Table table) {
     key[0] = static_cast<char>(table);
     return get(key);
   };
-  auto value = look(Table::live);
-  if (!value) value = look(Table::dead);
+  auto value = get_from(Table::live);
+  if (!value) value = get_from(Table::dead);
   // A view without a batch may run on another thread. Retry if the path may have changed tables.
   for (std::uint64_t now = 0, seen = 1; !value && batch_ == nullptr && now != seen;) {
     seen = kv_.applied();
-    value = look(Table::live);
-    if (!value) value = look(Table::dead);
+    value = get_from(Table::live);
+    if (!value) value = get_from(Table::dead);
     now = kv_.applied();
   }
   if (!value) return std::nullopt;

@@ -13,7 +13,7 @@ constexpr std::size_t kUnclosedMax = 4096;  // the replica polls any further one
 constexpr std::chrono::milliseconds kProbeIntervalMax{1000};
 
 // A move between directories is reported as a removal and an addition. A wrong guess does no harm:
-// the look at the new name compares fingerprints.
+// the read of the new name compares fingerprints.
 bool is_move(const Change& first, const Change& second) {
   if (first.action == FILE_ACTION_RENAMED_OLD_NAME)
     return second.action == FILE_ACTION_RENAMED_NEW_NAME;
@@ -90,7 +90,7 @@ void ChangeTranslator::await_close(const std::string& path, bool written) {
   state = {.written = written || state.written, .added = !written || state.added};
 }
 
-// Any other error than a writer is left for the look to report.
+// Any other error than a writer is left for the read to report.
 bool ChangeTranslator::report_if_closed(std::string path, Unclosed& state) {
   const auto stat = paths_.find(path, kExcludeWriters).and_then(&NtFile::stat);
   if (!stat && stat.error().code == Error::Code::busy) {

@@ -6,7 +6,7 @@
 
 namespace syncline {
 
-// Exponential back-off for large files that keep changing. Every look reads the whole file, so an
+// Exponential back-off for large files that keep changing. Every read covers the whole file, so an
 // upload of 100 MB appended in 100 chunks would cost 5 GB of reading. After the first few reads,
 // the next one waits until the file has been changing for twice as long (at most a minute more), or
 // until the changes stop. Bounded. Time is passed in. One thread.
@@ -14,7 +14,7 @@ class ReadBackoff {
  public:
   using TimePoint = std::chrono::steady_clock::time_point;
 
-  // A look has read, or begun to read, a file of `bytes` at `path`.
+  // A worker has read, or begun to read, a file of `bytes` at `path`.
   void was_read(const std::string& path, std::uint64_t bytes, TimePoint now);
   // Notes a write. Returns when to read the file if no other write follows; `now` for most files.
   TimePoint was_written(const std::string& path, TimePoint now);

@@ -18,7 +18,7 @@ namespace syncline {
 class Removals {
  public:
   // Beyond `paths_max` paths, it goes on as if the watcher had lost their events.
-  explicit Removals(std::size_t paths_max = limits::intake_paths) : paths_max_(paths_max) {}
+  explicit Removals(std::size_t paths_max = limits::debounce_queue_paths) : paths_max_(paths_max) {}
 
   void on_event(const WatchEvent& event, std::uint64_t now_ms);
   // Returns the time by which a path that is absent now had gone, or nullopt if no event tells.

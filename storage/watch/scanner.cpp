@@ -167,7 +167,7 @@ const Scanner::Indexed* Scanner::indexed() {
 void Scanner::join_one(ScanSlice& slice) {
   const WalkEntry* entry = walk_->current();
   const Indexed* known = indexed();
-  // The root is never missing. The scan's caller looks at it.
+  // The root is never missing. The scan's caller reads it.
   if (known != nullptr && known->first == kRootPath) {
     ++page_at_;
   } else if (known != nullptr && !is_ordered(known->first)) {

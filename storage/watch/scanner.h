@@ -64,24 +64,24 @@ struct ScanSlice {
 struct ScanTotals {
   std::uint64_t entries = 0;  // met on disk
   std::uint64_t indexed = 0;  // known to the index, tombstones included
-  std::uint64_t changed = 0;  // looks for new or changed paths
-  std::uint64_t present = 0;  // indexed paths that were on disk at their last look
+  std::uint64_t changed = 0;  // reads of new or changed paths
+  std::uint64_t present = 0;  // indexed paths that were on disk at their last read
   std::uint64_t absent = 0;   // `present` paths that are missing now
   std::uint64_t problems = 0;
 };
 
 // One scan: a merge join of a sorted walk of the disk with the index. An unchanged path costs one
-// stat. Every new, changed or missing path yields a look. Missing paths come last, children first,
-// so that receivers still have a renamed file when its new path arrives. If more than
+// stat. Every new, changed or missing path yields a ReadRequest. Missing paths come last, children
+// first, so that receivers still have a renamed file when its new path arrives. If more than
 // limits::scan_held_absences are missing, one walk counts them and a second reports them in
 // batches. An unreadable path never counts as missing.
 //
-// The index may change during the scan. That can add needless looks, but cannot hide an earlier
+// The index may change during the scan. That can add needless reads, but cannot hide an earlier
 // change. One thread at a time. Holds one directory listing per level, and the missing paths.
 class Scanner {
  public:
   Scanner(FileSystem& fs, const IndexReader& index, ScanOptions options);
-  // Scans about `budget` entries, and returns at most that many looks. Call it only while the state
+  // Scans about `budget` entries, and returns at most that many reads. Call it only while the state
   // is `more`.
   ScanSlice step(std::size_t budget);
   const ScanTotals& totals() const { return totals_; }

@@ -19,7 +19,7 @@ struct WatchEvent {
   enum class Kind : std::uint8_t {
     created,   // A file, symlink or directory. No closed_write follows a hard link.
     arrived,   // Moved in from outside, or found in a new directory. A directory is watched only
-               // from now on, so look again at everything known below it.
+               // from now on, so scan again everything known below it.
     modified,  // written or truncated; no closed_write follows a truncate() by name
     closed_write,  // a file that was open for writing was closed
     attributes,    // mode, times, owner

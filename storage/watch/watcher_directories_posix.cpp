@@ -188,7 +188,7 @@ void DirectoryWatches::attach(const Name& at, const Fd& directory, Walk walk, co
   const std::string path = join(tree_.path(at.parent), at.name);
   if (path.size() >= limits::path_bytes || depth_of(path) > limits::path_depth) {
     drop_at(at, sink);
-    if (walk != Walk::initial) sink(event(EventKind::arrived, path, true));  // a look reports it
+    if (walk != Walk::initial) sink(event(EventKind::arrived, path, true));  // a read reports it
     return;
   }
   if (posix::device_of(directory.get()) != device_) return drop_at(at, sink);  // it is not synced

@@ -79,10 +79,10 @@ void a_young_conflict(Machine& m) {
 
 void an_application(Machine& m) {
   m.app_write("p", bytes_of('a'));
-  m.look("p");
+  m.read_path("p");
   m.apply_file("p", bytes_of('n'));
   m.app_write("p", bytes_of('b'));
-  m.look("p");
+  m.read_path("p");
   m.group();
   m.app_write("p", bytes_of('c'));
 }

@@ -239,9 +239,9 @@ TEST(KvCrash, ASecondCrashIsNoWorse) {
       for (const auto& [name, bytes] : image)
         write_whole(made(temp / directory) + "/" + name, bytes);
     }
-    KvOptions look = options_for(temp / "look");
-    look.boot_id = "boot-2";
-    const auto found = open_lmdb_kv(look);
+    KvOptions reopened = options_for(temp / "look");
+    reopened.boot_id = "boot-2";
+    const auto found = open_lmdb_kv(reopened);
     if (!found) continue;  // nothing was durable yet
     Store run(temp / "index", all_of(**found), (*found)->applied(), "boot-2");
     run.open();

@@ -87,7 +87,7 @@ void Machine::app_make_directory(const std::string& path) {
   EXPECT_TRUE(recorder_->make_directory(path, 0755));
 }
 
-void Machine::look(const std::string& path) {
+void Machine::read_path(const std::string& path) {
   now_ns_ += kStepNs;
   const Observation seen = folder_->observe(path, {});
   ASSERT_EQ(seen.state, Observation::State::present) << path;

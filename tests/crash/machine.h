@@ -33,7 +33,7 @@ class Machine {
   void app_write(const std::string& path, const std::string& bytes);
   void app_make_directory(const std::string& path);
   // What the node does.
-  void look(const std::string& path);  // and publishes what it sees
+  void read_path(const std::string& path);  // and publishes what it sees
   struct How {
     bool inline_bytes = true;  // else what is staged
     bool keep_displaced = false;

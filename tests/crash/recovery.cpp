@@ -79,7 +79,7 @@ class Recovery {
     Scanner scanner(*disk_, reader, std::move(options));
     while (true) {
       ScanSlice slice = scanner.step(1000);
-      for (ReadRequest& look : slice.reads) looks_[look.path] = look;
+      for (ReadRequest& read : slice.reads) reads_[read.path] = read;
       if (slice.state == ScanSlice::State::more) continue;
       if (slice.state != ScanSlice::State::done) fault("the scan ended: " + slice.reason);
       return;
@@ -130,19 +130,19 @@ class Recovery {
     ++verdict_.torn_unknown;
   }
 
-  // What the index says is on disk is there, or the next scan looks and sees a difference.
+  // What the index says is on disk is there, or the next scan reads it and sees a difference.
   void judge_claims() {
     std::string after;
     for (const auto& [path, entry] : index_->below(kFolder, "", after, SIZE_MAX)) {
       if (!entry.disk || !entry.disk->state.present() || is_true(path, entry.disk->state)) continue;
-      const auto look = looks_.find(path);
-      if (look == looks_.end()) {
+      const auto read = reads_.find(path);
+      if (read == reads_.end()) {
         fault("the index claims of " + path + " what is not there, and the scan passes over it");
       } else if (folder_
                      ->observe(path, entry.disk->state,
-                               look->second.force ? Reading::always : Reading::if_changed)
+                               read->second.force ? Reading::always : Reading::if_changed)
                      .state == Observation::State::unchanged) {
-        fault("the index claims of " + path + " what is not there, and a look finds it unchanged");
+        fault("the index claims of " + path + " what is not there, and a read finds it unchanged");
       }
     }
   }
@@ -247,7 +247,7 @@ class Recovery {
   std::unique_ptr<Folder> folder_;
   std::set<Hash128> wanted_;
   std::vector<OrphanedWrite> late_;
-  std::map<std::string, ReadRequest> looks_;
+  std::map<std::string, ReadRequest> reads_;
   Verdict verdict_;
 };
 

@@ -20,7 +20,7 @@ class Agreements {
   struct Agreement {
     Tree tree;
     std::size_t writes = 0;           // of the history until then
-    std::set<std::string> unheard{};  // paths that were gone before a node had looked at them
+    std::set<std::string> unheard{};  // paths that were gone before a node had read them
   };
   void check_path(const Agreement& agreed, const Tree& last, const std::string& path) const;
 

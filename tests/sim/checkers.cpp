@@ -208,7 +208,7 @@ bool passes_for_another(const History& history, const Write& write) {
 }
 
 // Returns whether `write` only moved an overwritten file that a power loss had brought back. If its
-// directory is renamed before the node looks, the last content wins (KNOWN.md).
+// directory is renamed before the node reads it, the last content wins (KNOWN.md).
 bool moved_back_to_life(const History& history, const Write& write) {
   const auto& all = history.writes();
   return std::any_of(all.begin(), all.end(), [&](const Write& back) {

@@ -83,7 +83,7 @@ void ElasticServer::start() {
   step_members(HoldKey{key_});
   tell(MembersChanged{});
   for (const DirectoryItem& item : disk_.app_list(""))
-    if (!is_own_path(item.name)) look(item.name);
+    if (!is_own_path(item.name)) read_path(item.name);
   feed(ScanFinished{kFirstFolder});
   shared_.network.node_up(slot);
 }
@@ -179,12 +179,12 @@ Status ElasticServer::request_join_at(ElasticServer& inviter, bool heeds_refusal
 void ElasticServer::write(const std::string& path, std::string bytes) {
   ++world_.stats.writes;
   disk_.app_write(path, std::move(bytes));
-  look(path);
+  read_path(path);
 }
 
 void ElasticServer::remove(const std::string& path) {
   disk_.app_remove(path);
-  look(path);
+  read_path(path);
 }
 
 void ElasticServer::wait(const std::string& path, std::function<void(bool)> over) {
@@ -295,7 +295,7 @@ void ElasticServer::carry_out(Effect& effect) {
   }
 }
 
-void ElasticServer::look(const std::string& path) {
+void ElasticServer::read_path(const std::string& path) {
   process_->replica->read_path(
       kFirstFolder, path, [](bool) {}, shared_.now());
   feed(Tick{});

@@ -23,7 +23,7 @@ struct ElasticWorld {
 };
 
 // One container: a disk in memory and, while it runs, the real replica and membership code. It is
-// wired as the daemon wires them. It has no change detector: who writes a file calls look().
+// wired as the daemon wires them. It has no change detector: who writes a file calls read_path().
 class ElasticServer {
  public:
   struct Role {
@@ -104,7 +104,7 @@ class ElasticServer {
   void step_members(const MemberEvent& event);
   void feed(const Event& event);
   void carry_out(Effect& effect);
-  void look(const std::string& path);
+  void read_path(const std::string& path);
   void do_reads();
   void plan_tick(std::uint64_t due_us);
   void go_on_leaving();

@@ -155,7 +155,7 @@ class History {
   const std::vector<Write>& writes() const { return writes_; }
   // Returns whether `state` is what `write` has made, or what the path's chmods may make of that.
   // Any chmod may take its rights away. Only a chmod of the same bytes may add some, or of as many:
-  // an apply sets the mode of an edit that has kept size and mtime, if no look has read it yet.
+  // an apply sets the mode of an edit that has kept size and mtime, if nobody has read it yet.
   bool may_become(const Write& write, const State& state) const;
   // Returns whether the path's earlier content had been removed before `write`.
   bool was_removed_before(const Write& write) const;

@@ -363,7 +363,7 @@ bool Node::idle() const {
          (given_up_ || paused() || process_->detector->stopped().empty()) &&
          !has_replaced_files() && process_->replica->idle();
 }
-bool Node::has_waiting_looks() const {
+bool Node::has_waiting_reads() const {
   const core::PathTable* table = process_->replica->path_table(1);
   return (table && table->has_waiting_reads()) ||
          (process_->detector && process_->detector->awaits_ignore_file());

@@ -71,8 +71,8 @@ class Node {
   void verify();  // with --repair
   void ambush(std::uint64_t ms) { ambush_until_us_ = world_.queue.now_us() + ms * 1000; }
   void rescan();
-  // Has every path looked at, even those that a scan skips because their stamps are unchanged.
-  void look_at_everything();
+  // Has every path read, even those that a scan skips because their stamps are unchanged.
+  void read_everything();
   // Has the path read, as `verify` does; with `is_awaited`, as `wait` does.
   void order_read(const std::string& path, bool is_awaited);
   void heal();
@@ -124,8 +124,8 @@ class Node {
   // Returns whether the node has no work other than gossip.
   bool idle() const;
   bool has_jobs() const { return process_ && process_->scheduler->running() > 0; }
-  // Without leases, a file that nobody was seen to close waits 10 s for its look.
-  bool has_waiting_looks() const;
+  // Without leases, a file that nobody was seen to close waits 10 s for its read.
+  bool has_waiting_reads() const;
   std::uint64_t pending() const;
   bool has_conflict_bytes() const;  // of every open conflict
   bool seeks_lost_bytes() const;    // for a conflict's loser, after a power loss
@@ -175,7 +175,7 @@ class Node {
     bool scanned = false;
     bool paused = false;
     bool awaits_scan = false;
-    std::set<std::string> closed;  // after writing, and not looked at since
+    std::set<std::string> closed;  // after writing, and not read since
     std::deque<Event> events;      // queued for the replica
     std::optional<SimScheduler> scheduler;
     std::optional<SimPlatform> platform;

@@ -19,7 +19,7 @@ void Node::rot(const std::string& path, const Whole& is_elsewhere) {
   if (!linkable() || process_->paused || application_->holds(path) || is_rotten(path) ||
       process_->closed.contains(path))
     return;
-  if (process_->scheduler->is_busy(path)) return;  // it was just being looked at
+  if (process_->scheduler->is_busy(path)) return;  // it was just being read
   const auto entry = process_->index->get(1, path);
   const auto shown = read_path(*disk_, world_.history, path);
   if (!shown || shown->state.type != FileType::file || !entry || !entry->disk || !entry->live ||

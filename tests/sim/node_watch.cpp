@@ -52,7 +52,7 @@ void Node::note_event(const Event& event) {
   if (const auto* observed = std::get_if<Observed>(&event)) {
     using Seen = Observation::State;
     const Observation& o = observed->observation;
-    ++world_.stats.looks;
+    ++world_.stats.reads;
     if (o.written) p.closed.erase(o.path);
     if (o.state != Seen::unchanged) world_.last_activity_us = world_.queue.now_us();
     if (o.state == Seen::present || o.state == Seen::unchanged)
@@ -98,7 +98,7 @@ void Node::rescan() {
   process_->platform->report(watch_event(WatchEvent::Kind::rescan, "", true), 0);
 }
 
-void Node::look_at_everything() {
+void Node::read_everything() {
   if (!process_) return;
   for (const auto& [path, shown] : tree()) {
     WatchEvent event =

@@ -23,7 +23,7 @@ class SimScheduler final : public WorkScheduler {
   void next_turn(std::function<void()> then) override;
   void submit(std::string strand, Priority priority, std::shared_ptr<Task> task) override;
 
-  // Returns the number of looks, scans and jobs that have not ended.
+  // Returns the number of reads, scans and jobs that have not ended.
   std::size_t running() const { return running_; }
   bool is_busy(const std::string& strand) const;
 

@@ -7,11 +7,11 @@
 namespace syncline::sim {
 namespace {
 
-constexpr std::uint64_t kLookUs = kSecondUs / 50;
-constexpr unsigned kLooksForIt = 100;
+constexpr std::uint64_t kPollUs = kSecondUs / 50;
+constexpr unsigned kPollsForIt = 100;
 constexpr std::uint64_t kWaitUs = 5 * kSecondUs;
-constexpr std::uint64_t kDrainLookUs = kSecondUs / 4;
-constexpr unsigned kDrainLooks = 120;
+constexpr std::uint64_t kDrainPollUs = kSecondUs / 4;
+constexpr unsigned kDrainPolls = 120;
 constexpr std::uint64_t kOldUs = 6 * kSecondUs;  // longer than a watcher, a writer and a group take
 
 bool same_file(const std::optional<State>& a, const std::optional<State>& b) {
@@ -28,7 +28,7 @@ void Requests::perform(const Step& step) {
   if (!node.linkable()) return;
   switch (step.verb) {
     case Verb::wait:
-      return wait(step.node, step.path, step.number, kLooksForIt);
+      return wait(step.node, step.path, step.number, kPollsForIt);
     case Verb::find:
       return find(node, step.path);
     case Verb::drain:
@@ -135,7 +135,7 @@ bool Requests::only_by(std::size_t writer, const std::string& path,
 
 // `kind` is the number of nodes (0: all, -1: a majority). Adding 10 asks for durability.
 void Requests::wait(std::size_t number, const std::string& path, std::int64_t kind,
-                    unsigned looks) {
+                    unsigned polls) {
   Node& node = *nodes_[number];
   if (!node.linkable()) return;
   const auto state = file_at(node, path);
@@ -145,9 +145,9 @@ void Requests::wait(std::size_t number, const std::string& path, std::int64_t ki
   });
   if (!state || !knows_members) return;
   if (!node.is_told(path, *state)) {  // nobody has looked yet
-    if (looks > 0)
+    if (polls > 0)
       world_.queue.after(
-          kLookUs, [this, number, path, kind, looks] { wait(number, path, kind, looks - 1); });
+          kPollUs, [this, number, path, kind, polls] { wait(number, path, kind, polls - 1); });
     return;
   }
   WaitGoal goal{WaitGoal::Who::all, 0, kind >= 10};
@@ -255,9 +255,9 @@ void Requests::drain(Node& node) {
   watch_drain(node.number(), node.starts(), 0);
 }
 
-void Requests::watch_drain(std::size_t number, std::uint64_t starts, unsigned looks) {
+void Requests::watch_drain(std::size_t number, std::uint64_t starts, unsigned polls) {
   Node& node = *nodes_[number];
-  if (!node.running() || node.starts() != starts || looks > kDrainLooks) return;
+  if (!node.running() || node.starts() != starts || polls > kDrainPolls) return;
   switch (node.replica().drain_view().phase) {
     case DrainView::Phase::off:
       return;
@@ -272,8 +272,8 @@ void Requests::watch_drain(std::size_t number, std::uint64_t starts, unsigned lo
       return;
     }
     default:
-      world_.queue.after(kDrainLookUs,
-                         [this, number, starts, looks] { watch_drain(number, starts, looks + 1); });
+      world_.queue.after(kDrainPollUs,
+                         [this, number, starts, polls] { watch_drain(number, starts, polls + 1); });
   }
 }
 

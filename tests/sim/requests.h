@@ -48,9 +48,9 @@ class Requests {
   using Key = std::pair<std::size_t, std::uint64_t>;  // node, id
 
   void find(Node& node, const std::string& path);
-  void wait(std::size_t number, const std::string& path, std::int64_t kind, unsigned looks);
+  void wait(std::size_t number, const std::string& path, std::int64_t kind, unsigned polls);
   void drain(Node& node);
-  void watch_drain(std::size_t number, std::uint64_t starts, unsigned looks);
+  void watch_drain(std::size_t number, std::uint64_t starts, unsigned polls);
   void judge(Node& node, const Find& find, const FindView& view);
   void judge(Node& node, const Wait& wait, const WaitView& view);
   void end_wait(std::size_t number, std::uint64_t id, bool over);

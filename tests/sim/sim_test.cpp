@@ -292,7 +292,7 @@ void expect_failure(const std::string& name, std::string_view checker, bool is_c
 TEST(ExpectedFailure, AChangeThatNobodyHadHeardOfLosesToAForgottenVersion) {
   for (const char* name :
        {"power_loss_removal_of_a_forgotten_version", "power_loss_edit_of_a_version_that_had_lost",
-        "power_loss_write_while_a_version_was_looked_at", "windows_edit_after_forgotten_apply"}) {
+        "power_loss_write_while_a_version_was_read", "windows_edit_after_forgotten_apply"}) {
     SCOPED_TRACE(name);
     expect_failure(name, "no resurrection", true);
   }

@@ -367,7 +367,7 @@ std::vector<Node*> Simulator::members() const {
 bool Simulator::together() const {
   const std::vector<Node*> all = members();
   return membership_.is_settled() && std::all_of(all.begin(), all.end(), [this](const Node* node) {
-           return node->idle() && !node->has_waiting_looks() && node->pending() == 0 &&
+           return node->idle() && !node->has_waiting_reads() && node->pending() == 0 &&
                   node->vector() == nodes_.front()->vector();
          });
 }
@@ -453,7 +453,7 @@ void Simulator::check_quiescence() {
   world_.trace("==== quiescence");
   for (const auto& node : nodes_) {
     node->rescan();
-    node->look_at_everything();
+    node->read_everything();
   }
   world_.queue.run_until(world_.queue.now_us() + kQuietUs);
   for (std::size_t n = 0; n < all.size(); ++n) {

@@ -68,7 +68,7 @@ struct ReplacedFile {
 struct Stats {
   std::uint64_t messages = 0, bytes = 0;  // delivered
   std::uint64_t gossip = 0;               // of them, digests
-  std::uint64_t steps = 0, jobs = 0, applies = 0, looks = 0, crashes = 0, refusals = 0,
+  std::uint64_t steps = 0, jobs = 0, applies = 0, reads = 0, crashes = 0, refusals = 0,
                 ambushes = 0, renames = 0, damaged = 0;
   std::uint64_t relayed_extensions = 0;  // entries of the next release that an older node sent
   std::uint64_t converged_us = 0;        // from the end of the schedule

@@ -119,23 +119,23 @@ TEST_F(WindowsDisk, AnOpenFileIsInNoApplicationsWay) {
 // pause. With oplocks no open may fail. Without them, only one that conflicts with what the work
 // needs.
 TEST_F(WindowsDisk, NoOpenIsRefusedThatCanBeServed) {
-  enum Work { scan, send, look };
-  for (const Work work : {scan, send, look}) {
+  enum Work { scan, send, observe };
+  for (const Work work : {scan, send, observe}) {
     std::atomic<unsigned> rounds = 0;
     const std::jthread node([&](const std::stop_token& stop) {
       for (; !stop.stop_requested(); ++rounds) {
         (void)fs->list("Dir");
         (void)fs->stat(kFile);
         const auto file = work == scan ? nullptr : fs->open(kFile).value_or(nullptr);
-        if (file && work == look) file->guard(File::Purpose::read);
+        if (file && work == observe) file->guard(File::Purpose::read);
         if (file) read(*file);
-        if (file && work == look) file->written_since_guard();
+        if (file && work == observe) file->written_since_guard();
       }
     });
     for (const DWORD access : std::array<DWORD, 3>{GENERIC_READ, GENERIC_WRITE, DELETE}) {
       for (DWORD share = 0; share <= win32::kShareAll; ++share) {
         const bool needs_oplock = (work != scan && (share & FILE_SHARE_READ) == 0) ||
-                                  (work == look && access == GENERIC_WRITE);
+                                  (work == observe && access == GENERIC_WRITE);
         if (needs_oplock && win32::is_wine()) continue;
         for (unsigned opens = 0, until = rounds + 10; opens < 200 || rounds < until; ++opens)
           ASSERT_TRUE(application(kFile, access, share)) << work << ' ' << access << ' ' << share;

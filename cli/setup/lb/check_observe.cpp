@@ -14,7 +14,7 @@ namespace syncline {
 namespace {
 
 constexpr unsigned kMissAttempts = 64;  // enough for a balancer to pick every server
-constexpr unsigned kReadsPerLook = 4;   // one of them may reach a server that lacks the probe
+constexpr unsigned kReadsPerCheck = 4;  // one of them may reach a server that lacks the probe
 constexpr unsigned kMaxRedirects = 16;
 constexpr std::size_t kProbeBytes = 8 * 1024;
 
@@ -54,7 +54,7 @@ class SiteProber {
       : o_(options), balancer_(std::move(balancer)), servers_(std::move(servers)) {}
 
   Result<LbObservation> run() {
-    for (std::size_t i = 0; i < servers_.size(); ++i) look_at_server(i);
+    for (std::size_t i = 0; i < servers_.size(); ++i) check_server(i);
     if (!o_.member || o_.upload_is_described) probe_by_upload();
     if (o_.member && seen_.probes.empty() && !probe_by_writing())
       return fail(Error::Code::io,
@@ -151,7 +151,7 @@ class SiteProber {
     }
   }
 
-  void look_at_server(std::size_t i) {
+  void check_server(std::size_t i) {
     LbCheckServer server{o_.servers[i], o_.servers[i], -1};
     // Any response may carry the server's name.
     for (const std::string& path :
@@ -212,7 +212,7 @@ class SiteProber {
 
   bool is_ever_served(const LbProbe& probe) const {
     return probe.first_right || poll_site(o_.timeout_ms, [&] {
-             for (unsigned i = 0; i < kReadsPerLook; ++i)
+             for (unsigned i = 0; i < kReadsPerCheck; ++i)
                if (read(balancer_, probe).right) return true;
              return false;
            });

@@ -482,7 +482,7 @@ void Applier::record_parents(const Task& task, const ApplyResult& result) {
       continue;
     }
     if (RULE(file_under_made_directory_was_removed, shows_version(entry) && is_leaf_on_disk(entry)))
-      observer_.publisher.remove(parent, entry, {!folder_.scanned});  // no look can see that now
+      observer_.publisher.remove(parent, entry, {!folder_.scanned});  // no read can see that now
     folder_.paths.record_implicit_directory(parent);
   }
 }

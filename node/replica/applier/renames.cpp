@@ -103,7 +103,7 @@ bool Renames::check_slice(Rename& rename) {
     if (is_on_disk(source)) {
       const PathEntry target = folder_.get(rename.new_name(path));
       if (RULE(rename_waits_for_new_names, !target.live))
-        return true;  // the writer's looks may overtake each other
+        return true;  // the writer's reads may overtake each other
       if (RULE(changed_entry_stops_rename,
                !has_moved(source, target) || rename.inside->size() >= kMaxRenamePaths))
         return false;

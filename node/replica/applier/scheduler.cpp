@@ -18,20 +18,20 @@ bool Scheduler::schedule(const std::string& path, Payload payload) {
     return true;
   }
   const PathEntry entry = cached;
-  // Until a look the index may be wrong about the disk, and an application's change would be lost.
+  // Until a read the index may be wrong about the disk, and an application's change would be lost.
   if (tasks_.contains(path) || folder_.scanned) return begin(entry, std::move(payload));
-  await_look(path, std::move(payload));
+  await_read(path, std::move(payload));
   return false;
 }
 
-void Scheduler::await_look(const std::string& path, Payload payload) {
-  if (!awaiting_look_.contains(path)) {
+void Scheduler::await_read(const std::string& path, Payload payload) {
+  if (!awaiting_read_.contains(path)) {
     const Priority priority = priority_of(*folder_.peek(path).live, folder_.env.now.wall_ms);
     const std::size_t extra = priority == Priority::awaited ? kMaxUrgentPaths : 0;
     if (RULE(stopped_folder_defers_paths,
-             folder_.stopped() || awaiting_look_.size() >= Budget::kMaxTasks + extra))
+             folder_.stopped() || awaiting_read_.size() >= Budget::kMaxTasks + extra))
       return applier_.backlog.defer();
-    awaiting_look_.insert(path);
+    awaiting_read_.insert(path);
     folder_.table.mark(path, priority == Priority::awaited    ? ReadCause::visitor
                              : priority == Priority::ordinary ? ReadCause::retry
                                                               : ReadCause::backlog);
@@ -208,7 +208,7 @@ void Scheduler::on_changed(const std::string& path) {
 }
 
 void Scheduler::schedule_arrived() {
-  // The writer may have looked at a file before it looked at the file's directory.
+  // The writer may have read a file before it read the file's directory.
   std::ranges::stable_partition(arrived_,
                                 [](const auto& a) { return a.second.kind == Kind::directory; });
   for (auto& [path, arrival] : std::exchange(arrived_, {})) {
@@ -220,7 +220,7 @@ void Scheduler::schedule_arrived() {
 }
 
 void Scheduler::on(const std::string& path, const PathInspected& note) {
-  const bool awaited = awaiting_look_.erase(path) > 0 && !note.ignored;
+  const bool awaited = awaiting_read_.erase(path) > 0 && !note.ignored;
   // If nothing has changed, a task that has failed would fail again.
   if (awaited || note.changed || !applier_.retries.contains(path)) begin_inspected(path);
 }
@@ -257,12 +257,12 @@ void Scheduler::on(const std::string& path, const RenameEnded& note) {
 }
 
 void Scheduler::begin_awaited() {
-  for (const std::string& path : std::exchange(awaiting_look_, {})) begin_inspected(path);
+  for (const std::string& path : std::exchange(awaiting_read_, {})) begin_inspected(path);
 }
 
 void Scheduler::defer_awaited() {
-  if (RULE(stop_defers_awaited_paths, !awaiting_look_.empty())) applier_.backlog.defer();
-  awaiting_look_.clear();
+  if (RULE(stop_defers_awaited_paths, !awaiting_read_.empty())) applier_.backlog.defer();
+  awaiting_read_.clear();
   parked_.clear();
 }
 
@@ -278,8 +278,8 @@ void Scheduler::tick() {
       schedule(path);
   }
   for (const std::string& path : applier_.retries.take_due()) try_again(path);
-  // Each pass would only find that the looks are still running. That took 40 % of a large join.
-  applier_.backlog.set_blocked(awaiting_look_.size() >= Budget::kMaxTasks / 2);
+  // Each pass would only find that the reads are still running. That took 40 % of a large join.
+  applier_.backlog.set_blocked(awaiting_read_.size() >= Budget::kMaxTasks / 2);
   applier_.backlog.tick([this](const std::string& path) {
     return tasks_.contains(path) || applier_.retries.contains(path) ||
            folder_.problems.is_unholdable(path) || schedule(path);

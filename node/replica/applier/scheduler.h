@@ -11,10 +11,10 @@ namespace syncline::core {
 inline constexpr std::size_t kMaxUrgentPaths = 256;
 
 // Decides when a pending path of one folder gets its task. A path that cannot begin stays on the
-// index's pending list, and a look, a retry, the backlog or the transfer queue brings it up again.
+// index's pending list, and a read, a retry, the backlog or the transfer queue brings it up again.
 //
 // Example: a peer's a.jpg arrives with its bytes during the first scan. The disk may hold an edit
-// that nobody has seen, so the path awaits a look, and the bytes are parked. The look finds
+// that nobody has seen, so the path awaits a read, and the bytes are parked. The read finds
 // nothing, and the task begins. If all tasks were taken, the bytes would be dropped: the backlog
 // would offer the path later, and its task would fetch them.
 class Scheduler {
@@ -43,7 +43,7 @@ class Scheduler {
   void on(const std::string& path, const TaskEnded& note);
   void on(const std::string& path, const RenameEnded& note);
 
-  // Ends all waiting for looks: begins those paths, or leaves them to the backlog.
+  // Ends all waiting for reads: begins those paths, or leaves them to the backlog.
   void begin_awaited();
   void defer_awaited();
   void tick();
@@ -56,7 +56,7 @@ class Scheduler {
     Charge bytes;
   };
 
-  void await_look(const std::string& path, Payload payload);
+  void await_read(const std::string& path, Payload payload);
   void park(const std::string& path, Payload payload);
   Payload unpark(const std::string& path);
   void begin_inspected(const std::string& path);
@@ -82,9 +82,9 @@ class Scheduler {
   const Peers& peers_;
   bool awaits_logs_ = false;  // some paths may wait for the record of their directory
   std::vector<std::pair<std::string, VersionArrived>> arrived_;
-  std::set<std::string> awaiting_look_;
+  std::set<std::string> awaiting_read_;
   std::uint64_t recheck_ms_ = 0;  // when to try the paths again that the disk cannot hold
-  // Payloads of paths that wait for a look, a rename or an older task. The writer may be gone by
+  // Payloads of paths that wait for a read, a rename or an older task. The writer may be gone by
   // the time they begin.
   std::map<std::string, Parked> parked_;
 };

@@ -42,7 +42,7 @@ class PathTable {
   };
 
   // If more than `paths_max` paths wait for a read, one scan of the folder replaces them.
-  PathTable(Env& env, FolderId folder, std::size_t paths_max = limits::intake_paths);
+  PathTable(Env& env, FolderId folder, std::size_t paths_max = limits::debounce_queue_paths);
 
   // ---- Paths that have to be read
 

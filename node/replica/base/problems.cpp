@@ -63,7 +63,7 @@ void Problems::clear_ignored(const IgnoreRules& rules) {
 }
 
 // An unknown path is polled, because nothing else would notice its removal. A known path gets one
-// more look before anything replaces it: an application may have written there.
+// more read before anything replaces it: an application may have written there.
 void Problems::report_unreadable(const std::string& path, std::string why, ProblemKind kind,
                                  bool known) {
   if (unread_.size() < kMaxUnread) unread_.insert(path);

@@ -38,10 +38,10 @@ class Problems {
   // Returns a path below the directory that has a problem, or "".
   std::string first_below(const std::string& directory) const;
   void append_to(std::vector<ProblemView>& views) const;
-  // Clears the problems of paths that nobody will look at any more.
+  // Clears the problems of paths that nobody will read any more.
   void clear_ignored(const IgnoreRules& rules);
 
-  // Reports a failed look and schedules another one. `known`: the index has the path on disk.
+  // Reports a failed read and schedules another one. `known`: the index has the path on disk.
   void report_unreadable(const std::string& path, std::string why, ProblemKind kind, bool known);
   bool is_unreadable(const std::string& path) const { return unreadable_.contains(path); }
   // The paths that report_unreadable() has named, until mark_read(). See Replica::unread_paths().

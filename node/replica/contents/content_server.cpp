@@ -92,7 +92,7 @@ void ContentServer::on_read_failed(const NodeId& peer, const Want::Item& want,
   const bool in_tree = !folder_.path_with(want.hash).empty();
   if (!source.path.empty()) {
     folder_.table.mark(source.path);
-    // After `chmod -R` that look waits behind thousands, and only the ctime is new. So it is left
+    // After `chmod -R` that read waits behind thousands, and only the ctime is new. So it is left
     // out of a second try. The peer verifies what it gets.
     if (ReadJob again = source; again.expect.is_exact()) {
       again.expect.make_racy();

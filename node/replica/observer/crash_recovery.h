@@ -21,7 +21,7 @@ class CrashRecovery {
   // Finding::entry and set Finding::interrupted.
   bool explain(Finding& finding);
   // Follows a file that has moved with its directory. Returns true if the finding must be dropped:
-  // nothing follows from an old name's absence before the new name has been looked at.
+  // nothing follows from an old name's absence before the new name has been read.
   bool follow_rename(Finding& finding);
 
   void forget(const std::string& path);

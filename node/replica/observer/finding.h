@@ -28,13 +28,13 @@ struct Finding {
   bool has_other_inode() const {
     return entry.disk && entry.disk->state.fingerprint.inode != seen.disk.fingerprint.inode;
   }
-  // True if the look has established what is at the path.
+  // True if the read has established what is at the path.
   bool is_conclusive() const {
     return is_present() || is_absent() || seen.state == Seen::unchanged;
   }
 };
 
-// Returns what a look would report if it found `state` at the path.
+// Returns what a read would report if it found `state` at the path.
 inline Observation observation_of(const std::string& path, const DiskState& state = {}) {
   Observation seen;
   seen.state = state.present() ? Seen::present : Seen::absent;

@@ -17,7 +17,7 @@ class FirstScan {
   void on_scan_finished();
 
   // Returns the private directory that had this inode before the scan, under whatever name; or
-  // null. The first call of a scan reads the folder's whole index. Valid until the next look.
+  // null. The first call of a scan reads the folder's whole index. Valid until the next read.
   const DiskState* private_directory(std::uint64_t inode);
 
  private:

@@ -6,7 +6,7 @@
 
 namespace syncline::core {
 
-// Returns the content of a look that found something, completed from the version that it stems
+// Returns the content of a read that found something, completed from the version that it stems
 // from. See inherit_attributes().
 Content completed_content(const FolderScope& folder, const CrashRecovery& crash,
                           FirstScan& first_scan, const Observation& seen);

@@ -99,7 +99,7 @@ void Observer::release_hold(Finding& finding) {
 void Observer::update_problem(const Finding& finding) {
   if (finding.is_present() && finding.seen.read_bytes > 0)
     folder_.damaged.remove(finding.seen.disk);
-  // A look at a directory succeeds even if no scan can list it.
+  // A stat of a directory succeeds even if no scan can list it.
   if (finding.is_conclusive() && finding.content().kind != Kind::directory)
     folder_.problems.mark_read(finding.path());
   if (!finding.is_conclusive() || folder_.problems.is_unholdable(finding.path())) return;
@@ -131,7 +131,7 @@ void Observer::compare(Finding& finding) {
     case Seen::unchanged:
       if (!entry.disk) folder_.table.mark(path);  // the index was told to forget the path meanwhile
       return;
-    case Seen::busy:  // another look follows its close
+    case Seen::busy:  // another read follows its close
       return;
     case Seen::unsupported:
     case Seen::failed:

@@ -133,7 +133,7 @@ void PathReader::publish(const Observation& found) {
   std::optional<Observation> completed;
   if (found.state == Seen::present) {
     Content content = completed_content(folder_, observer_.crash, observer_.first_scan, found);
-    if (RULE(look_inherits_attributes, content != found.disk.content))
+    if (RULE(read_inherits_attributes, content != found.disk.content))
       completed.emplace(found).disk.content = std::move(content);
   }
   const Observation& seen = completed ? *completed : found;

@@ -8,7 +8,7 @@ namespace syncline::core {
 
 // The recovery of one folder from a power loss, or from a restore of the index. It lasts for one
 // scan, and outlives a kill -9. A disk error in that scan stops the folder (see ChangeDetector).
-// For a file that the scan finds but cannot read, the recovery lasts until a look has read it.
+// For a file that the scan finds but cannot read, the recovery lasts until it has been read.
 //
 // The index is back at its last sync. Intents explain what applies have replaced since, as after a
 // kill -9 (see Applier). Any other difference may be an application's write, a new file from a
@@ -18,7 +18,7 @@ class PowerLoss {
  public:
   explicit PowerLoss(FolderScope& folder);
 
-  // True if a look at the path may find what the power loss has left.
+  // True if a read of the path may find what the power loss has left.
   bool covers(const std::string& path) const {
     return (folder_.recovering && !folder_.scanned) || unread_.contains(path);
   }
@@ -27,7 +27,7 @@ class PowerLoss {
 
   // Call when the folder has been opened. It may have turned out to be ahead of the index.
   void on_opened();
-  // Call for each look that the observer has believed.
+  // Call for each read that the observer has believed.
   void on_judged(const Finding& finding);
   void on_scan_finished();
   // Call when the folder is given up.

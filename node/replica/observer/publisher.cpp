@@ -5,7 +5,7 @@
 
 namespace syncline::core {
 
-// True for a chmod, a chown or a touch. Writing the same bytes again is a write, where the look can
+// True for a chmod, a chown or a touch. Writing the same bytes again is a write, where the read can
 // tell. While the node was down, all inodes may have changed with the disk.
 static bool changes_only_attributes(const Finding& finding) {
   const PathEntry& entry = finding.entry;
@@ -119,7 +119,7 @@ std::optional<std::uint64_t> Publisher::written_ms(const Finding& finding,
 // Records the directories above `child` as being on disk, where no read has reported them yet.
 // Their events may have been lost, but a path that was seen proves them. Without these records
 // Ledger::revive_directories() would order the directories to be made, perhaps after the
-// application has removed them. A look follows, which finds their real attributes or their removal.
+// application has removed them. A read follows, which finds their real attributes or their removal.
 void Publisher::publish_parents(const std::string& child) {
   std::vector<std::string> unknown;
   for (auto above = parent_path(child); !above.empty(); above = parent_path(above)) {

@@ -9,7 +9,7 @@ namespace syncline::core {
 constexpr std::string_view kLastActorKey = "last actor";
 constexpr std::uint64_t kComparedEntries = 64;  // at the end of a log
 constexpr std::uint64_t kForkCheckMs = 500;
-constexpr std::uint64_t kSecondLookMs = 2'000;  // by then an overwriting version has arrived
+constexpr std::uint64_t kForkRecheckMs = 2'000;  // by then an overwriting version has arrived
 
 static ActorId load_actor(const Env& env, std::string_view key) {
   const Bytes saved = env.load(key);
@@ -125,8 +125,8 @@ bool Forks::idle() const { return readings_.empty(); }
 void Forks::on_entries(const Peer& peer, const Entries& entries, bool caught_up) {
   const auto found = readings_.find({peer.node, entries.actor});
   if (found == readings_.end()) return;
-  // The second look waits until this node has caught up, which it never does with its own future.
-  if (RULE(own_future_ends_second_look,
+  // The recheck waits until this node has caught up, which it never does with its own future.
+  if (RULE(own_future_ends_recheck,
            !found->second.suspects.empty() && entries.actor == env_.options.actor &&
                entries.upto > std::max(entries.after, ledger_.log.last_seq()))) {
     readings_.erase(found);
@@ -177,7 +177,7 @@ void Forks::on_end_of_log(const Peer& peer, const Entries& entries, bool caught_
     reading.suspects.clear();
   }
   if (!reading.suspects.empty()) {
-    reading.due_ms = env_.now.mono_ms + kSecondLookMs;
+    reading.due_ms = env_.now.mono_ms + kForkRecheckMs;
     readings_[key] = std::move(reading);
   } else if (RULE(end_of_log_is_read, entries.upto < reading.upto)) {
     ask(key, readings_[key] = {entries.upto, reading.upto});

@@ -40,7 +40,7 @@ class Forks {
   // An open request for one of our logs.
   struct Reading {
     std::uint64_t after = 0, upto = 0;   // seqs; a fork is mended beyond `upto`
-    std::uint64_t due_ms = 0;            // of the second look
+    std::uint64_t due_ms = 0;            // of the recheck
     std::set<std::uint64_t> suspects{};  // the seqs that differed in the first answer
     Request need{};
   };

@@ -44,7 +44,7 @@ class Finds {
     State state = State::under_way;
     bool queued = true;
     bool asked_disk = false, asked_members = false, expedited = false;
-    std::set<NodeId> waiting{};   // have not answered yet; this node until it has looked
+    std::set<NodeId> waiting{};   // have not answered yet; this node until it has read the path
     std::set<NodeId> silent{};    // could not be asked, or cannot say
     std::vector<Dot> reported{};  // live versions that peers have
     std::map<NodeId, Request> requests{};

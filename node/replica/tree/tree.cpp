@@ -80,7 +80,7 @@ void Tree::on(const Observed& event) {
   const Observation& seen = event.observation;
   // The read may be that of an earlier folder with this id.
   if (folder_.table.step_of(seen.path) != PathTable::Step::reading) return;
-  if (RULE(stopped_folder_ignores_looks, is_out_of_service())) return reader_.discard(seen);
+  if (RULE(stopped_folder_ignores_reads, is_out_of_service())) return reader_.discard(seen);
   reader_.on(event);
 }
 

@@ -205,7 +205,7 @@ Schedule album(std::uint64_t) {
   return out;
 }
 
-// A file rots, and a failed look makes the node read it again. Random schedules seldom do that.
+// A file rots, and a failed read makes the node hash it again. Random schedules seldom do that.
 Schedule rot_then_read(std::uint64_t seed) {
   return *parse_schedule("seed " + std::to_string(seed) + R"(
 nodes 2
@@ -313,7 +313,7 @@ constexpr Planted kPlanted[] = {
     {"owner_forgotten", Fault::owner_forgotten, "files belong to the site", 50, members},
     {"nothing_inherited", Fault::nothing_inherited, "no fight", 1, edit_on_windows},
     {"twin_forgotten", Fault::twin_forgotten, "liveness", 500, windows},
-    {"not_looked_again", Fault::not_looked_again, "no lost write", 100, ambushes},
+    {"not_checked_again", Fault::not_checked_again, "no lost write", 100, ambushes},
     {"grace_skipped", Fault::grace_skipped, "no lost write", 50, without_leases},
     {"directory_emptied", Fault::directory_emptied, "no lost write", 200},
     {"half_written_published", Fault::half_written_published, "no mixed content", 100},

@@ -66,14 +66,14 @@ enum class Fault : std::uint8_t {
   dates_are_believed,  // a rewind goes by the dates of files
   rewind_forgotten,    // a rewind does not go on after a kill
   // Windows
-  nothing_inherited,   // a look publishes the mode and time that the disk shows
+  nothing_inherited,   // a read publishes the mode and time that the disk shows
   twin_forgotten,      // a name that was taken is not tried again
                        // what is held back
   receiver_publishes,  // a receive-only folder publishes its changes
   sender_takes_over,   // a send-only folder applies remote changes
   ignored_is_synced,   // rules are read and not followed
   // the folder
-  not_looked_again,        // the file that comes out of an exchange is not checked
+  not_checked_again,       // the file that comes out of an exchange is not checked
   grace_skipped,           // a replaced file is removed though somebody may still write to it
   directory_emptied,       // a remote directory deletion removes new local files
   half_written_published,  // a file is read while an application writes it

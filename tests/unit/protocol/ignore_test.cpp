@@ -57,8 +57,7 @@ constexpr Case kCases[] = {
     {"+ */\n+ *.jpg\n- *", "d", true, false},
     {"+ */\n+ *.jpg\n- *", "d/a.jpg", false, false},
     {"+ */\n+ *.jpg\n- *", "d/a.png", false, true},
-    {"- /d/\n+ /d/keep", "d/keep", false,
-     true},  // nothing below an excluded directory is looked at
+    {"- /d/\n+ /d/keep", "d/keep", false, true},  // nothing below an excluded directory is scanned
     {"a\n!\nb", "a", false, false},
     {"a\n!\nb", "b", false, true},
     {"# a\n; b\n\nc\r\n", "c", false, true},

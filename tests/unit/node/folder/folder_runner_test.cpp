@@ -104,7 +104,7 @@ class FolderRunnerTest : public ::testing::Test {
   alignas(FolderRunner) unsigned char place_[sizeof(FolderRunner)];
 };
 
-TEST_F(FolderRunnerTest, a_look_may_outlive_it) {
+TEST_F(FolderRunnerTest, a_read_may_outlive_it) {
   std::promise<void> go, done;
   executor_.run("a", Priority::ordinary, [&] { go.get_future().wait(); });
   runner_->read({1, Priority::ordinary, {{{.path = "a"}, {}}}});
@@ -427,7 +427,7 @@ TEST_F(MissingFilesTest, are_deletions_if_the_folder_was_watched) {
 }
 
 // An application removed it between its apply and the watching of its directory: no event says so.
-TEST_F(FolderRunnerTest, what_is_known_below_a_directory_is_looked_at_when_that_is_watched) {
+TEST_F(FolderRunnerTest, what_is_known_below_a_directory_is_read_when_that_is_watched) {
   bool missed = false;
   told_ = [&](Event e) {
     if (const auto* o = std::get_if<Observed>(&e); o && o->observation.path == "new/gone")

@@ -132,7 +132,7 @@ TEST_F(ReadRunnerTest, EventsThatTheReplicaDoesNotTakeBecomeOneScan) {
     events_.send();
   };
   told_.clear();
-  send(limits::intake_paths + 1);
+  send(limits::debounce_queue_paths + 1);
   send(1);
   ASSERT_EQ(told_.size(), 1U);
   EXPECT_EQ(std::get<PathsChanged>(told_.back()).events.back().kind, WatchEvent::Kind::rescan);

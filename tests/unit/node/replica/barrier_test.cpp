@@ -96,7 +96,7 @@ TEST_F(BarrierTest, NobodyWaitsForAChmod) {
   EXPECT_EQ(farm_.machines[1].index->counts(1).pending, 1u);
 }
 
-TEST_F(BarrierTest, AnApplyThatMeetsALocalChmodGetsItsLookAtOnce) {
+TEST_F(BarrierTest, AnApplyThatMeetsALocalChmodGetsItsReadAtOnce) {
   visit(0, {kAnn, Kind::read});
   farm_.upload(0, "session", "1");
   farm_.run();
@@ -105,7 +105,7 @@ TEST_F(BarrierTest, AnApplyThatMeetsALocalChmodGetsItsLookAtOnce) {
   std::vector<ReadRequest> scanned;
   for (int n = 0; n < 100; ++n) scanned.push_back({.path = "scanned" + std::to_string(n)});
   farm_.feed(1, ScanFound{1, scanned});
-  machine.looks.clear();  // these never end
+  machine.reads.clear();  // these never end
   machine.blind = true;
   machine.disk->app_chmod("session", 0600);
   farm_.upload(0, "session", "2");

@@ -8,8 +8,8 @@ namespace {
 
 using Farm = testing::ReplicaFarm;
 
-// What a look at the file says, when its bytes are others and all stamps as they were.
-Observation looked(Farm& farm, bool written) {
+// What a read of the file says, when its bytes are others and all stamps as they were.
+Observation observed(Farm& farm, bool written) {
   const auto entry = farm.machines[0].index->get(1, "picture");
   Observation o;
   o.state = Observation::State::present;
@@ -39,7 +39,7 @@ class RotTest : public ::testing::Test {
 };
 
 TEST_F(RotTest, NobodyHasWrittenItSoItIsNoVersion) {
-  farm.tell(0, looked(farm, false));
+  farm.tell(0, observed(farm, false));
   EXPECT_EQ(now_live(), live);
   ASSERT_EQ(farm.machines[0].replica->problems().size(), 1u);
   EXPECT_EQ(farm.machines[0].replica->problems().front().path, "picture");
@@ -56,7 +56,7 @@ TEST_F(RotTest, ItIsAProblemThroughRestartsAndChmodsUntilItIsReplaced) {
   farm.advance(2000);
   farm.restart(0);
   farm.feed(0, ScanFinished{1});
-  Observation chmod = looked(farm, false);
+  Observation chmod = observed(farm, false);
   chmod.disk = known;
   chmod.disk.content.mode = 0600;
   farm.tell(0, chmod);
@@ -67,7 +67,7 @@ TEST_F(RotTest, ItIsAProblemThroughRestartsAndChmodsUntilItIsReplaced) {
 }
 
 TEST_F(RotTest, AnApplicationHasClosedItSoItIsOne) {
-  farm.tell(0, looked(farm, true));
+  farm.tell(0, observed(farm, true));
   EXPECT_NE(now_live(), live) << "a write may leave no trace in the stamps";
   EXPECT_TRUE(farm.machines[0].replica->problems().empty());
 }

@@ -76,7 +76,7 @@ TEST_F(ConcurrentChangeTest, AChownSurvivesALaterChmod) {
   EXPECT_EQ(live(1, "a").content.mode, 0600u);
 }
 
-TEST_F(ConcurrentChangeTest, ALateLookBelowAFileDoesNotRemoveTheFile) {
+TEST_F(ConcurrentChangeTest, ALateReadBelowAFileDoesNotRemoveTheFile) {
   disk(0).app_make_directory("a");
   disk(0).app_write("a/b", "below");
   const Observed late = farm_.begin_read(0, "a/b");

@@ -69,12 +69,12 @@ TEST_F(DirectoryTest, AReadAndNewAttributesOfItsDirectoryDoNotWaitForEachOther) 
   other.blind = true;  // no second read
   const auto upload_during = [&](const std::string& path, const auto& change) {
     other.disk->app_write(path, "large");
-    const Observed look = farm_.begin_read(1, path);
+    const Observed read = farm_.begin_read(1, path);
     change(*farm_.machines[0].disk);
     farm_.observe(0, "d");
     farm_.run();
     EXPECT_EQ(other.index->counts(1).pending, 0u);
-    farm_.feed(1, look);
+    farm_.feed(1, read);
     farm_.run();
     return farm_.shown(0, path);
   };
@@ -82,7 +82,7 @@ TEST_F(DirectoryTest, AReadAndNewAttributesOfItsDirectoryDoNotWaitForEachOther) 
   EXPECT_EQ(upload_during("d/b", [](auto& disk) { disk.app_chmod("d", 0700); }), "large");
 }
 
-TEST_F(DirectoryTest, ALaterLookAtTheRootDoesNotOutvoteItsMode) {
+TEST_F(DirectoryTest, ALaterReadOfTheRootDoesNotOutvoteItsMode) {
   const std::string root(kRootPath);
   const auto see_root = [&](std::size_t n, std::uint32_t mode, std::int64_t ctime_ns) {
     const Content content{.kind = Kind::directory, .mode = mode};

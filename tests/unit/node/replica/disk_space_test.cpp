@@ -144,7 +144,7 @@ TEST_F(FreeSpaceTest, a_file_held_open_makes_no_node_unready) {
   EXPECT_THAT(replica(1).problems(), IsEmpty());
 }
 
-// As a FIFO does, which no look can take for a version.
+// As a FIFO does, which no read can take for a version.
 TEST_F(FreeSpaceTest, what_stays_in_the_place_of_a_file_makes_no_node_unready) {
   start();
   farm_.machines[1].fifo = "a";

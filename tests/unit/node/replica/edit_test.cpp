@@ -71,10 +71,10 @@ TEST_F(EditTest, AFileThatChangesBeforeItsDeltaIsMadeIsReadAgain) {
   scramble(100);
   writer.disk->app_write("film", bytes_);
   farm_.now_ms += 100;
-  const Observed look = farm_.begin_read(0, "film");
+  const Observed read = farm_.begin_read(0, "film");
   scramble(100);
   writer.disk->app_write("film", bytes_);
-  farm_.feed(0, look);
+  farm_.feed(0, read);
   farm_.run();
   EXPECT_TRUE(farm_.shown(1, "film") == bytes_);
 }

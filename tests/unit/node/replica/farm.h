@@ -21,7 +21,7 @@
 
 namespace syncline::testing {
 
-// Replicas with disks in memory. Messages and looks wait in queues until the test releases them, so
+// Replicas with disks in memory. Messages and reads wait in queues until the test releases them, so
 // the test controls their order.
 class ReplicaFarm {
  public:
@@ -44,16 +44,16 @@ class ReplicaFarm {
     std::unique_ptr<Folder> folder;
     std::unique_ptr<Index> index;
     std::unique_ptr<Replica> replica;
-    std::deque<Read> looks;
+    std::deque<Read> reads;
     std::vector<ScanSubtree> scans;  // never carried out
     std::deque<FileJob> stalled_applies;
     std::deque<FileDone> done;
     std::set<std::uint64_t> over;
-    std::deque<FlushChanges> flushes;  // answered after the looks
+    std::deque<FlushChanges> flushes;  // answered after the reads
     std::map<std::uint64_t, BarrierResult> barriers;
-    std::size_t asked_looks = 0;
+    std::size_t asked_reads = 0;
     std::string fifo;           // the file that reads take for a FIFO
-    bool blind = false;         // looks are not made
+    bool blind = false;         // reads are not performed
     bool slow = false;          // job results are held back
     bool stalls = false;        // applies do not begin
     bool flushing = false;      // a flush was requested
@@ -137,7 +137,7 @@ class ReplicaFarm {
     for (std::size_t other = 0; other < machines.size(); ++other)
       if (linked_.contains({n, other})) cut(n, other);
     Machine& m = machines[n];
-    m.looks.clear();
+    m.reads.clear();
     m.stalled_applies.clear();
     m.done.clear();
     m.replica.reset();
@@ -159,7 +159,7 @@ class ReplicaFarm {
     for (std::size_t other = 0; other < machines.size(); ++other)
       if (linked_.contains({n, other})) cut(n, other);
     Machine& m = machines[n];
-    m.looks.clear();
+    m.reads.clear();
     m.stalled_applies.clear();
     m.done.clear();
     m.replica.reset();
@@ -169,7 +169,7 @@ class ReplicaFarm {
     install(n);
   }
 
-  // Runs until only `held` messages and the looks of `blind` nodes remain.
+  // Runs until only `held` messages and the reads of `blind` nodes remain.
   void run() {
     for (bool more = true; more;) {
       more = false;
@@ -196,9 +196,9 @@ class ReplicaFarm {
           feed(n, done);
           more = true;
         }
-        while (!machines[n].blind && !machines[n].looks.empty()) {
+        while (!machines[n].blind && !machines[n].reads.empty()) {
           more = true;
-          look_once(n);
+          read_once(n);
         }
         while (!machines[n].blind && !machines[n].flushes.empty()) {
           const FlushChanges order = machines[n].flushes.front();
@@ -221,9 +221,9 @@ class ReplicaFarm {
   }
 
   // Performs the oldest pending read.
-  void look_once(std::size_t n) {
-    const Read read = std::move(machines[n].looks.front());
-    machines[n].looks.pop_front();
+  void read_once(std::size_t n) {
+    const Read read = std::move(machines[n].reads.front());
+    machines[n].reads.pop_front();
     const bool hashes = read.request.force || read.request.only_attributes;
     Observation seen = machines[n].folder->observe(read.request.path, read.known,
                                                    hashes ? Reading::always : Reading::if_changed);
@@ -235,7 +235,7 @@ class ReplicaFarm {
   }
   // Takes the order to read `path` out of the queue, so that the test can answer it.
   std::optional<Read> take_read(std::size_t n, const std::string& path) {
-    std::deque<Read>& reads = machines[n].looks;
+    std::deque<Read>& reads = machines[n].reads;
     const auto found =
         std::ranges::find_if(reads, [&](const Read& read) { return read.request.path == path; });
     if (found == reads.end()) return std::nullopt;
@@ -260,11 +260,11 @@ class ReplicaFarm {
     while (!*is_answered) {
       if (take_read(n, seen.path)) {
         feed(n, Observed{1, seen});
-      } else if (machines[n].blind || machines[n].looks.empty() ||
+      } else if (machines[n].blind || machines[n].reads.empty() ||
                  !machines[n].replica->path_table(1)->waiting(seen.path)) {
         return;
       } else {
-        look_once(n);  // that read may be in the way
+        read_once(n);  // that read may be in the way
       }
     }
   }
@@ -278,7 +278,7 @@ class ReplicaFarm {
   // Reports a small file at `path` as closed. Returns whether its read has to wait.
   bool holds_back(std::size_t n, const std::string& path) {
     feed(n, PathsChanged{1, {{WatchEvent::Kind::closed_write, path, {}, false, false, {}}}});
-    return std::ranges::none_of(machines[n].looks,
+    return std::ranges::none_of(machines[n].reads,
                                 [&](const Read& read) { return read.request.path == path; });
   }
   void upload(std::size_t n, const std::string& path, const std::string& bytes) {
@@ -363,8 +363,8 @@ class ReplicaFarm {
         start_job(m, std::move(job->job));
       } else if (auto* reads = std::get_if<ReadPaths>(&effect)) {
         for (ReadOrder& order : reads->orders) {
-          m.asked_looks += reads->priority == Priority::awaited && !order.request.force;
-          m.looks.push_back({std::move(order), reads->priority});
+          m.asked_reads += reads->priority == Priority::awaited && !order.request.force;
+          m.reads.push_back({std::move(order), reads->priority});
         }
       } else if (auto* scan = std::get_if<ScanSubtree>(&effect)) {
         m.scans.push_back(std::move(*scan));

@@ -82,7 +82,7 @@ TEST_F(FindTest, nowhere_when_all_have_said_so) {
   EXPECT_EQ(farm_.state(1, find), State::nowhere);
   EXPECT_TRUE(farm_.over(1, find));
   for (const auto& machine : farm_.machines)
-    EXPECT_EQ(machine.asked_looks, 1u);  // every disk was looked at
+    EXPECT_EQ(machine.asked_reads, 1u);  // every disk was read
 }
 
 TEST_F(FindTest, a_member_that_is_not_linked) {
@@ -184,7 +184,7 @@ TEST_F(FindTest, bytes_that_do_not_come) {
   EXPECT_EQ(farm_.state(1, find), State::unavailable);
 }
 
-// Node 0 has published a photo, and looks at nothing after that. No peer has asked for it yet.
+// Node 0 has published a photo, and reads nothing after that. No peer has asked for it yet.
 class FindOfAChangedFileTest : public FindTest {
  protected:
   FindOfAChangedFileTest() {
@@ -200,7 +200,7 @@ class FindOfAChangedFileTest : public FindTest {
   MemoryFileSystem& disk_ = *farm_.machines[0].disk;
 };
 
-TEST_F(FindOfAChangedFileTest, a_chmod_that_its_writer_has_not_looked_at_is_no_obstacle) {
+TEST_F(FindOfAChangedFileTest, a_chmod_that_its_writer_has_not_read_is_no_obstacle) {
   disk_.app_chmod("p", 0664);
   const auto find = farm_.find(1, "p");
   let_go();
@@ -215,7 +215,7 @@ TEST_F(FindOfAChangedFileTest, an_edit_that_keeps_size_and_mtime_is_not_taken_fo
   disk_.app_set_mtime("p", mtime_ns);
   let_go();
   EXPECT_FALSE(farm_.machines[1].disk->app_stat("p"));
-  farm_.machines[0].blind = false;  // no event has told of the edit, but the read orders a look
+  farm_.machines[0].blind = false;  // no event has told of the edit, but the request orders a read
   farm_.run();
   EXPECT_TRUE(farm_.shown(1, "p") == edited);
 }
@@ -270,7 +270,7 @@ TEST_F(FindTest, a_reader_waits_a_moment_for_the_close) {
   EXPECT_EQ(farm_.state(1, find), State::here);
 }
 
-TEST_F(FindTest, a_look_that_was_disturbed_is_repeated) {
+TEST_F(FindTest, a_read_that_was_disturbed_is_repeated) {
   Farm::Machine& uploader = farm_.machines[0];
   uploader.disk->app_write("p", "bytes");
   uploader.blind = true;
@@ -278,7 +278,7 @@ TEST_F(FindTest, a_look_that_was_disturbed_is_repeated) {
   farm_.run();
   {
     const auto writer = uploader.disk->app_open("p");
-    farm_.look_once(0);
+    farm_.read_once(0);
   }
   uploader.blind = false;
   farm_.run();
@@ -294,8 +294,8 @@ TEST_F(FindTest, a_stopped_folder_cannot_say) {
   EXPECT_EQ(farm_.state(0, own), State::unavailable);
 }
 
-// A look that was under way when the question came may have been made before the upload.
-TEST_F(FindTest, an_old_look_answers_no_question) {
+// A read that was under way when the question came may have run before the upload.
+TEST_F(FindTest, an_old_read_answers_no_question) {
   farm_.machines[0].blind = true;
   const Observed nothing = farm_.begin_read(0, "p");
   farm_.machines[0].disk->app_write("p", "bytes");
@@ -309,14 +309,14 @@ TEST_F(FindTest, an_old_look_answers_no_question) {
   EXPECT_EQ(farm_.state(1, find), State::here);
 }
 
-TEST_F(FindTest, a_look_for_one_member_is_not_the_answer_to_a_later_one) {
+TEST_F(FindTest, a_read_for_one_member_is_not_the_answer_to_a_later_one) {
   farm_.machines[0].blind = true;
   const auto first = farm_.find(1, "p");
   farm_.run();
   // It is made, but not told yet, when an upload and another member's question come.
   Observation nothing = farm_.machines[0].folder->observe("p", {});
   ASSERT_EQ(nothing.state, Observation::State::absent);
-  farm_.machines[0].looks.clear();
+  farm_.machines[0].reads.clear();
   farm_.machines[0].disk->app_write("p", "bytes");
   const auto second = farm_.find(2, "p");
   farm_.run();

@@ -28,14 +28,14 @@ class FirstScanTest : public ::testing::Test {
   void scan_across_an_apply() {
     ReplicaFarm::Machine& late = farm_.machines[1];
     late.blind = true;
-    std::vector<Observed> looks;
+    std::vector<Observed> reads;
     farm_.observe(1, "d");
-    for (const char* path : kFiles) looks.push_back(farm_.begin_read(1, path));
+    for (const char* path : kFiles) reads.push_back(farm_.begin_read(1, path));
     farm_.link_all();
     farm_.observe(1, "d");
     farm_.run();
     ASSERT_EQ(disk(1).stat("d")->mode, 0700u);
-    for (const Observed& look : looks) farm_.feed(1, look);
+    for (const Observed& read : reads) farm_.feed(1, read);
     farm_.feed(1, ScanFinished{1});
     late.blind = false;
   }

@@ -20,7 +20,7 @@ std::vector<std::string> listed(Farm& farm, std::size_t n) {
   return out;
 }
 
-// A look at every path that is on the disk or in the index, the leaves first, as after a change of
+// A read of every path that is on the disk or in the index, the leaves first, as after a change of
 // the rules.
 void scan(Farm& farm, std::size_t n) {
   std::set<std::string, std::greater<>> paths;

@@ -65,7 +65,7 @@ TEST_F(MoveTest, WhatAnApplicationIsWritingThereStays) {
 }
 
 // The move waits for the read of the old name.
-TEST_F(MoveTest, AnOldLookBringsNothingBack) {
+TEST_F(MoveTest, AnOldReadBringsNothingBack) {
   const Observed before = farm_.begin_read(1, "old");
   rename("old", "new");
   farm_.run();
@@ -78,7 +78,7 @@ TEST_F(MoveTest, AnOldLookBringsNothingBack) {
 }
 
 // So does the apply of another server's version.
-TEST_F(MoveTest, AnOldLookUndoesNothing) {
+TEST_F(MoveTest, AnOldReadUndoesNothing) {
   farm_.upload(1, "p", "older");
   farm_.run();
   const Observed before = farm_.begin_read(1, "p");
@@ -133,14 +133,14 @@ TEST_F(MoveTest, ARenameDuringAPauseIsFollowed) {
   EXPECT_EQ(inode("young"), inode_);
 }
 
-TEST_F(MoveTest, ARenameThatAwaitedItsLooksWhenThePauseBeganIsFollowed) {
+TEST_F(MoveTest, ARenameThatAwaitedItsReadsWhenThePauseBeganIsFollowed) {
   farm_.restart(1);
   farm_.machines[1].blind = true;
   farm_.link_all();
   rename("old", "young");
   farm_.run();
   farm_.feed(1, FolderStopped{1, "paused"});
-  while (!farm_.machines[1].looks.empty()) farm_.look_once(1);  // too late to count
+  while (!farm_.machines[1].reads.empty()) farm_.read_once(1);  // too late to count
   farm_.feed(1, FolderStopped{1, ""});
   farm_.feed(1, ScanFinished{1});
   farm_.machines[1].blind = false;

@@ -12,7 +12,7 @@ class PathTableFixture : public ::testing::Test {
   using ReadEnd = core::PathTable::ReadEnd;
   using Paths = std::vector<std::string>;
 
-  explicit PathTableFixture(std::size_t paths_max = limits::intake_paths)
+  explicit PathTableFixture(std::size_t paths_max = limits::debounce_queue_paths)
       : table_(env_, 1, paths_max) {
     pass(1'000'000);
   }

@@ -220,9 +220,9 @@ TEST_F(ClaimTest, ThousandsOfReadsDoNotFillTheWorkersQueueOrDelayAnUpload) {
   std::vector<ReadRequest> found;
   for (int n = 0; n < 2000; ++n) found.push_back({.path = std::to_string(n)});
   farm_.feed(0, ScanFound{1, found});
-  EXPECT_LE(machine(0).looks.size(), 64u);
+  EXPECT_LE(machine(0).reads.size(), 64u);
   EXPECT_FALSE(farm_.holds_back(0, "upload"));
-  EXPECT_EQ(machine(0).looks.back().priority, Priority::ordinary);
+  EXPECT_EQ(machine(0).reads.back().priority, Priority::ordinary);
   farm_.run();
   EXPECT_EQ(machine(0).replica->path_table(1)->scan_backlog(), 0u);
 }
@@ -235,7 +235,7 @@ TEST_F(ClaimTest, VideosLeaveAWorkerForAPhoto) {
   }
   farm_.feed(0, PathsChanged{1, events});
   EXPECT_TRUE(farm_.take_read(0, "photo"));
-  EXPECT_EQ(machine(0).looks.size(), 2u);
+  EXPECT_EQ(machine(0).reads.size(), 2u);
 }
 
 TEST_F(ClaimTest, ALaggingPeerSlowsAScanButNeitherStopsItNorDelaysAnUpload) {

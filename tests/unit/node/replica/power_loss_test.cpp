@@ -357,7 +357,7 @@ TEST_F(PowerLossTest, AnEditOfATornFileThatHasStayedEndsItsConflict) {
   expect_everywhere("new", "edited", 0);
 }
 
-// The loser's conflict ends at once, but its apply waits for a look. Its writer is gone by then.
+// The loser's conflict ends at once, but its apply waits for a read. Its writer is gone by then.
 TEST_F(PowerLossTest, ALoserThatStandsInForLostBytesIsKeptUntilItsApply) {
   Farm::Machine& m = farm_.machines[1];
   const MemoryTree synced = disk(1).image();
@@ -373,7 +373,7 @@ TEST_F(PowerLossTest, ALoserThatStandsInForLostBytesIsKeptUntilItsApply) {
   farm_.link_all();
   const auto is_given_up = [&] { return m.index->get(1, "old")->live->cause == Cause::loss; };
   for (int i = 0; i < 100 && !is_given_up(); ++i) {
-    while (!m.looks.empty()) farm_.look_once(1);
+    while (!m.reads.empty()) farm_.read_once(1);
     farm_.advance(1000);
   }
   ASSERT_TRUE(is_given_up());

@@ -21,7 +21,7 @@ class PrivateDirectoryTest : public ::testing::Test {
   void settle() {
     for (int i = 0; i < 30; ++i) farm_.advance(200);
   }
-  // Publishes the file, and then looks at its directory.
+  // Publishes the file, and then reads its directory.
   void upload(std::size_t n, const std::string& path) {
     farm_.advance(1000);
     farm_.upload(n, path, "");

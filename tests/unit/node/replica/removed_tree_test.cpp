@@ -1,4 +1,4 @@
-// What an application has removed stays removed, in whatever order looks and logs arrive.
+// What an application has removed stays removed, in whatever order reads and logs arrive.
 #include "tests/unit/node/replica/farm.h"
 
 namespace syncline::testing::removed_tree_cases {
@@ -19,7 +19,7 @@ class RemovedTreeTest : public ::testing::Test {
   void settle() {
     for (int i = 0; i < 30; ++i) farm_.advance(200);
   }
-  Observed look(const std::string& path) { return farm_.begin_read(0, path); }
+  Observed read_path(const std::string& path) { return farm_.begin_read(0, path); }
   void remove(std::size_t n, const std::string& path) {
     disk(n).app_remove(path);
     farm_.observe(n, path);
@@ -42,8 +42,8 @@ class RemovedTreeTest : public ::testing::Test {
   ReplicaFarm farm_{3, true};
 };
 
-TEST_F(RemovedTreeTest, ALateLookAtAFileDoesNotBringItsDirectoryBack) {
-  const Observed late = look("d/f");
+TEST_F(RemovedTreeTest, ALateReadOfAFileDoesNotBringItsDirectoryBack) {
+  const Observed late = read_path("d/f");
   remove(0, "d/f");
   remove(0, "d");
   farm_.feed(0, late);
@@ -70,9 +70,9 @@ TEST_F(RemovedTreeTest, ADirectoryThatWasNeverSeenTakesItsFilesAlong) {
   expect_nowhere("new");
 }
 
-TEST_F(RemovedTreeTest, ALateLookAtAFileDoesNotEmptyTheDirectoryInItsPlace) {
+TEST_F(RemovedTreeTest, ALateReadOfAFileDoesNotEmptyTheDirectoryInItsPlace) {
   disk(0).app_write("new", "a file at first");
-  const Observed late = look("new");
+  const Observed late = read_path("new");
   disk(0).app_remove("new");
   disk(0).app_make_directory("new");
   farm_.upload(0, "new/f", "other bytes");
@@ -122,7 +122,7 @@ TEST_F(RemovedTreeTest, WhatVanishedBeneathAMountIsNotDeletedThoughAnApplyRunsBe
   disk(0).app_remove("d/f");
   settle();
   ignore(0, "");
-  const Observed crossed_by_an_apply = look("d/f");
+  const Observed crossed_by_an_apply = read_path("d/f");
   farm_.observe(0, "d");
   farm_.run();
   disk(1).app_chmod("d", 0700);

@@ -137,7 +137,7 @@ TEST_F(RenameTest, WhatHasComeMeanwhileIsKept) {
   EXPECT_EQ(farm_.shown(1, "new/more"), "more");
 }
 
-TEST_F(RenameTest, AnOldLookBringsNothingBack) {
+TEST_F(RenameTest, AnOldReadBringsNothingBack) {
   const Observed before = farm_.begin_read(1, "old");
   rename();
   notice_end();
@@ -182,7 +182,7 @@ TEST_F(RenameTest, AfterAKillItIsFoundDone) {
   EXPECT_EQ(farm_.machines[0].index->counts(1).open_conflicts, 0u);
 }
 
-TEST_F(RenameTest, AfterAKillTheOldNamesMayBeLookedAtFirst) {
+TEST_F(RenameTest, AfterAKillTheOldNamesMayBeReadFirst) {
   farm_.machines[1].slow = true;
   rename();
   notice_end();
@@ -257,7 +257,7 @@ TEST_F(RenameTest, AnIgnoredFileDoesNotMoveWithItsDirectory) {
   EXPECT_EQ(farm_.shown(1, "old/a"), "old/a");
 }
 
-// The looks of the second rename overtake those of the first.
+// The reads of the second rename overtake those of the first.
 TEST_F(RenameTest, ADirectoryThatHasLeftARenamedOneNeedsNoTransfer) {
   farm_.machines[0].disk->app_rename("old/below", "apart");
   farm_.machines[0].disk->app_rename("old", "new");

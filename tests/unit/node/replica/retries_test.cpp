@@ -36,8 +36,8 @@ TEST(RetriesTest, AnAttemptGivenUpForAVersionThatFoundNoSpaceIsNotTheLast) {
   EXPECT_EQ(farm.shown(1, "p"), std::string(1 << 20, 'y'));
 }
 
-// As after `chown -R` and `chmod -R` on two servers, when thousands of looks wait.
-TEST(RetriesTest, ANewModeThatMeetsALocalChangeWaitsForTheLookAndNotForATimer) {
+// As after `chown -R` and `chmod -R` on two servers, when thousands of reads wait.
+TEST(RetriesTest, ANewModeThatMeetsALocalChangeWaitsForTheReadAndNotForATimer) {
   Farm farm(2);
   for (std::size_t n : {0u, 1u}) farm.feed(n, ScanFinished{1});
   farm.link_all();
@@ -51,7 +51,7 @@ TEST(RetriesTest, ANewModeThatMeetsALocalChangeWaitsForTheLookAndNotForATimer) {
   farm.machines[0].disk->app_chmod("p", 0600);
   farm.observe(0, "p");
   for (int n = 0; n < 40; ++n) farm.advance(100);
-  EXPECT_EQ(busy.looks.size(), 1u) << "each attempt orders one";
+  EXPECT_EQ(busy.reads.size(), 1u) << "each attempt orders one";
   busy.blind = false;
   farm.run();
   EXPECT_EQ(busy.disk->app_stat("p")->mode, 0600u);

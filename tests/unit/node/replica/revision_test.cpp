@@ -109,8 +109,8 @@ TEST_F(RevisionTest, ChmodsThatSpoilEachOthersAppliesCauseNoRead) {
   disk(1).app_chmod("a", 0600);
   for (const std::uint32_t mode : {0640u, 0660u, 0664u}) chmod(0, "a", mode);
   run();
-  ASSERT_EQ(machines[1].looks.size(), 1u);
-  EXPECT_TRUE(machines[1].looks.front().request.only_attributes);
+  ASSERT_EQ(machines[1].reads.size(), 1u);
+  EXPECT_TRUE(machines[1].reads.front().request.only_attributes);
 }
 
 TEST_F(RevisionTest, AChmodOpensNoBytesThatItHasNotSeen) {

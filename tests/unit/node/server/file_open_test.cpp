@@ -51,7 +51,7 @@ class FileOpenTest : public ::testing::Test {
     EXPECT_FALSE(opened) << path;
     return opened ? Error::Code::io : opened.error().code;
   }
-  // As the index has it after it was looked at.
+  // As the index has it after it was read.
   PathEntry known(const std::string& path) const {
     PathEntry entry;
     const FileStat stat = *disk_->stat(path);

@@ -322,7 +322,7 @@ TEST_P(FolderTest, HardLinksAreSeparateFiles) {
 }
 
 // Something else may have taken the place of what was a file a moment ago.
-TEST_P(FolderTest, ALookDoesNotRelyOnAFileToBeOneStill) {
+TEST_P(FolderTest, AReadDoesNotRelyOnAFileToBeOneStill) {
   world->write("target", "bytes");
   ASSERT_TRUE(folder->file_system().make_symlink("link", "target"));
   EXPECT_EQ(folder->observe("link", {}, Reading::new_file).disk.content.kind, Kind::symlink);

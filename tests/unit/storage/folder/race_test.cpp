@@ -232,7 +232,7 @@ TEST(FolderRace, NothingAnApplicationDoesIsLost) {
                           (race.act == Act::chmod || race.act == Act::rename_away);
       if (possible && !missed && !effect_is_held(run, race.act)) ++lost;
     }
-    // A mode set between our last look and our own fchmod() is overwritten, as between any two who
+    // A mode set between our last stat and our own fchmod() is overwritten, as between any two who
     // set modes.
     const bool modes_meet = race.act == Act::chmod && race.wanted == Wanted::attributes;
     EXPECT_LE(lost, modes_meet ? 1u : 0u) << race.name();

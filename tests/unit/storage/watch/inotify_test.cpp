@@ -13,7 +13,7 @@ namespace {
 
 constexpr int kChanges = 20'000;
 
-// Every look at a directory adds its watch again, to learn whether it is still the directory that
+// Every scan of a directory adds its watch again, to learn whether it is still the directory that
 // is watched.
 TEST(Inotify, AddingAWatchAgainLosesNoEvent) {
   TemporaryDirectory place;

@@ -121,9 +121,9 @@ class World {
       EXPECT_LE(slice.reads.size(), budget);
       out.state = slice.state;
       out.reason = slice.reason;
-      for (ReadRequest& look : slice.reads) {
-        (fs.stat(look.path) ? out.changed : out.absent).push_back(look.path);
-        out.reads.push_back(std::move(look));
+      for (ReadRequest& read : slice.reads) {
+        (fs.stat(read.path) ? out.changed : out.absent).push_back(read.path);
+        out.reads.push_back(std::move(read));
       }
       out.problems.insert(out.problems.end(), slice.problems.begin(), slice.problems.end());
       out.elsewhere.insert(out.elsewhere.end(), slice.elsewhere.begin(), slice.elsewhere.end());

@@ -80,7 +80,7 @@ TEST(Scanner, IgnoredPathsAreNeitherEnteredNorMissed) {
   EXPECT_THAT(world.scan(with).reads, IsEmpty());
 }
 
-TEST(Scanner, WhatNodesKeepForThemselvesIsNotLookedAtAnywhere) {
+TEST(Scanner, WhatNodesKeepForThemselvesIsNotReadAnywhere) {
   World world;
   for (const char* file : {"copy/a", "copy/.syncline/folder", "copy/.syncline/versions/x"})
     world.write(file);
@@ -105,7 +105,7 @@ TEST(Scanner, MissingPathsComeAfterAllNewOnes) {
   world.fs.app_rename("a", "x");
   world.fs.app_rename("z", "b");
   std::vector<std::string> order;
-  for (const ReadRequest& look : world.scan().reads) order.push_back(look.path);
+  for (const ReadRequest& read : world.scan().reads) order.push_back(read.path);
   EXPECT_THAT(order, ElementsAre("b", "x", "z", "a"));
 }
 

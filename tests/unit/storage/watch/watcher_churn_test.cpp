@@ -10,8 +10,8 @@
 #include "tests/unit/storage/watch/watcher_support.h"
 
 // Random changes of a tree by another thread while the watcher follows. What must hold at the end,
-// whatever was interleaved: every directory is watched under its right path, and looking where the
-// events said was enough to know the tree.
+// whatever was interleaved: every directory is watched under its right path, and reading the paths
+// that the events named was enough to know the tree.
 namespace syncline::watcher_churn_cases {
 namespace {
 
@@ -85,7 +85,7 @@ class Churn {
   bool away_ = false;
 };
 
-// Believes what it finds where events tell it to look, and nothing else.
+// Believes what it finds at the paths that events name, and nothing else.
 class Believer {
  public:
   explicit Believer(WatchedFolder& folder) : folder_(folder) {}
@@ -93,23 +93,23 @@ class Believer {
   void hear(const std::vector<WatchEvent>& events) {
     for (const WatchEvent& event : events) {
       for (const std::string& path : {event.path, event.from}) {
-        if (!path.empty()) look(path);
+        if (!path.empty()) read_path(path);
         if (event.kind == WatchEvent::Kind::rescan || (event.subtree && !path.empty()))
-          look_below(path);
+          scan_below(path);
       }
-      if (event.kind == WatchEvent::Kind::arrived && event.directory) look_again_below(event.path);
+      if (event.kind == WatchEvent::Kind::arrived && event.directory) scan_again_below(event.path);
     }
   }
-  void look_below(const std::string& directory) {
+  void scan_below(const std::string& directory) {
     const std::string prefix = directory.empty() ? "" : directory + "/";
     std::erase_if(known_, [&](const auto& item) { return item.first.starts_with(prefix); });
     for (const auto& [path, inode] : tree(directory)) known_[path] = inode;
   }
-  void look_again_below(const std::string& directory) {
+  void scan_again_below(const std::string& directory) {
     std::vector<std::string> paths;
     for (const auto& [path, inode] : known_)
       if (path.starts_with(directory + "/")) paths.push_back(path);
-    for (const std::string& path : paths) look(path);
+    for (const std::string& path : paths) read_path(path);
   }
   using Tree = std::map<std::string, ino_t>;
   const Tree& known() const { return known_; }
@@ -134,7 +134,7 @@ class Believer {
     struct stat found {};
     return ::lstat(folder_.path(path).c_str(), &found) == 0 ? found.st_ino : 0;
   }
-  void look(const std::string& path) {
+  void read_path(const std::string& path) {
     const ino_t inode = inode_of(path);
     if (inode != 0) {
       known_[path] = inode;
@@ -185,7 +185,7 @@ void expect_tree_known(WatchedFolder& folder, Believer& believer) {
 
 class WatcherChurn : public ::testing::TestWithParam<unsigned> {};
 
-TEST_P(WatcherChurn, WhoeverLooksWhereTheEventsSayKnowsTheTreeInTheEnd) {
+TEST_P(WatcherChurn, WhoeverReadsWhatTheEventsNameKnowsTheTreeInTheEnd) {
   WatchedFolder folder;
   folder.open();
   ASSERT_EQ(folder.events.size(), 1u);  // the first rescan, of nothing
@@ -270,8 +270,8 @@ TEST(WatcherGap, ADirectoryThatWasMetUnderTwoNamesIsNoSecondMount) {
   swing_at_every_moment("known", "new/visitor");
 }
 
-// Whoever looks below a renamed directory sees what is in new ones before they are watched.
-TEST(WatcherGap, WhatWentBeforeItsDirectoryWasWatchedIsLookedAtAgain) {
+// Whoever scans below a renamed directory sees what is in new ones before they are watched.
+TEST(WatcherGap, WhatWentBeforeItsDirectoryWasWatchedIsReadAgain) {
   WatchedFolder folder;
   folder.make("a");
   folder.open();

@@ -104,7 +104,7 @@ class WatchedFolder {
     for (const WatchEvent& event : events) out += event.kind == kind;
     return out;
   }
-  // A look was asked for at `path`, or at a subtree that holds it.
+  // A read was requested for `path`, or for a subtree that holds it.
   bool mentions(const std::string& path) const {
     for (const WatchEvent& event : events) {
       if (event.path == path) return true;
