@@ -110,9 +110,9 @@ void add_setup_options(CLI::App& command, Arguments& a) {
 
 // For `syncline doctor`, which words it for people.
 int try_disk(const std::string& folder) {
-  const auto findings = check_disk(folder);
-  fmt::print("{}", findings ? json_text(*findings) : findings.error().message);
-  return findings ? kDone : kFailed;
+  const auto diagnostics = check_disk(folder);
+  fmt::print("{}", diagnostics ? json_text(*diagnostics) : diagnostics.error().message);
+  return diagnostics ? kDone : kFailed;
 }
 
 // For `syncline restart` and `doctor`: the hook's program, then the folders. A zero byte ends each.

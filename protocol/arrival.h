@@ -13,8 +13,8 @@ std::optional<std::uint64_t> found_ms(const Record& record);
 // Sets or removes that time. Call it before the record is signed.
 void set_found_ms(Record& record, std::optional<std::uint64_t> ms);
 
-// Returns when the version entered the cluster, in ms since 1970. Ignores a finding that lies far
-// beyond `now_ms`: its writer's clock was wrong.
+// Returns when the version entered the cluster, in ms since 1970. Ignores a time of discovery that
+// lies far beyond `now_ms`: its writer's clock was wrong.
 std::uint64_t arrival_ms(const Record& record, std::uint64_t now_ms);
 
 }  // namespace syncline

@@ -19,20 +19,20 @@ static void remove_entries(FileSystem& fs, const std::string& directory) {
 }
 
 // The application may have put a link, or a directory with files, in the place of ours.
-static Result<std::vector<CheckFinding>> probe_in(FileSystem& folder, const std::string& name,
-                                                  const std::string& path) {
+static Result<std::vector<CheckDiagnostic>> probe_in(FileSystem& folder, const std::string& name,
+                                                     const std::string& path) {
   const auto fs = open_file_system(path);
   if (!fs) return tl::unexpected(fs.error());
   const auto made = folder.stat(name), opened = (*fs)->stat("");
   const auto items = (*fs)->list("");
   if (!made || !opened || made->fingerprint != opened->fingerprint || !items || !items->empty())
     return fail(Error::Code::busy, path + " was changed by another program; try again");
-  auto findings = run_probes(**fs, path);
+  auto diagnostics = run_probes(**fs, path);
   remove_entries(**fs, "");
-  return findings;
+  return diagnostics;
 }
 
-Result<std::vector<CheckFinding>> check_disk(const std::string& folder) {
+Result<std::vector<CheckDiagnostic>> check_disk(const std::string& folder) {
   const auto fs = open_file_system(folder);
   if (!fs) return tl::unexpected(fs.error());
   const std::string name =
@@ -40,18 +40,18 @@ Result<std::vector<CheckFinding>> check_disk(const std::string& folder) {
                   randombytes_random());
   if (const Status made = (*fs)->make_directory(name, 0700); !made)
     return tl::unexpected(made.error());
-  auto findings = probe_in(**fs, name, folder + '/' + name);
+  auto diagnostics = probe_in(**fs, name, folder + '/' + name);
   (void)(*fs)->remove_directory(name);
-  return findings;
+  return diagnostics;
 }
 
-std::string json_text(const std::vector<CheckFinding>& findings) {
+std::string json_text(const std::vector<CheckDiagnostic>& diagnostics) {
   constexpr const char* grades[] = {"ok", "note", "bad"};
   auto list = nlohmann::json::array();
-  for (const CheckFinding& finding : findings) {
-    list.push_back({{"question", finding.question},
-                    {"grade", grades[static_cast<int>(finding.grade)]},
-                    {"answer", printable(finding.answer)}});
+  for (const CheckDiagnostic& diagnostic : diagnostics) {
+    list.push_back({{"question", diagnostic.question},
+                    {"grade", grades[static_cast<int>(diagnostic.grade)]},
+                    {"answer", printable(diagnostic.answer)}});
   }
   return list.dump();
 }

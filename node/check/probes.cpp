@@ -15,7 +15,7 @@ namespace syncline {
 namespace {
 
 using namespace std::chrono_literals;
-using Grade = CheckFinding::Grade;
+using Grade = CheckDiagnostic::Grade;
 
 constexpr auto kEventTimeout = 5s;
 constexpr auto kRaceTime = 500ms;
@@ -210,9 +210,9 @@ constexpr std::pair<const char*, Answer (*)(const Bench&)> kProbes[] = {
 
 }  // namespace
 
-std::vector<CheckFinding> run_probes(FileSystem& fs, const std::string& root) {
+std::vector<CheckDiagnostic> run_probes(FileSystem& fs, const std::string& root) {
   (void)fs.make_directory("below", 0700);
-  std::vector<CheckFinding> findings;
+  std::vector<CheckDiagnostic> diagnostics;
   for (const auto& [question, probe] : kProbes) {
     // A watcher opens new files itself, which would disturb the other experiments.
     const bool watches = probe == probe_events || probe == probe_refusals;
@@ -222,9 +222,9 @@ std::vector<CheckFinding> run_probes(FileSystem& fs, const std::string& root) {
                       fmt::format("file-{:08x}", randombytes_random())};
     const Status made = make_file(fs, bench.file);
     Answer answer = made ? probe(bench) : broken(made.error());
-    findings.push_back({question, answer.grade, std::move(answer.text)});
+    diagnostics.push_back({question, answer.grade, std::move(answer.text)});
   }
-  return findings;
+  return diagnostics;
 }
 
 }  // namespace syncline

@@ -5,6 +5,6 @@
 namespace syncline {
 
 // Runs every experiment in the empty directory `root`, which `fs` has open. Leaves files behind.
-std::vector<CheckFinding> run_probes(FileSystem& fs, const std::string& root);
+std::vector<CheckDiagnostic> run_probes(FileSystem& fs, const std::string& root);
 
 }  // namespace syncline

@@ -40,27 +40,27 @@ void Explainer::explain(FolderId folder, const std::string& path, Clock::duratio
   for (const NodeId& peer : members_.peers()) {
     // While the index cannot be written, no answer is read, and the replica's time stands still.
     if (!driver_.problem().empty()) {
-      question->findings[peer].reset();
+      question->diagnostics[peer].reset();
       continue;
     }
     core::Request request = expect(question, peer, timeout);
     if (links_.send_explain_message(peer, ExplainQuery{request.id(), folder, path}))
       question->requests.push_back(std::move(request));
     else
-      question->findings[peer] =
-          PathFinding{PathReason::server_down, links_.failure(peer), links_.changed_on(peer)};
+      question->diagnostics[peer] =
+          PathDiagnostic{PathReason::server_down, links_.failure(peer), links_.changed_on(peer)};
   }
   question->requests.push_back(expect(question, home_.identity.node, timeout));
   inspector_.inspect(folder, path,
-                     [this, id = question->requests.back().id()](PathFinding finding) {
-                       on_message(home_.identity.node, ExplainAnswer{id, std::move(finding)});
+                     [this, id = question->requests.back().id()](PathDiagnostic diagnostic) {
+                       on_message(home_.identity.node, ExplainAnswer{id, std::move(diagnostic)});
                      });
 }
 
 // An answer arrives inside the transport or the replica, which the caller must not reenter.
 core::Request Explainer::expect(Open question, const NodeId& server, Clock::duration timeout) {
   const auto take = [this, question, server](const Result<ExplainAnswer>& answer) {
-    question->findings[server] = answer ? std::optional(answer->finding) : std::nullopt;
+    question->diagnostics[server] = answer ? std::optional(answer->diagnostic) : std::nullopt;
     if (std::ranges::any_of(question->requests, &core::Request::is_open)) return;
     driver_.defer([this, question] {
       question->done(reply_to(*question));
@@ -75,9 +75,10 @@ void Explainer::on_message(const NodeId& peer, const ExplainMessage& message) {
   if (const auto* answer = std::get_if<ExplainAnswer>(&message))
     return driver_.replica().requests(current_time()).on_answer(peer, *answer);
   const auto& query = std::get<ExplainQuery>(message);
-  inspector_.inspect(query.folder, query.path, [this, peer, id = query.id](PathFinding finding) {
-    (void)links_.send_explain_message(peer, ExplainAnswer{id, std::move(finding)});
-  });
+  inspector_.inspect(
+      query.folder, query.path, [this, peer, id = query.id](PathDiagnostic diagnostic) {
+        (void)links_.send_explain_message(peer, ExplainAnswer{id, std::move(diagnostic)});
+      });
 }
 
 std::vector<std::string> Explainer::notes_on(FolderId folder, const std::string& path) const {
@@ -99,25 +100,27 @@ std::vector<std::string> Explainer::notes_on(FolderId folder, const std::string&
 // A server cannot know of a version that it has not heard of. Only the comparison shows that.
 ExplainReply Explainer::reply_to(const Question& question) const {
   Hlc latest;
-  for (const auto& [server, finding] : question.findings) {
-    if (finding) latest = std::max(latest, finding->latest);
+  for (const auto& [server, diagnostic] : question.diagnostics) {
+    if (diagnostic) latest = std::max(latest, diagnostic->latest);
   }
   ExplainReply reply{folders_.name_of(question.folder),
                      question.path,
                      {},
                      notes_on(question.folder, question.path)};
-  for (const auto& [server, answer] : question.findings) {
-    PathFinding finding = answer.value_or(PathFinding{PathReason::no_answer});
+  for (const auto& [server, answer] : question.diagnostics) {
+    PathDiagnostic diagnostic = answer.value_or(PathDiagnostic{PathReason::no_answer});
     const Report* report = links_.report_of(server);
     if (!answer && report && report->version != SYNCLINE_VERSION)
-      finding.detail = "it runs Syncline " + report->version;
-    if (is_settled(finding.reason) && finding.latest < latest) {
-      finding.reason = finding.detail.empty() ? PathReason::not_received : PathReason::wrong_clock;
-      finding.since = {};
-    } else if (is_settled(finding.reason)) {
-      finding.detail.clear();
+      diagnostic.detail = "it runs Syncline " + report->version;
+    if (is_settled(diagnostic.reason) && diagnostic.latest < latest) {
+      diagnostic.reason =
+          diagnostic.detail.empty() ? PathReason::not_received : PathReason::wrong_clock;
+      diagnostic.since = {};
+    } else if (is_settled(diagnostic.reason)) {
+      diagnostic.detail.clear();
     }
-    reply.servers.push_back(in_words(members_.name_of(server), finding, reply.folder, reply.path));
+    reply.servers.push_back(
+        in_words(members_.name_of(server), diagnostic, reply.folder, reply.path));
   }
   std::ranges::stable_sort(reply.servers, {}, &ServerExplanation::server);
   return reply;

@@ -27,7 +27,7 @@ class Explainer {
     FolderId folder = 0;
     std::string path;
     Done done;
-    std::map<NodeId, std::optional<PathFinding>> findings{};  // nullopt: no answer in time
+    std::map<NodeId, std::optional<PathDiagnostic>> diagnostics{};  // nullopt: no answer in time
     std::vector<core::Request> requests{};
   };
 

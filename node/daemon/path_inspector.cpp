@@ -52,49 +52,49 @@ std::optional<DiskNews> compare_with_disk(FileSystem& disk, const std::string& p
 }
 
 // An open or a special file explains a failure, too. Other news only counts where all seemed done.
-void add_disk_news(PathFinding& finding, DiskNews news) {
-  const bool is_obstacle = finding.reason == PathReason::retrying ||
-                           finding.reason == PathReason::stuck ||
-                           finding.reason == PathReason::unreadable;
+void add_disk_news(PathDiagnostic& diagnostic, DiskNews news) {
+  const bool is_obstacle = diagnostic.reason == PathReason::retrying ||
+                           diagnostic.reason == PathReason::stuck ||
+                           diagnostic.reason == PathReason::unreadable;
   const bool is_cause = news.reason == PathReason::open_for_writing ||
                         news.reason == PathReason::special_file ||
                         news.reason == PathReason::below_symlink;
-  if (!is_settled(finding.reason) && !(is_obstacle && is_cause)) return;
-  finding.reason = news.reason;
-  finding.detail = std::move(news.detail);
-  finding.since = news.since;
+  if (!is_settled(diagnostic.reason) && !(is_obstacle && is_cause)) return;
+  diagnostic.reason = news.reason;
+  diagnostic.detail = std::move(news.detail);
+  diagnostic.since = news.since;
 }
 
 }  // namespace
 
-PathFinding PathInspector::ask_replica(FolderId folder, const std::string& path,
-                                       Kind on_disk) const {
+PathDiagnostic PathInspector::ask_replica(FolderId folder, const std::string& path,
+                                          Kind on_disk) const {
   PathView view = driver_.replica().explain(folder, path, on_disk, current_time());
-  PathFinding finding{view.reason, std::move(view.detail), WallTime{view.since_wall_ms}};
+  PathDiagnostic diagnostic{view.reason, std::move(view.detail), WallTime{view.since_wall_ms}};
   const PathEntry entry = driver_.index().get(folder, path).value_or(PathEntry{});
-  if (entry.live) finding.latest = origin_of(*entry.live).hlc;
+  if (entry.live) diagnostic.latest = origin_of(*entry.live).hlc;
   if (core::shows_version(entry)) {
     const Origin origin = origin_of(*entry.disk);
     const Content& content = entry.disk->state.content;
-    finding.shown = {content.kind, content.size,
-                     members_.name_of(driver_.replica().node_of(origin.dot.actor)),
-                     WallTime{origin.hlc.ms()}};
+    diagnostic.shown = {content.kind, content.size,
+                        members_.name_of(driver_.replica().node_of(origin.dot.actor)),
+                        WallTime{origin.hlc.ms()}};
   }
   if (const LocalFolder* local = folders_.find(folder))
-    finding.local_path = local->path() + "/" + path;
-  if (const auto user = owners_.unset_user(folder, entry); user && is_settled(finding.reason)) {
-    finding.reason = PathReason::unknown_owner;
-    finding.detail = *user;
+    diagnostic.local_path = local->path() + "/" + path;
+  if (const auto user = owners_.unset_user(folder, entry); user && is_settled(diagnostic.reason)) {
+    diagnostic.reason = PathReason::unknown_owner;
+    diagnostic.detail = *user;
   }
   if (!driver_.problem().empty()) {
-    finding.reason = PathReason::folder_stopped;
-    finding.detail = driver_.problem();
+    diagnostic.reason = PathReason::folder_stopped;
+    diagnostic.detail = driver_.problem();
   }
-  return finding;
+  return diagnostic;
 }
 
 void PathInspector::inspect(FolderId folder, const std::string& path,
-                            std::function<void(PathFinding)> done) {
+                            std::function<void(PathDiagnostic)> done) {
   const FolderRunner* runner = folders_.runner(folder);
   const auto open = runner ? runner->open() : nullptr;
   if (!open || running_ >= kMaxInspections) return done(ask_replica(folder, path, Kind::file));
@@ -106,12 +106,13 @@ void PathInspector::inspect(FolderId folder, const std::string& path,
   scheduler_.run("", Priority::awaited, work,
                  [this, folder, path, done = std::move(done)](std::optional<DiskNews> news) {
                    --running_;
-                   PathFinding finding = ask_replica(folder, path, news ? news->kind : Kind::file);
-                   if (news) add_disk_news(finding, *std::move(news));
+                   PathDiagnostic diagnostic =
+                       ask_replica(folder, path, news ? news->kind : Kind::file);
+                   if (news) add_disk_news(diagnostic, *std::move(news));
                    const FolderRunner* now = folders_.runner(folder);
-                   if (now && finding.reason == PathReason::not_read_yet)
-                     finding.detail = now->watch_problem();
-                   done(std::move(finding));
+                   if (now && diagnostic.reason == PathReason::not_read_yet)
+                     diagnostic.detail = now->watch_problem();
+                   done(std::move(diagnostic));
                  });
 }
 

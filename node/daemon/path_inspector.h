@@ -20,10 +20,10 @@ class PathInspector {
         owners_(owners) {}
 
   // Calls `done` exactly once, at once or when a worker has asked the disk. `path` is canonical.
-  void inspect(FolderId folder, const std::string& path, std::function<void(PathFinding)> done);
+  void inspect(FolderId folder, const std::string& path, std::function<void(PathDiagnostic)> done);
 
  private:
-  PathFinding ask_replica(FolderId folder, const std::string& path, Kind on_disk) const;
+  PathDiagnostic ask_replica(FolderId folder, const std::string& path, Kind on_disk) const;
 
   WorkScheduler& scheduler_;
   ReplicaDriver& driver_;

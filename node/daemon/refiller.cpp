@@ -92,32 +92,32 @@ void Refiller::inspect(const std::string& after) {
   }
   const std::string last = page.back().first;
   const auto read = [tree = run_.tree, page = std::move(page)] {
-    std::vector<SuspectTree::Finding> findings;
+    std::vector<SuspectTree::Inspection> inspections;
     for (const auto& [path, entry] : page)
-      if (entry.disk || entry.held != Held::no) findings.push_back(tree->inspect(path, entry));
-    return findings;
+      if (entry.disk || entry.held != Held::no) inspections.push_back(tree->inspect(path, entry));
+    return inspections;
   };
-  scheduler_.run("", Priority::bulk, read, [this, last](const auto& findings) {
+  scheduler_.run("", Priority::bulk, read, [this, last](const auto& inspections) {
     if (!may_clean()) return;
-    for (const SuspectTree::Finding& finding : findings) take(finding);
+    for (const SuspectTree::Inspection& inspection : inspections) take(inspection);
     driver_.post(Tick{});
     inspect(last);
   });
 }
 
 // What lies in an unknown directory leaves the tree with that directory.
-void Refiller::take(const SuspectTree::Finding& finding) {
-  using State = SuspectTree::Finding::State;
-  const std::string_view parent = parent_path(finding.path);
+void Refiller::take(const SuspectTree::Inspection& inspection) {
+  using State = SuspectTree::Inspection::State;
+  const std::string_view parent = parent_path(inspection.path);
   const PathEntry* above = parent.empty() ? nullptr : driver_.index().peek(run_.folder, parent);
   const bool has_parent = parent.empty() || (above && above->disk);
-  if (finding.state == State::foreign || !has_parent) {
+  if (inspection.state == State::foreign || !has_parent) {
     ++run_.reply.missing;
-    driver_.replica().disown(run_.folder, finding.path, {});
-  } else if (finding.state == State::other_attributes) {
+    driver_.replica().disown(run_.folder, inspection.path, {});
+  } else if (inspection.state == State::other_attributes) {
     ++run_.reply.reset;
-    driver_.replica().disown(run_.folder, finding.path, finding.found);
-  } else if (finding.found.content.kind == Kind::file) {
+    driver_.replica().disown(run_.folder, inspection.path, inspection.found);
+  } else if (inspection.found.content.kind == Kind::file) {
     ++run_.reply.files;
   }
 }

@@ -41,7 +41,7 @@ class Refiller {
   void open_tree();
   bool may_clean();
   void inspect(const std::string& after);
-  void take(const SuspectTree::Finding& finding);
+  void take(const SuspectTree::Inspection& inspection);
   void sweep();
   void resume();
   void check_filling();

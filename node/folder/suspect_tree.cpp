@@ -26,8 +26,8 @@ Result<std::shared_ptr<SuspectTree>> SuspectTree::open(const FolderOptions& opti
 }
 
 // A file with a second name, or with a writer, can change without an event.
-SuspectTree::Finding SuspectTree::inspect(const std::string& path, const PathEntry& entry) {
-  using State = Finding::State;
+SuspectTree::Inspection SuspectTree::inspect(const std::string& path, const PathEntry& entry) {
+  using State = Inspection::State;
   if (!entry.disk) return {path};
   const DiskState& known = entry.disk->state;
   const bool is_directory = known.content.kind == Kind::directory;

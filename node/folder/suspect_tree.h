@@ -8,7 +8,7 @@ namespace syncline {
 class SuspectTree {
  public:
   // What is at a path that the index has on disk.
-  struct Finding {
+  struct Inspection {
     enum class State : std::uint8_t { intact, other_attributes, foreign };
     std::string path;
     State state = State::foreign;
@@ -21,7 +21,7 @@ class SuspectTree {
                                                    const std::string& name);
 
   // Reads all of the entry, whatever its dates say.
-  Finding inspect(const std::string& path, const PathEntry& entry);
+  Inspection inspect(const std::string& path, const PathEntry& entry);
   // Moves what the index does not have on disk out of some directories. Returns the moved paths.
   // Call it until is_swept().
   Result<std::vector<std::string>> sweep(const IndexReader& index);

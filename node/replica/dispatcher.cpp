@@ -17,9 +17,9 @@ Replica::Dispatcher::Dispatcher(Index& index, ReplicaOptions options)
 void Replica::Dispatcher::step(const Event& event, Now now, bool more) {
   env.now = now;
   if (!std::exchange(started_, true)) env.started_ms = now.mono_ms;
-  deliver_notes();  // of requests since the last step
+  deliver_internal_events();  // of requests since the last step
   dispatch(event);
-  deliver_notes();
+  deliver_internal_events();
   if (more) return;
   tick();
   gossip.flush();
@@ -35,20 +35,20 @@ void Replica::Dispatcher::step(const Event& event, Now now, bool more) {
 }
 
 // The one place where a change has its consequences: first the work in the tree, then the answers
-// to whoever waits for the path. Both may post further notes.
-void Replica::Dispatcher::deliver_notes() {
-  while (env.has_notes()) {
+// to whoever waits for the path. Both may post further internal events.
+void Replica::Dispatcher::deliver_internal_events() {
+  while (env.has_internal_events()) {
     std::vector<PathKey> changed;
-    while (env.has_notes()) {
-      core::Note note = env.take_note();
-      histories.deliver(note);
-      if (const auto* replaced = std::get_if<core::VersionReplaced>(&note.body))
+    while (env.has_internal_events()) {
+      core::InternalEvent event = env.take_internal_event();
+      histories.deliver(event);
+      if (const auto* replaced = std::get_if<core::VersionReplaced>(&event.body))
         own_visitors.on_version(replaced->versions->second);
-      if (auto* concerned = tree(note.folder)) concerned->deliver(note);
-      if (std::holds_alternative<core::LagChanged>(note.body)) health.measure_soon();
-      if (std::holds_alternative<core::PathChanged>(note.body) ||
-          std::holds_alternative<core::VersionArrived>(note.body))
-        changed.push_back({note.folder, std::move(note.path)});
+      if (auto* concerned = tree(event.folder)) concerned->deliver(event);
+      if (std::holds_alternative<core::LagChanged>(event.body)) health.measure_soon();
+      if (std::holds_alternative<core::PathChanged>(event.body) ||
+          std::holds_alternative<core::VersionArrived>(event.body))
+        changed.push_back({event.folder, std::move(event.path)});
     }
     for (auto& [id, each] : trees) each.schedule_arrived();
     for (const PathKey& key : changed) {
@@ -221,9 +221,9 @@ void Replica::Dispatcher::tick() {
   gossip.requests.tick();
   finds.tick();
   for (auto& [id, each] : trees) each.tick();
-  deliver_notes();
+  deliver_internal_events();
   histories.tick(!gossip.clock.is_disputed());
-  deliver_notes();
+  deliver_internal_events();
   waits.tick();
   comparisons.tick();
   if (drain.tick())

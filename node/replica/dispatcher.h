@@ -13,8 +13,8 @@
 
 namespace syncline {
 
-// Owns the parts of the core, and hands each event, message and note to the parts that it concerns.
-// A part may call only parts that are declared before it. No part knows the Dispatcher.
+// Owns the parts of the core, and hands each event, message and internal event to the parts that it
+// concerns. A part may call only parts that are declared before it. No part knows the Dispatcher.
 class Replica::Dispatcher {
  public:
   Dispatcher(Index& index, ReplicaOptions options);
@@ -57,7 +57,7 @@ class Replica::Dispatcher {
   void on_want(const NodeId& peer, const Want::Item& want);
   void on_content(const NodeId& peer, std::uint64_t id, const Piece* piece);
   void ask_for_contents();
-  void deliver_notes();
+  void deliver_internal_events();
   void spread_clock_state();
   core::Exit exit() const;
   void tick();

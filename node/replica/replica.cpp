@@ -347,7 +347,7 @@ std::string Replica::folder_stopped(FolderId folder) const {
 }
 
 bool Replica::idle() const {
-  return !core_->env.has_notes() && core_->gossip.receiver.idle() &&
+  return !core_->env.has_internal_events() && core_->gossip.receiver.idle() &&
          core_->gossip.receiver.forks.idle() && core_->histories.idle() &&
          !any_tree(core_->trees, [](const core::Tree& tree) { return !tree.idle(); });
 }

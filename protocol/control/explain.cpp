@@ -12,44 +12,44 @@ namespace {
 constexpr char kExplainQueryType = 65;  // behind Report::kType
 constexpr char kExplainAnswerType = 66;
 
-void write_finding(Writer& w, const PathFinding& finding) {
-  w.bytes(text_of(finding.reason).name);
-  w.bytes(finding.detail.substr(0, limits::error_text_bytes));
-  w.varint(finding.since.ms);
-  w.u8(static_cast<std::uint8_t>(finding.shown.kind));
-  w.varint(finding.shown.size);
-  w.bytes(finding.shown.writer.substr(0, limits::node_name_bytes));
-  w.varint(finding.shown.time.ms);
-  w.u64(finding.latest.value);
-  w.bytes(finding.local_path.substr(0, limits::control_path_bytes));
+void write_diagnostic(Writer& w, const PathDiagnostic& diagnostic) {
+  w.bytes(text_of(diagnostic.reason).name);
+  w.bytes(diagnostic.detail.substr(0, limits::error_text_bytes));
+  w.varint(diagnostic.since.ms);
+  w.u8(static_cast<std::uint8_t>(diagnostic.shown.kind));
+  w.varint(diagnostic.shown.size);
+  w.bytes(diagnostic.shown.writer.substr(0, limits::node_name_bytes));
+  w.varint(diagnostic.shown.time.ms);
+  w.u64(diagnostic.latest.value);
+  w.bytes(diagnostic.local_path.substr(0, limits::control_path_bytes));
 }
 
-PathFinding read_finding(Reader& r) {
-  PathFinding finding;
-  finding.reason = path_reason_named(r.bytes(limits::name_bytes)).value_or(PathReason::stuck);
-  finding.detail = r.bytes(limits::error_text_bytes);
-  finding.since.ms = r.varint();
-  finding.shown.kind = static_cast<Kind>(r.count(static_cast<std::size_t>(Kind::symlink)));
-  finding.shown.size = r.varint();
-  finding.shown.writer = r.bytes(limits::node_name_bytes);
-  finding.shown.time.ms = r.varint();
-  finding.latest.value = r.u64();
-  finding.local_path = r.bytes(limits::control_path_bytes);
-  return finding;
+PathDiagnostic read_diagnostic(Reader& r) {
+  PathDiagnostic diagnostic;
+  diagnostic.reason = path_reason_named(r.bytes(limits::name_bytes)).value_or(PathReason::stuck);
+  diagnostic.detail = r.bytes(limits::error_text_bytes);
+  diagnostic.since.ms = r.varint();
+  diagnostic.shown.kind = static_cast<Kind>(r.count(static_cast<std::size_t>(Kind::symlink)));
+  diagnostic.shown.size = r.varint();
+  diagnostic.shown.writer = r.bytes(limits::node_name_bytes);
+  diagnostic.shown.time.ms = r.varint();
+  diagnostic.latest.value = r.u64();
+  diagnostic.local_path = r.bytes(limits::control_path_bytes);
+  return diagnostic;
 }
 
 }  // namespace
 
-ServerExplanation in_words(std::string server, const PathFinding& finding,
+ServerExplanation in_words(std::string server, const PathDiagnostic& diagnostic,
                            const std::string& folder, const std::string& path) {
-  const PathReasonText& words = text_of(finding.reason);
+  const PathReasonText& words = text_of(diagnostic.reason);
   std::string text(words.text);
-  if (!finding.detail.empty()) text += " (" + finding.detail + ")";
-  const std::string& file = finding.local_path.empty() ? path : finding.local_path;
+  if (!diagnostic.detail.empty()) text += " (" + diagnostic.detail + ")";
+  const std::string& file = diagnostic.local_path.empty() ? path : diagnostic.local_path;
   std::string advice = fmt::format(fmt::runtime(words.advice), fmt::arg("path", shell_word(file)),
                                    fmt::arg("folder", shell_word(folder)));
   return {std::move(server), std::string(words.name), std::move(text),
-          std::move(advice), finding.since,           finding.shown};
+          std::move(advice), diagnostic.since,        diagnostic.shown};
 }
 
 std::vector<std::string> open_reasons(const ExplainReply& reply) {
@@ -77,7 +77,7 @@ Bytes encode_explain_message(const ExplainMessage& message) {
   const auto& answer = std::get<ExplainAnswer>(message);
   w.u8(kExplainAnswerType);
   w.varint(answer.id);
-  write_finding(w, answer.finding);
+  write_diagnostic(w, answer.diagnostic);
   return w.take();
 }
 
@@ -90,7 +90,7 @@ std::optional<ExplainMessage> decode_explain_message(BytesView bytes) {
     if (!is_canonical_path(query.path) || is_own_path(query.path)) return std::nullopt;
     message = query;
   } else {
-    message = ExplainAnswer{r.varint(), read_finding(r)};
+    message = ExplainAnswer{r.varint(), read_diagnostic(r)};
   }
   read_trailing_extensions(r);
   return r.done() ? std::optional(std::move(message)) : std::nullopt;

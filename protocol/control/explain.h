@@ -23,14 +23,14 @@ struct ShownVersion {
 };
 
 // What one node has found out about a path.
-struct PathFinding {
+struct PathDiagnostic {
   PathReason reason = PathReason::unknown;
   std::string detail{};  // one line, or ""
   WallTime since{};      // by that server's clock; may be unknown
   ShownVersion shown{};
   Hlc latest{};  // of the data of the latest version that it knows; zero if there is none
   std::string local_path{};  // absolute
-  bool operator==(const PathFinding&) const = default;
+  bool operator==(const PathDiagnostic&) const = default;
 };
 
 struct ServerExplanation {
@@ -56,8 +56,8 @@ struct ExplainRequest {
   bool operator==(const ExplainRequest&) const = default;
 };
 
-// Puts the finding into words. The advice is this release's own: a peer cannot choose a command.
-ServerExplanation in_words(std::string server, const PathFinding& finding,
+// Puts the diagnostic into words. The advice is this release's own: a peer cannot choose a command.
+ServerExplanation in_words(std::string server, const PathDiagnostic& diagnostic,
                            const std::string& folder, const std::string& path);
 // Returns "SERVER: TEXT" for each server on which something is left to do.
 std::vector<std::string> open_reasons(const ExplainReply& reply);
@@ -70,7 +70,7 @@ struct ExplainQuery {
 };
 struct ExplainAnswer {
   std::uint64_t id = 0;
-  PathFinding finding;
+  PathDiagnostic diagnostic;
   bool operator==(const ExplainAnswer&) const = default;
 };
 using ExplainMessage = std::variant<ExplainQuery, ExplainAnswer>;

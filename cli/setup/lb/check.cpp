@@ -12,8 +12,8 @@
 namespace syncline {
 namespace {
 
-using enum LbFinding::Grade;
-using Findings = std::vector<LbFinding>;
+using enum LbDiagnostic::Grade;
+using Diagnostics = std::vector<LbDiagnostic>;
 
 // The chance that this many random requests all reach the same one of two servers is 1 in 32.
 constexpr std::size_t kEnoughToTell = 6;
@@ -57,7 +57,7 @@ std::size_t count_opaque_labels(const StatusReply& status, const LbTurns& turns)
 }
 
 // Judges which servers the balancer uses. Returns false if that leaves nothing to say of a drain.
-bool judge_rotation(const LbCheckOptions& o, const LbTurns& gets, Findings& out) {
+bool judge_rotation(const LbCheckOptions& o, const LbTurns& gets, Diagnostics& out) {
   if (!gets.others.empty()) {
     out.push_back({bad, fmt::format("health checks: answers for {} did not name their server ({}); "
                                     "use the URL that clients use, "
@@ -84,7 +84,7 @@ bool judge_rotation(const LbCheckOptions& o, const LbTurns& gets, Findings& out)
   return std::ranges::count(unused, o.member->status.node) == 0;
 }
 
-void judge_drain(const LbCheckOptions& o, const LbRotation& seen, Findings& out) {
+void judge_drain(const LbCheckOptions& o, const LbRotation& seen, Diagnostics& out) {
   const StatusReply& status = o.member->status;
   const LbTurns* without = status.ready ? (seen.drained ? &*seen.drained : nullptr) : &seen.gets;
   const char* state = status.ready ? "drained" : "not ready";
@@ -124,7 +124,7 @@ void judge_drain(const LbCheckOptions& o, const LbRotation& seen, Findings& out)
                                         status.node)});
 }
 
-void judge_renamed(const LbCheckOptions& o, const LbProbe& probe, Findings& out) {
+void judge_renamed(const LbCheckOptions& o, const LbProbe& probe, Diagnostics& out) {
   if (!probe.stored_as.empty())
     out.push_back({good, fmt::format("an upload ({}) was taken, and stored as {}", o.method,
                                      probe.stored_as)});
@@ -139,7 +139,7 @@ void judge_renamed(const LbCheckOptions& o, const LbProbe& probe, Findings& out)
                               o.method, probe.upload_status, probe.name)});
 }
 
-void judge_uploads(const LbCheckOptions& o, const LbObservation& seen, Findings& out) {
+void judge_uploads(const LbCheckOptions& o, const LbObservation& seen, Diagnostics& out) {
   std::map<int, std::size_t> failures;
   for (const LbProbe& p : seen.probes)
     if (!is_taken(p.upload_status)) ++failures[p.upload_status];
@@ -152,7 +152,7 @@ void judge_uploads(const LbCheckOptions& o, const LbObservation& seen, Findings&
 }
 
 // Real uploads tell best, because a rule may pin one path only. But few sites name the server.
-void judge_pinning(const LbCheckOptions& o, const LbObservation& seen, Findings& out) {
+void judge_pinning(const LbCheckOptions& o, const LbObservation& seen, Diagnostics& out) {
   std::map<std::string, std::size_t> takers;
   for (const LbProbe& p : seen.probes)
     if (!p.taken_by.empty()) ++takers[p.taken_by];
@@ -186,7 +186,7 @@ void judge_pinning(const LbCheckOptions& o, const LbObservation& seen, Findings&
   }
 }
 
-void judge_first_reads(const LbCheckOptions& o, const LbObservation& seen, Findings& out) {
+void judge_first_reads(const LbCheckOptions& o, const LbObservation& seen, Diagnostics& out) {
   if (!seen.is_served) {
     out.push_back({bad, fmt::format("{} does not serve the files of {} ({}); see the URL's prefix, "
                                     "--folder and --header",
@@ -222,7 +222,7 @@ void judge_first_reads(const LbCheckOptions& o, const LbObservation& seen, Findi
                                     wrong, asked)});
 }
 
-void judge_servers(const LbCheckOptions& o, const LbObservation& seen, Findings& out) {
+void judge_servers(const LbCheckOptions& o, const LbObservation& seen, Diagnostics& out) {
   for (std::size_t i = 0; i < seen.servers.size(); ++i) {
     std::size_t asked = 0, first = 0, late = 0;
     for (const LbProbe& p : seen.probes) {
@@ -249,7 +249,7 @@ std::size_t requests_to(const LbObservation& seen, const std::string& name) {
 }
 
 // Judges the servers that were named with --server.
-void judge_health(const LbCheckOptions& o, const LbObservation& seen, Findings& out) {
+void judge_health(const LbCheckOptions& o, const LbObservation& seen, Diagnostics& out) {
   for (const LbCheckServer& s : seen.servers) {
     // Any other status comes from a site that passes no health checks on, which is the default.
     if (s.ready >= 0 && s.ready < 500) continue;
@@ -272,7 +272,7 @@ void judge_health(const LbCheckOptions& o, const LbObservation& seen, Findings& 
   }
 }
 
-void judge_fetch_on_miss(const LbCheckOptions& o, const LbObservation& seen, Findings& out) {
+void judge_fetch_on_miss(const LbCheckOptions& o, const LbObservation& seen, Diagnostics& out) {
   if (seen.misses_reach_node == true)
     out.push_back({good, "fetch on miss: this server asks Syncline for missing files"});
   else if (!seen.misses_reach_node)
@@ -286,7 +286,7 @@ void judge_fetch_on_miss(const LbCheckOptions& o, const LbObservation& seen, Fin
 }
 
 // Some applications answer a missing file with a redirect or a page, which no balancer retries.
-void judge_missing_file(const LbObservation& seen, Findings& out) {
+void judge_missing_file(const LbObservation& seen, Diagnostics& out) {
   if (!seen.missing_status || *seen.missing_status == 404 || seen.misses_reach_node == true) return;
   out.push_back(
       {unknown,
@@ -305,7 +305,7 @@ bool shows_barrier(const LbBarrierProbe& probe) {
   });
 }
 
-LbFinding judge_barrier(const LbCheckOptions& o, const LbBarrierProbe& probe) {
+LbDiagnostic judge_barrier(const LbCheckOptions& o, const LbBarrierProbe& probe) {
   constexpr const char* kAdvice =
       "run `syncline lb` with --barrier, install its parts on every web server, and reload";
   const std::string where = probe.server.empty() ? "through the balancer" : "on " + probe.server;
@@ -329,7 +329,7 @@ LbFinding judge_barrier(const LbCheckOptions& o, const LbBarrierProbe& probe) {
 }
 
 // The barrier is optional, but it works only if all servers have it.
-void judge_barriers(const LbCheckOptions& o, const LbObservation& seen, Findings& out) {
+void judge_barriers(const LbCheckOptions& o, const LbObservation& seen, Diagnostics& out) {
   if (o.needs_barrier || std::ranges::any_of(seen.barriers, shows_barrier)) {
     for (const LbBarrierProbe& probe : seen.barriers) out.push_back(judge_barrier(o, probe));
   } else if (!seen.barriers.empty()) {
@@ -337,7 +337,7 @@ void judge_barriers(const LbCheckOptions& o, const LbObservation& seen, Findings
   }
 }
 
-void judge_rest(const LbObservation& seen, Findings& out) {
+void judge_rest(const LbObservation& seen, Diagnostics& out) {
   std::vector<std::string> left;
   for (const LbProbe& p : seen.probes)
     if (p.removed == false) left.push_back(p.stored_as.empty() ? p.name : p.stored_as);
@@ -348,7 +348,7 @@ void judge_rest(const LbObservation& seen, Findings& out) {
                                         plural(left.size()), fmt::join(left, " "))});
 }
 
-const char* grade_name(LbFinding::Grade grade) {
+const char* grade_name(LbDiagnostic::Grade grade) {
   return grade == good ? "ok" : grade == bad ? "problem" : "unclear";
 }
 
@@ -379,8 +379,8 @@ bool has_stand_in(const LbCheckOptions& options, const LbTurns& turns) {
                              [&](const std::string& name) { return turns.nodes.contains(name); });
 }
 
-std::vector<LbFinding> judge(const LbCheckOptions& options, const LbObservation& seen) {
-  Findings out;
+std::vector<LbDiagnostic> judge(const LbCheckOptions& options, const LbObservation& seen) {
+  Diagnostics out;
   bool is_used = true;
   if (options.member) {
     is_used = judge_rotation(options, seen.rotation.gets, out);
@@ -404,17 +404,17 @@ std::vector<LbFinding> judge(const LbCheckOptions& options, const LbObservation&
   return out;
 }
 
-std::string render(const std::vector<LbFinding>& findings) {
+std::string render(const std::vector<LbDiagnostic>& diagnostics) {
   std::string out;
-  for (const LbFinding& f : findings)
+  for (const LbDiagnostic& f : diagnostics)
     out += fmt::format("{:<8} {}\n", grade_name(f.grade), printable(f.text));
   return out;
 }
 
-std::string lb_check_json(const LbObservation& seen, const std::vector<LbFinding>& findings) {
+std::string lb_check_json(const LbObservation& seen, const std::vector<LbDiagnostic>& diagnostics) {
   using Json = nlohmann::ordered_json;
   Json out{{"findings", Json::array()}, {"servers", Json::array()}, {"probes", Json::array()}};
-  for (const LbFinding& f : findings)
+  for (const LbDiagnostic& f : diagnostics)
     out["findings"].push_back({{"grade", grade_name(f.grade)}, {"text", f.text}});
   for (const LbCheckServer& s : seen.servers)
     out["servers"].push_back({{"url", s.url}, {"name", s.name}, {"ready", s.ready}});

@@ -95,7 +95,7 @@ struct LbObservation {
   std::optional<bool> misses_reach_node;  // nullopt: no member, or its metrics cannot be read
 };
 
-struct LbFinding {
+struct LbDiagnostic {
   enum class Grade : std::uint8_t { good, unknown, bad };
   Grade grade;
   std::string text;  // one line
@@ -114,10 +114,10 @@ bool reaches_member(const LbCheckOptions& options, const LbTurns& turns);
 // Whether the balancer uses a ready server other than the member's. Needs options.member.
 bool has_stand_in(const LbCheckOptions& options, const LbTurns& turns);
 
-// Turns an observation into findings, without IO. The check has failed if any finding is bad.
-std::vector<LbFinding> judge(const LbCheckOptions& options, const LbObservation& seen);
-std::string render(const std::vector<LbFinding>& findings);
-std::string lb_check_json(const LbObservation& seen, const std::vector<LbFinding>& findings);
+// Turns an observation into diagnostics, without IO. The check has failed if any diagnostic is bad.
+std::vector<LbDiagnostic> judge(const LbCheckOptions& options, const LbObservation& seen);
+std::string render(const std::vector<LbDiagnostic>& diagnostics);
+std::string lb_check_json(const LbObservation& seen, const std::vector<LbDiagnostic>& diagnostics);
 
 // Sends the requests. Removes the probes and resumes the member, also after is_interrupted().
 // Error::invalid: a malformed URL or header. Error::io: the balancer does not answer, the member's

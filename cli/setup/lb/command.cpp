@@ -79,10 +79,10 @@ int check_lb(const Context& context, const CheckLb& check) {
   catch_interrupts();
   const auto seen = observe(options);
   if (!seen) return failed(seen.error());
-  const auto findings = judge(options, *seen);
-  print(context.json ? lb_check_json(*seen, findings) + "\n" : render(findings));
+  const auto diagnostics = judge(options, *seen);
+  print(context.json ? lb_check_json(*seen, diagnostics) + "\n" : render(diagnostics));
   const bool bad = std::ranges::any_of(
-      findings, [](const LbFinding& f) { return f.grade == LbFinding::Grade::bad; });
+      diagnostics, [](const LbDiagnostic& f) { return f.grade == LbDiagnostic::Grade::bad; });
   return bad ? kFailed : kDone;
 }
 

@@ -76,7 +76,7 @@ std::string answer_text(const std::string& home, const Request& request, Render 
 
 }  // namespace
 
-std::string bug_report(const std::string& home, const Findings& findings) {
+std::string bug_report(const std::string& home, const Diagnostics& diagnostics) {
   std::string text =
       "This report holds no keys, tokens or contents of files. It does name servers, addresses,\n"
       "users and some files: read it before you send it.\n";
@@ -86,7 +86,7 @@ std::string bug_report(const std::string& home, const Findings& findings) {
   ConfigRequest settings;
   settings.action = ConfigRequest::Action::list;
   add("System", system_text());
-  add("Checks", render(findings));
+  add("Checks", render(diagnostics));
   add("Status", answer_text(home, StatusRequest{}, render_status, /*verbose=*/true));
   add("Members", answer_text(home, MembersRequest{}, render_members));
   add("Settings", answer_text(home, settings, render_config, settings.action));

@@ -1,7 +1,7 @@
 #pragma once
 #include <optional>
 
-#include "cli/status/doctor/finding.h"
+#include "cli/status/doctor/diagnostic.h"
 #include "protocol/control/control.h"
 #include "protocol/error.h"
 
@@ -10,27 +10,27 @@
 namespace syncline {
 
 // These four judge what the node says, without IO.
-Findings check_node(const StatusReply& status);
-Findings check_links(const StatusReply& status, const MembersReply& members);
-Findings check_copies(const StatusReply& status);
-Findings check_clocks(const StatusReply& status);
+Diagnostics check_node(const StatusReply& status);
+Diagnostics check_links(const StatusReply& status, const MembersReply& members);
+Diagnostics check_copies(const StatusReply& status);
+Diagnostics check_clocks(const StatusReply& status);
 
 // Judges the free bytes and inodes of the disk that holds the directory.
-Findings check_free_space(const std::string& directory);
+Diagnostics check_free_space(const std::string& directory);
 
 // Has synclined try what the folder's disk can do, in a directory that it removes again. Returns a
-// finding for each experiment, or an error if it cannot work there.
-Result<Findings> try_disk(const std::string& folder);
+// diagnostic for each experiment, or an error if it cannot work there.
+Result<Diagnostics> try_disk(const std::string& folder);
 
 // Compares the number of synced directories with the limit of inotify. Empty on Windows.
-Findings check_watches(const StatusReply& status);
+Diagnostics check_watches(const StatusReply& status);
 
 // Asks the system whether the site may write to the folder and the directories in it. If `user` is
 // empty, takes the user of the web server's workers, or else the folder's owner.
-Finding check_site_user(const std::string& folder, const std::string& user);
+Diagnostic check_site_user(const std::string& folder, const std::string& user);
 
 // Checks the optional lines of `syncline lb` in the configuration of the web servers and of PHP.
 // A server without any is healthy. `port` is the node's HTTP port, if that is known.
-Finding check_web_server(std::optional<std::uint16_t> port);
+Diagnostic check_web_server(std::optional<std::uint16_t> port);
 
 }  // namespace syncline

@@ -15,8 +15,8 @@ constexpr std::size_t kProblemsShown = 10;
 constexpr std::uint64_t kClockNoiseMs = 3000;  // a busy node reads a report that late
 constexpr const char* kLookItUp = "look these words up in it-says.md in the manual";
 
-Finding state_finding(const StatusReply& s) {
-  using enum Finding::Grade;
+Diagnostic state_diagnostic(const StatusReply& s) {
+  using enum Diagnostic::Grade;
   const std::string text = s.node + " is " + state_text(state_name(s.state), s.reason);
   switch (s.state) {
     case NodeState::ready:
@@ -36,9 +36,9 @@ Finding state_finding(const StatusReply& s) {
   return {bad, "service", text, {kLookItUp}};
 }
 
-Finding problem_finding(const ProblemStatus& p) {
+Diagnostic problem_diagnostic(const ProblemStatus& p) {
   const ProblemTraits& traits = traits_of(p.kind);
-  return {traits.severity == Severity::bad ? Finding::Grade::bad : Finding::Grade::note,
+  return {traits.severity == Severity::bad ? Diagnostic::Grade::bad : Diagnostic::Grade::note,
           "problem",
           p.path.empty() ? p.problem : p.path + ": " + p.problem,
           {std::string(traits.advice)}};
@@ -58,8 +58,9 @@ std::string word_for(const PeerStatus& peer, const MembersReply& all) {
   return is_shared ? to_hex(peer.id).substr(0, 8) : shell_word(peer.name);
 }
 
-Finding link_finding(const PeerStatus& peer, const std::string& word, std::uint16_t own_port) {
-  using enum Finding::Grade;
+Diagnostic link_diagnostic(const PeerStatus& peer, const std::string& word,
+                           std::uint16_t own_port) {
+  using enum Diagnostic::Grade;
   const std::string where = fmt::format("{} at {}", peer.name, peer.address);
   if (peer.linked) return {ok, "UDP", where + " answers in " + human_rtt(peer.rtt_us)};
   return {bad,
@@ -72,8 +73,8 @@ Finding link_finding(const PeerStatus& peer, const std::string& word, std::uint1
 }
 
 // A server with a key is meant to find others, and so is one that knows of others.
-Finding lonely_finding(const MembersReply& all, std::uint16_t own_port) {
-  using enum Finding::Grade;
+Diagnostic lonely_diagnostic(const MembersReply& all, std::uint16_t own_port) {
+  using enum Diagnostic::Grade;
   const auto expects_others = [](const MemberStatus& m) {
     return m.self ? m.admitted_by.starts_with("key ") : m.state != "left" && m.state != "evicted";
   };
@@ -88,11 +89,11 @@ Finding lonely_finding(const MembersReply& all, std::uint16_t own_port) {
 
 }  // namespace
 
-Findings check_node(const StatusReply& s) {
-  using enum Finding::Grade;
-  Findings found{state_finding(s)};
+Diagnostics check_node(const StatusReply& s) {
+  using enum Diagnostic::Grade;
+  Diagnostics found{state_diagnostic(s)};
   const std::size_t shown = std::min(s.problems.size(), kProblemsShown);
-  for (std::size_t i = 0; i < shown; ++i) found.push_back(problem_finding(s.problems[i]));
+  for (std::size_t i = 0; i < shown; ++i) found.push_back(problem_diagnostic(s.problems[i]));
   if (shown > 0) found.back().cures.emplace_back(kLookItUp);
   if (s.totals.problems > shown) {
     found.push_back(
@@ -105,18 +106,18 @@ Findings check_node(const StatusReply& s) {
   return found;
 }
 
-Findings check_links(const StatusReply& s, const MembersReply& members) {
+Diagnostics check_links(const StatusReply& s, const MembersReply& members) {
   const std::uint16_t own_port = parse_address(s.listen).value_or(Address{}).port;
-  if (s.peers.empty()) return {lonely_finding(members, own_port)};
-  Findings found;
+  if (s.peers.empty()) return {lonely_diagnostic(members, own_port)};
+  Diagnostics found;
   for (const PeerStatus& peer : s.peers)
-    found.push_back(link_finding(peer, word_for(peer, members), own_port));
+    found.push_back(link_diagnostic(peer, word_for(peer, members), own_port));
   return found;
 }
 
-Findings check_copies(const StatusReply& s) {
-  using enum Finding::Grade;
-  Findings found;
+Diagnostics check_copies(const StatusReply& s) {
+  using enum Diagnostic::Grade;
+  Diagnostics found;
   const auto is_scanning = [](const FolderStatus& f) { return f.state == FolderState::scanning; };
   if (s.state == NodeState::starting && s.fully_synced_copies == 0 &&
       std::ranges::none_of(s.folders, is_scanning)) {
@@ -135,9 +136,9 @@ Findings check_copies(const StatusReply& s) {
   return found;
 }
 
-Findings check_clocks(const StatusReply& s) {
-  using enum Finding::Grade;
-  Findings found;
+Diagnostics check_clocks(const StatusReply& s) {
+  using enum Diagnostic::Grade;
+  Diagnostics found;
   std::vector<std::string> agreeing;
   for (const PeerStatus& peer : s.peers) {
     if (peer.now.ms == 0) continue;

@@ -13,21 +13,22 @@ namespace {
 constexpr std::uint64_t kPlentyOfBytes = 1 << 30, kPlentyOfInodes = 100'000;
 
 // A small share of a large disk is no emergency.
-Finding::Grade grade_of_free_space(std::uint64_t free, std::uint64_t total, std::uint64_t plenty) {
-  if (total == 0) return Finding::Grade::ok;  // unknown
-  if (free <= total / 50 && free < plenty) return Finding::Grade::bad;
-  return free < total / 10 ? Finding::Grade::note : Finding::Grade::ok;
+Diagnostic::Grade grade_of_free_space(std::uint64_t free, std::uint64_t total,
+                                      std::uint64_t plenty) {
+  if (total == 0) return Diagnostic::Grade::ok;  // unknown
+  if (free <= total / 50 && free < plenty) return Diagnostic::Grade::bad;
+  return free < total / 10 ? Diagnostic::Grade::note : Diagnostic::Grade::ok;
 }
 
-Finding::Grade grade_named(const std::string& name) {
-  using enum Finding::Grade;
+Diagnostic::Grade grade_named(const std::string& name) {
+  using enum Diagnostic::Grade;
   return name == "ok" ? ok : name == "note" ? note : bad;
 }
 
 }  // namespace
 
-Findings check_free_space(const std::string& directory) {
-  using enum Finding::Grade;
+Diagnostics check_free_space(const std::string& directory) {
+  using enum Diagnostic::Grade;
   uv_fs_t request;
   const int error = uv_fs_statfs(nullptr, &request, directory.c_str(), nullptr);
   const uv_statfs_t disk = error == 0 ? *static_cast<uv_statfs_t*>(request.ptr) : uv_statfs_t{};
@@ -36,7 +37,7 @@ Findings check_free_space(const std::string& directory) {
     return {{bad, "disk space", directory + ": " + uv_strerror(error), {"mount its disk"}}};
 
   const std::uint64_t free = disk.f_bavail * disk.f_bsize, total = disk.f_blocks * disk.f_bsize;
-  Findings found{
+  Diagnostics found{
       {grade_of_free_space(free, total, kPlentyOfBytes), "disk space",
        fmt::format("{}: {} of {} free", directory, human_size(free), human_size(total))}};
   if (disk.f_files > 0) {  // btrfs and NTFS have no fixed number
@@ -44,27 +45,27 @@ Findings check_free_space(const std::string& directory) {
                      fmt::format("{}: {} of {} free", directory, human_count(disk.f_ffree),
                                  human_count(disk.f_files))});
   }
-  for (Finding& finding : found) {
-    if (finding.grade == ok) continue;
-    finding.cures = {"enlarge the disk, or free space outside the synced folders",
-                     "to see what the history takes: syncline status"};
+  for (Diagnostic& diagnostic : found) {
+    if (diagnostic.grade == ok) continue;
+    diagnostic.cures = {"enlarge the disk, or free space outside the synced folders",
+                        "to see what the history takes: syncline status"};
   }
   return found;
 }
 
-Result<Findings> try_disk(const std::string& folder) {
+Result<Diagnostics> try_disk(const std::string& folder) {
   const auto tried = run_process({synclined_program(), "try-disk", "--", folder});
   if (!tried) return tl::unexpected(tried.error());
   const auto list = nlohmann::json::parse(tried->output, nullptr, /*allow_exceptions=*/false);
   if (tried->status != 0 || !list.is_array())
     return fail(Error::Code::io, "cannot try the disk of " + folder + ": " + tried->output);
-  Findings found;
+  Diagnostics found;
   for (const auto& item : list) {
-    Finding& finding =
-        found.emplace_back(Finding{grade_named(item.value("grade", "")), item.value("question", ""),
-                                   item.value("answer", "")});
-    if (finding.grade == Finding::Grade::bad)
-      finding.cures = {"move the folder to a local disk with ext4, XFS or NTFS"};
+    Diagnostic& diagnostic =
+        found.emplace_back(Diagnostic{grade_named(item.value("grade", "")),
+                                      item.value("question", ""), item.value("answer", "")});
+    if (diagnostic.grade == Diagnostic::Grade::bad)
+      diagnostic.cures = {"move the folder to a local disk with ext4, XFS or NTFS"};
   }
   return found;
 }

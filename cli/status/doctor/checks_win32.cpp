@@ -2,17 +2,17 @@
 
 namespace syncline {
 
-Findings check_watches(const StatusReply&) { return {}; }
+Diagnostics check_watches(const StatusReply&) { return {}; }
 
-Finding check_site_user(const std::string& folder, const std::string&) {
-  return {Finding::Grade::note,
+Diagnostic check_site_user(const std::string& folder, const std::string&) {
+  return {Diagnostic::Grade::note,
           "site's user",
           "not examined on Windows",
           {"the application pool needs (M) in: icacls \"" + folder + '"'}};
 }
 
-Finding check_web_server(std::optional<std::uint16_t>) {
-  return {Finding::Grade::note,
+Diagnostic check_web_server(std::optional<std::uint16_t>) {
+  return {Diagnostic::Grade::note,
           "web server",
           "not examined on Windows",
           {"syncline lb check http://BALANCER/uploads/"}};

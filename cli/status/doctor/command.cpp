@@ -12,11 +12,12 @@ namespace {
 // A report is written on bad days, so its exit status says only that it was written.
 int run_doctor(const Context& context, RunDoctor doctor) {
   if (!doctor.folder.empty()) doctor.folder = absolute_path(doctor.folder);
-  const auto findings = examine(context.home, doctor);
-  if (!findings) return failed(findings.error());
-  if (doctor.report) return print(bug_report(context.home, *findings)) ? kDone : kFailed;
-  print(context.json ? findings_json(*findings) : render(*findings));
-  if (std::ranges::count(*findings, Finding::Grade::bad, &Finding::grade) == 0) return kDone;
+  const auto diagnostics = examine(context.home, doctor);
+  if (!diagnostics) return failed(diagnostics.error());
+  if (doctor.report) return print(bug_report(context.home, *diagnostics)) ? kDone : kFailed;
+  print(context.json ? diagnostics_json(*diagnostics) : render(*diagnostics));
+  if (std::ranges::count(*diagnostics, Diagnostic::Grade::bad, &Diagnostic::grade) == 0)
+    return kDone;
   return failed({Error::Code::refused, "something does not work; see the lines marked bad"});
 }
 

@@ -13,32 +13,32 @@
 namespace syncline {
 namespace {
 
-void append(Findings& all, const Findings& more) {
+void append(Diagnostics& all, const Diagnostics& more) {
   all.insert(all.end(), more.begin(), more.end());
 }
 
-Findings check_rsync(const std::string& folder) {
-  Findings found;
+Diagnostics check_rsync(const std::string& folder) {
+  Diagnostics found;
   for (const std::string& job : find_rsync_jobs(folder))
-    found.push_back({Finding::Grade::note, "rsync", job});
-  if (found.empty()) return {{Finding::Grade::ok, "rsync", "no job names " + folder}};
+    found.push_back({Diagnostic::Grade::note, "rsync", job});
+  if (found.empty()) return {{Diagnostic::Grade::ok, "rsync", "no job names " + folder}};
   found.back().cures = {
       "unless that is a backup, comment it out or stop it: it can delete new uploads everywhere"};
   return found;
 }
 
 // On a running server only the experiments with a remark get a line of their own.
-Findings check_disk_briefly(const std::string& folder, bool lists_all) {
-  using enum Finding::Grade;
+Diagnostics check_disk_briefly(const std::string& folder, bool lists_all) {
+  using enum Diagnostic::Grade;
   auto tried = try_disk(folder);
   if (!tried) return {{bad, "disk", tried.error().message, {"as root: syncline doctor"}}};
-  if (!lists_all) std::erase_if(*tried, [](const Finding& f) { return f.grade == ok; });
-  for (Finding& finding : *tried) finding.text = folder + ": " + finding.text;
+  if (!lists_all) std::erase_if(*tried, [](const Diagnostic& f) { return f.grade == ok; });
+  for (Diagnostic& diagnostic : *tried) diagnostic.text = folder + ": " + diagnostic.text;
   if (tried->empty()) tried->push_back({ok, "disk", folder + " can do all that Syncline needs"});
   return *tried;
 }
 
-Result<Findings> examine_directory(const RunDoctor& options) {
+Result<Diagnostics> examine_directory(const RunDoctor& options) {
   auto found = try_disk(options.folder);
   if (!found) return found;
   append(*found, check_free_space(options.folder));
@@ -48,8 +48,8 @@ Result<Findings> examine_directory(const RunDoctor& options) {
 }
 
 // synclined reads the folders from the home, or says on standard error what is wrong with it.
-Findings examine_stopped(const std::string& home, const RunDoctor& options, const Error& why) {
-  Findings found{{Finding::Grade::bad, "service", why.message}};
+Diagnostics examine_stopped(const std::string& home, const RunDoctor& options, const Error& why) {
+  Diagnostics found{{Diagnostic::Grade::bad, "service", why.message}};
   append(found, check_free_space(home));
   const auto needs = run_process({synclined_program(), "needs", "--home=" + home});
   std::istringstream fields(needs ? needs->output : "");
@@ -65,14 +65,14 @@ Findings examine_stopped(const std::string& home, const RunDoctor& options, cons
 }
 
 // Release 1.2 accepted `config set disposable true` without --folder, and that value still counts.
-Findings check_disposable(const std::string& home) {
+Diagnostics check_disposable(const std::string& home) {
   const ConfigRequest request{.action = ConfigRequest::Action::get, .key = "disposable"};
   const ConfigReply reply = ask(home, request).value_or(ConfigReply{});
-  Findings found;
+  Diagnostics found;
   for (const SettingEntry& setting : reply.settings) {
     if (setting.value != "true" || setting.source != SettingEntry::Source::cluster) continue;
     found.push_back(
-        {Finding::Grade::bad,
+        {Diagnostic::Grade::bad,
          "settings",
          "`disposable` is set for all folders, so " + setting.folder +
              " keeps no conflicts and has no guard against mass deletion",
@@ -89,16 +89,17 @@ bool is_former_member(const MembersReply& all) {
   });
 }
 
-Findings examine_running(const std::string& home, const RunDoctor& options, const StatusReply& s) {
+Diagnostics examine_running(const std::string& home, const RunDoctor& options,
+                            const StatusReply& s) {
   const MembersReply members = ask(home, MembersRequest{}).value_or(MembersReply{});
   if (is_former_member(members)) {
-    return {{Finding::Grade::bad,
+    return {{Diagnostic::Grade::bad,
              "service",
              s.reason,
              {s.archive ? "to get the files back, see archive.md in the manual; keep its home"
                         : "to let it join again, see servers.md in the manual"}}};
   }
-  Findings found = check_node(s);
+  Diagnostics found = check_node(s);
   append(found, check_links(s, members));
   for (const auto check : {check_copies, check_clocks, check_watches}) append(found, check(s));
   append(found, check_disposable(home));
@@ -120,7 +121,7 @@ Findings examine_running(const std::string& home, const RunDoctor& options, cons
 
 }  // namespace
 
-Result<Findings> examine(const std::string& home, const RunDoctor& options) {
+Result<Diagnostics> examine(const std::string& home, const RunDoctor& options) {
   if (!options.folder.empty()) return examine_directory(options);
   const auto status = ask(home, StatusRequest{});
   if (status) return examine_running(home, options, *status);

@@ -1,7 +1,7 @@
 #pragma once
 #include <string>
 
-#include "cli/status/doctor/finding.h"
+#include "cli/status/doctor/diagnostic.h"
 #include "protocol/error.h"
 
 namespace syncline {
@@ -13,8 +13,8 @@ struct RunDoctor {
   bool report = false;
 };
 
-// Runs every check that applies. A node that does not answer is a finding. Fails if there is no
-// node to examine, or if `options.folder` cannot be tried. Blocks for about a second per folder.
-Result<Findings> examine(const std::string& home, const RunDoctor& options);
+// Runs every check that applies. A node that does not answer gives a diagnostic. Fails if there is
+// no node to examine, or if `options.folder` cannot be tried. Blocks for about a second per folder.
+Result<Diagnostics> examine(const std::string& home, const RunDoctor& options);
 
 }  // namespace syncline

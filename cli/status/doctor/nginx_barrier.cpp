@@ -121,14 +121,14 @@ struct NginxAccess {
   bool takes_any() const { return satisfy && satisfy->words.back() == "any"; }
 };
 
-Finding nginx_fault(Finding::Grade grade, const NginxDirective& at, std::string_view what,
-                    std::string cure) {
+Diagnostic nginx_fault(Diagnostic::Grade grade, const NginxDirective& at, std::string_view what,
+                       std::string cure) {
   return {grade, "web server", fmt::format("{}: {}", at.place, what), {std::move(cure)}};
 }
 
 // Compares what applies in a block with what applies around it.
-void check_nesting(const NginxAccess& outer, const NginxAccess& inner, Findings& found) {
-  using enum Finding::Grade;
+void check_nesting(const NginxAccess& outer, const NginxAccess& inner, Diagnostics& found) {
+  using enum Diagnostic::Grade;
   const std::string cure =
       "remove Syncline's include from that location, and let the application call the barrier; "
       "see barrier.md in the manual";
@@ -152,8 +152,8 @@ void check_nesting(const NginxAccess& outer, const NginxAccess& inner, Findings&
   }
 }
 
-void check_server(const NginxDirective& server, bool asks_barrier, Findings& found) {
-  using enum Finding::Grade;
+void check_server(const NginxDirective& server, bool asks_barrier, Diagnostics& found) {
+  using enum Diagnostic::Grade;
   const std::string cure =
       "make this the first line of the server block: include "
       "snippets/syncline-barrier-server.conf;";
@@ -181,7 +181,7 @@ void check_server(const NginxDirective& server, bool asks_barrier, Findings& fou
 }
 
 // Returns whether the block, or one inside it, asks the barrier.
-bool check_block(const NginxDirective& block, const NginxAccess& outer, Findings& found) {
+bool check_block(const NginxDirective& block, const NginxAccess& outer, Diagnostics& found) {
   NginxAccess inner = outer;
   if (const NginxDirective* own = block.find("auth_request")) inner.auth_request = own;
   if (const NginxDirective* own = block.find("satisfy")) inner.satisfy = own;
@@ -195,18 +195,19 @@ bool check_block(const NginxDirective& block, const NginxAccess& outer, Findings
 
 }  // namespace
 
-std::optional<Finding> check_nginx_barrier(const NginxFile& main, const NginxIncludes& includes) {
+std::optional<Diagnostic> check_nginx_barrier(const NginxFile& main,
+                                              const NginxIncludes& includes) {
   NginxDirective all{{"main"}, main.path};
   NginxReader reader{includes};
   reader.read_file(main, all, 0);
   if (!reader.is_complete)
-    return nginx_fault(Finding::Grade::note, all,
+    return nginx_fault(Diagnostic::Grade::note, all,
                        "too large or too deeply nested to check the locations around the barrier",
                        "check them by hand; see barrier.md in the manual");
-  Findings found;
+  Diagnostics found;
   check_block(all, {}, found);
   if (found.empty()) return std::nullopt;
-  const auto bad = std::ranges::find(found, Finding::Grade::bad, &Finding::grade);
+  const auto bad = std::ranges::find(found, Diagnostic::Grade::bad, &Diagnostic::grade);
   return bad == found.end() ? found.front() : *bad;
 }
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/status/doctor/finding.h"
+#include "cli/status/doctor/diagnostic.h"
 
 // Checks where a site has put the barrier's auth_request. nginx itself refuses a conflict within
 // one block, but lets a nested location override or inherit `auth_request` and `satisfy`.
@@ -19,8 +19,9 @@ struct NginxFile {
 using NginxIncludes =
     std::function<std::vector<NginxFile>(const std::string& pattern, const std::string& from)>;
 
-// Returns the worst fault, with its file and line, or nullopt if there is none. The finding never
-// quotes the configuration. Any text is accepted, and the work is bounded. Does no I/O itself.
-std::optional<Finding> check_nginx_barrier(const NginxFile& main, const NginxIncludes& includes);
+// Returns the worst fault, with its file and line, or nullopt if there is none. The diagnostic
+// never quotes the configuration. Any text is accepted, and the work is bounded. Does no I/O
+// itself.
+std::optional<Diagnostic> check_nginx_barrier(const NginxFile& main, const NginxIncludes& includes);
 
 }  // namespace syncline

@@ -111,8 +111,8 @@ std::set<uid_t> users_of_the_site() {
 }
 
 // The commands name no path inside the folder: the site could put a link in its place.
-Finding describe(const Obstacle& obstacle, const std::string& folder, const std::string& user) {
-  using enum Finding::Grade;
+Diagnostic describe(const Obstacle& obstacle, const std::string& folder, const std::string& user) {
+  using enum Diagnostic::Grade;
   if (obstacle.kind == Obstacle::Kind::none)
     return {ok, kSiteUser, fmt::format("{} can write to {}", user, folder)};
   if (obstacle.kind == Obstacle::Kind::above) {
@@ -129,14 +129,14 @@ Finding describe(const Obstacle& obstacle, const std::string& folder, const std:
                        shell_word(user), shell_word(folder))}};
 }
 
-Finding ask_for_the_user(std::string why) {
-  return {Finding::Grade::note,
+Diagnostic ask_for_the_user(std::string why) {
+  return {Diagnostic::Grade::note,
           kSiteUser,
           std::move(why),
           {"as root, name the user that the site runs as: syncline doctor --user NAME"}};
 }
 
-Finding check_user(const std::string& folder, uid_t uid) {
+Diagnostic check_user(const std::string& folder, uid_t uid) {
   const auto obstacle = find_obstacle(folder, uid);
   if (!obstacle) return ask_for_the_user("cannot try the rights of " + name_of_user(uid));
   return describe(*obstacle, folder, name_of_user(uid));
@@ -144,11 +144,11 @@ Finding check_user(const std::string& folder, uid_t uid) {
 
 }  // namespace
 
-Finding check_site_user(const std::string& path, const std::string& user) {
+Diagnostic check_site_user(const std::string& path, const std::string& user) {
   // The site may have put a link into the path. Whoever is told to type chown must see where.
   std::error_code error;
   const std::string folder = std::filesystem::canonical(path, error);
-  if (error) return {Finding::Grade::note, kSiteUser, path + ": " + error.message()};
+  if (error) return {Diagnostic::Grade::note, kSiteUser, path + ": " + error.message()};
   if (!user.empty()) {
     const passwd* known = ::getpwnam(user.c_str());
     return known ? check_user(folder, known->pw_uid) : ask_for_the_user("there is no user " + user);
@@ -163,8 +163,8 @@ Finding check_site_user(const std::string& path, const std::string& user) {
   // There are several sites, or an application server. Giving the folder to the wrong one is
   // harmful.
   for (const uid_t uid : users)
-    if (Finding finding = check_user(folder, uid); finding.grade != Finding::Grade::bad)
-      return finding;
+    if (Diagnostic diagnostic = check_user(folder, uid); diagnostic.grade != Diagnostic::Grade::bad)
+      return diagnostic;
   return ask_for_the_user(fmt::format("no worker of the web server can write to {}, which {} owns",
                                       folder, name_of_user(root.st_uid)));
 }

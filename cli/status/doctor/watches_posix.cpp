@@ -8,8 +8,8 @@
 
 namespace syncline {
 
-Findings check_watches(const StatusReply& s) {
-  using enum Finding::Grade;
+Diagnostics check_watches(const StatusReply& s) {
+  using enum Diagnostic::Grade;
   std::uint64_t limit = 0, of_namespace = 0, directories = 0;
   if (!(std::ifstream("/proc/sys/fs/inotify/max_user_watches") >> limit)) return {};
   std::string setting = "fs.inotify.max_user_watches";
@@ -21,20 +21,20 @@ Findings check_watches(const StatusReply& s) {
   // Other programs of the node's user take their watches from the same limit.
   const bool ran_out =
       std::ranges::count(s.problems, ProblemKind::watch_limit, &ProblemStatus::kind) > 0;
-  Finding finding{
+  Diagnostic diagnostic{
       ok, "inotify",
       fmt::format("{} of {} watches needed", human_count(directories), human_count(limit))};
-  if (directories > limit / 5 * 4) finding.grade = note;
+  if (directories > limit / 5 * 4) diagnostic.grade = note;
   if (directories > limit || ran_out) {
-    finding.grade = bad;
-    finding.text += "; none is left, so changes are noticed late";
+    diagnostic.grade = bad;
+    diagnostic.text += "; none is left, so changes are noticed late";
   }
-  if (finding.grade != ok) {
-    finding.cures = {fmt::format("echo {}={} >> {file} && sysctl -p {file}", setting,
-                                 2 * std::max(limit, directories),
-                                 fmt::arg("file", "/etc/sysctl.d/90-syncline-watches.conf"))};
+  if (diagnostic.grade != ok) {
+    diagnostic.cures = {fmt::format("echo {}={} >> {file} && sysctl -p {file}", setting,
+                                    2 * std::max(limit, directories),
+                                    fmt::arg("file", "/etc/sysctl.d/90-syncline-watches.conf"))};
   }
-  return {finding};
+  return {diagnostic};
 }
 
 }  // namespace syncline

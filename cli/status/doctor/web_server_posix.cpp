@@ -143,7 +143,7 @@ OurLines find_our_lines(const WebServer& server, const std::string& port) {
   return lines;
 }
 
-std::optional<Finding> check_locations(const WebServer& nginx) {
+std::optional<Diagnostic> check_locations(const WebServer& nginx) {
   const std::filesystem::path root = nginx.root;
   const auto read = [](const std::string& path) {
     struct stat about {};
@@ -169,29 +169,31 @@ bool runs_since_before(const WebServer& server, std::int64_t time_s) {
 }
 
 // Returns nullopt if this web server has no lines of ours.
-std::optional<Finding> check_lines(const WebServer& server, std::optional<std::uint16_t> port) {
-  using enum Finding::Grade;
+std::optional<Diagnostic> check_lines(const WebServer& server, std::optional<std::uint16_t> port) {
+  using enum Diagnostic::Grade;
   const std::string name = server.program, reload = "systemctl reload " + name;
   const OurLines lines = find_our_lines(server, std::to_string(port.value_or(0)));
   const auto misplaced = lines.have_auth_request ? check_locations(server) : std::nullopt;
   if (misplaced && misplaced->grade == bad) return misplaced;
   if (!lines.ask_the_node) return std::nullopt;
   if (port && lines.lack_the_port) {
-    return Finding{bad,
-                   kWebServer,
-                   fmt::format("the lines in {} do not name Syncline's port {}", name, *port),
-                   {kGenerateAgain, reload}};
+    return Diagnostic{bad,
+                      kWebServer,
+                      fmt::format("the lines in {} do not name Syncline's port {}", name, *port),
+                      {kGenerateAgain, reload}};
   }
   if (misplaced) return misplaced;
   if (runs_since_before(server, lines.changed_s))
-    return Finding{note, kWebServer, name + " was not reloaded since the lines changed", {reload}};
+    return Diagnostic{
+        note, kWebServer, name + " was not reloaded since the lines changed", {reload}};
   if (lines.are_from_1_2) {
-    return Finding{note,
-                   kWebServer,
-                   "nginx has the lines of an earlier release, which still work",
-                   {"to remove them or to replace them with fewer, see barrier.md in the manual"}};
+    return Diagnostic{
+        note,
+        kWebServer,
+        "nginx has the lines of an earlier release, which still work",
+        {"to remove them or to replace them with fewer, see barrier.md in the manual"}};
   }
-  return Finding{ok, kWebServer, name + " has Syncline's lines"};
+  return Diagnostic{ok, kWebServer, name + " has Syncline's lines"};
 }
 
 // Only looks where Debian and Red Hat keep the settings of PHP under a web server.
@@ -209,31 +211,32 @@ bool php_loads_our_hook() {
 }
 
 // Returns nullopt if PHP has no barrier.
-std::optional<Finding> check_php_hook(std::optional<std::uint16_t> port) {
-  using enum Finding::Grade;
+std::optional<Diagnostic> check_php_hook(std::optional<std::uint16_t> port) {
+  using enum Diagnostic::Grade;
   if (!php_loads_our_hook()) return std::nullopt;
   struct stat about {};
   const std::string hook = read_config(kPhpHook, about);
   if (!hook.empty() && (!port || has_number(hook, std::to_string(*port))))
-    return Finding{ok, kWebServer, "PHP has Syncline's barrier"};
-  return Finding{bad,
-                 kWebServer,
-                 fmt::format("PHP loads {}, which {}", kPhpHook,
-                             hook.empty() ? "is missing" : "does not name Syncline's port"),
-                 {kGenerateAgain}};
+    return Diagnostic{ok, kWebServer, "PHP has Syncline's barrier"};
+  return Diagnostic{bad,
+                    kWebServer,
+                    fmt::format("PHP loads {}, which {}", kPhpHook,
+                                hook.empty() ? "is missing" : "does not name Syncline's port"),
+                    {kGenerateAgain}};
 }
 
 }  // namespace
 
-Finding check_web_server(std::optional<std::uint16_t> port) {
-  Findings found;
+Diagnostic check_web_server(std::optional<std::uint16_t> port) {
+  Diagnostics found;
   if (const auto php = check_php_hook(port)) found.push_back(*php);
   for (const WebServer& server : kWebServers)
     if (const auto lines = check_lines(server, port)) found.push_back(*lines);
-  for (const Finding::Grade grade : {Finding::Grade::bad, Finding::Grade::note, Finding::Grade::ok})
-    if (const auto at = std::ranges::find(found, grade, &Finding::grade); at != found.end())
+  for (const Diagnostic::Grade grade :
+       {Diagnostic::Grade::bad, Diagnostic::Grade::note, Diagnostic::Grade::ok})
+    if (const auto at = std::ranges::find(found, grade, &Diagnostic::grade); at != found.end())
       return *at;
-  return {Finding::Grade::ok, kWebServer, "no lines of Syncline found; most sites need none"};
+  return {Diagnostic::Grade::ok, kWebServer, "no lines of Syncline found; most sites need none"};
 }
 
 }  // namespace syncline

@@ -219,10 +219,10 @@ void Scheduler::schedule_arrived() {
   }
 }
 
-void Scheduler::on(const std::string& path, const PathInspected& note) {
-  const bool awaited = awaiting_read_.erase(path) > 0 && !note.ignored;
+void Scheduler::on(const std::string& path, const PathInspected& event) {
+  const bool awaited = awaiting_read_.erase(path) > 0 && !event.ignored;
   // If nothing has changed, a task that has failed would fail again.
-  if (awaited || note.changed || !applier_.retries.contains(path)) begin_inspected(path);
+  if (awaited || event.changed || !applier_.retries.contains(path)) begin_inspected(path);
 }
 
 void Scheduler::begin_inspected(const std::string& path) {
@@ -233,17 +233,17 @@ void Scheduler::begin_inspected(const std::string& path) {
   }
 }
 
-void Scheduler::on(const std::string& path, const TaskEnded& note) {
+void Scheduler::on(const std::string& path, const TaskEnded& event) {
   const PathEntry& entry = folder_.peek(path);
-  if (entry.live && entry.live->dot != note.version) schedule(path);
+  if (entry.live && entry.live->dot != event.version) schedule(path);
   applier_.retries.rearm(path);
 }
 
 // Begins the new names first, which are made from the old files. Those go from the leaves up.
-void Scheduler::on(const std::string& path, const RenameEnded& note) {
+void Scheduler::on(const std::string& path, const RenameEnded& event) {
   schedule(path);
   const auto coming = folder_.index.below(folder_.id, path, "", kRenameSlice + 1);
-  const auto going = folder_.index.below(folder_.id, note.from, "", kRenameSlice + 1);
+  const auto going = folder_.index.below(folder_.id, event.from, "", kRenameSlice + 1);
   if (std::max(coming.size(), going.size()) > kRenameSlice) {
     // Parked payloads use the budget that the backlog needs.
     std::vector<std::string> parked;
@@ -253,7 +253,7 @@ void Scheduler::on(const std::string& path, const RenameEnded& note) {
   }
   for (const auto& entry : coming) schedule(entry.first);
   for (auto entry = going.rbegin(); entry != going.rend(); ++entry) schedule(entry->first);
-  schedule(note.from);
+  schedule(event.from);
 }
 
 void Scheduler::begin_awaited() {

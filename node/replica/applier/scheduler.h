@@ -39,9 +39,9 @@ class Scheduler {
   void on(const std::string& path, VersionArrived arrival);
   void schedule_arrived();
   void on_changed(const std::string& path);
-  void on(const std::string& path, const PathInspected& note);
-  void on(const std::string& path, const TaskEnded& note);
-  void on(const std::string& path, const RenameEnded& note);
+  void on(const std::string& path, const PathInspected& event);
+  void on(const std::string& path, const TaskEnded& event);
+  void on(const std::string& path, const RenameEnded& event);
 
   // Ends all waiting for reads: begins those paths, or leaves them to the backlog.
   void begin_awaited();

@@ -7,7 +7,7 @@
 
 #include "node/replica/api/events.h"
 #include "node/replica/api/options.h"
-#include "node/replica/base/notes.h"
+#include "node/replica/base/internal_events.h"
 #include "protocol/hidden_name.h"
 #include "protocol/messages.h"
 #include "protocol/packing.h"
@@ -62,14 +62,14 @@ class Env {
   }
   std::vector<Effect> take_effects() { return std::exchange(effects_, {}); }
 
-  void post(FolderId folder, std::string path, Note::Body body) {
-    notes_.push_back({folder, std::move(path), std::move(body)});
+  void post(FolderId folder, std::string path, InternalEvent::Body body) {
+    internal_events_.push_back({folder, std::move(path), std::move(body)});
   }
-  bool has_notes() const { return !notes_.empty(); }
-  Note take_note() {
-    Note note = std::move(notes_.front());
-    notes_.pop_front();
-    return note;
+  bool has_internal_events() const { return !internal_events_.empty(); }
+  InternalEvent take_internal_event() {
+    InternalEvent event = std::move(internal_events_.front());
+    internal_events_.pop_front();
+    return event;
   }
 
   // Keeps a part's own state across restarts. load() returns "" for an unknown name.
@@ -87,7 +87,7 @@ class Env {
  private:
   Index& store_;
   std::vector<Effect> effects_;
-  std::deque<Note> notes_;
+  std::deque<InternalEvent> internal_events_;
   JobId last_job_id_ = 0;
 };
 

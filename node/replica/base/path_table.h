@@ -74,7 +74,7 @@ class PathTable {
   struct Cursor;
   const PendingRead* next_read(Priority priority, Cursor& cursor) const;
   // Claims the path of a read that next_read() has returned. Returns false if the job has to wait
-  // for a TurnCame note.
+  // for a TurnCame event.
   [[nodiscard]] bool begin_read(const std::string& path, Priority priority);
   // Returns the read that has claimed the path, or null. ReadRequest::moved_from is empty unless
   // the index knows the old name, and not the new one. The old name is claimed, too.
@@ -89,7 +89,7 @@ class PathTable {
   // ---- Applies
 
   // Claims the path, and the old name of a rename. Returns false if the job has to wait; call again
-  // after the TurnCame note for `path`.
+  // after the TurnCame event for `path`.
   [[nodiscard]] bool begin_apply(const std::string& path, const std::string& moved_from,
                                  bool keeps_directory);
   // Ends the claim of begin_apply(), if there is one.

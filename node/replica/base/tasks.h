@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "node/replica/base/entries.h"
-#include "node/replica/base/notes.h"
+#include "node/replica/base/internal_events.h"
 #include "node/replica/base/priority_of.h"
 
 namespace syncline::core {

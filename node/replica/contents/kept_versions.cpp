@@ -29,18 +29,18 @@ void KeptVersions::start_job(const Record& loser, Priority priority, Jobs::Work 
                               handler);
 }
 
-void KeptVersions::on(const ConflictChanged& note) {
-  const Record& loser = note.conflict.loser;
+void KeptVersions::on(const ConflictChanged& event) {
+  const Record& loser = event.conflict.loser;
   if (loser.content.kind != Kind::file || loser.content.size == 0) return;
-  if (note.conflict.resolved) return release(loser);
-  if (note.opened_by_peer) fetcher_.forget_denials(loser.content.hash);  // it may have the bytes
+  if (event.conflict.resolved) return release(loser);
+  if (event.opened_by_peer) fetcher_.forget_denials(loser.content.hash);  // it may have the bytes
   queue_.push_back(loser);
 }
 
-void KeptVersions::on(const LoserArrived& note) {
-  const Content& content = note.content;
+void KeptVersions::on(const LoserArrived& event) {
+  const Content& content = event.content;
   folder_.jobs.start_detached(content_strand(content.hash), Priority::ordinary,
-                              StageBytesJob{content.hash, content.size, note.bytes, true});
+                              StageBytesJob{content.hash, content.size, event.bytes, true});
 }
 
 void KeptVersions::recheck(const std::optional<Hash128>& content) {

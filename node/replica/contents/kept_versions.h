@@ -32,8 +32,8 @@ class KeptVersions {
   // Drops the content in a while, unless it is needed by then.
   void drop_later(const Hash128& hash);
 
-  void on(const ConflictChanged& note);
-  void on(const LoserArrived& note);
+  void on(const ConflictChanged& event);
+  void on(const LoserArrived& event);
   // Checks that the bytes of the open conflicts are there: all, or those with one content.
   void recheck(const std::optional<Hash128>& content = std::nullopt);
   // Asks at once for the bytes that only an absent member had.

@@ -9,16 +9,16 @@ constexpr std::size_t kMaxOpenQueries = 256;
 constexpr std::size_t kMaxTiedRows = 8;
 constexpr std::size_t kPageBytes = 128 << 10;
 
-void FolderHistory::deliver(const Note& note) {
+void FolderHistory::deliver(const InternalEvent& event) {
   if (store.policy == kNoHistory) return;
-  if (const auto* replaced = std::get_if<VersionReplaced>(&note.body)) {
+  if (const auto* replaced = std::get_if<VersionReplaced>(&event.body)) {
     on_replaced(*replaced);
     close_conflicts(*replaced);
   }
-  if (const auto* changed = std::get_if<ConflictChanged>(&note.body))
+  if (const auto* changed = std::get_if<ConflictChanged>(&event.body))
     on_conflict(changed->conflict);
-  const auto* arrived = std::get_if<VersionArrived>(&note.body);
-  if (arrived && arrived->kind == Kind::file) guard.on_announced(note.path);
+  const auto* arrived = std::get_if<VersionArrived>(&event.body);
+  if (arrived && arrived->kind == Kind::file) guard.on_announced(event.path);
 }
 
 HistoryRow FolderHistory::row_of(const Record& version, const Record& successor) const {
@@ -65,8 +65,8 @@ static bool is_overruled_copy(const Record& directory, const Record& successor) 
          successor.content.kind == Kind::directory && !successor.context.covers(directory.dot);
 }
 
-void FolderHistory::on_replaced(const VersionReplaced& note) {
-  const auto& [version, successor] = *note.versions;
+void FolderHistory::on_replaced(const VersionReplaced& event) {
+  const auto& [version, successor] = *event.versions;
   const bool was_directory = version && version->content.kind == Kind::directory;
   if (was_directory && version->content == successor.content) return;
   if (was_directory && is_overruled_copy(*version, successor)) return;
@@ -78,7 +78,7 @@ void FolderHistory::on_replaced(const VersionReplaced& note) {
     row.until_ms = std::max(row.until_ms, dates.date_of(successor));
     row.is_protected = !store.ages.is_recent(*version);
     row.is_overruled = successor.cause == Cause::restore;
-    guard.on_replaced(row, successor, note.folder_bytes);
+    guard.on_replaced(row, successor, event.folder_bytes);
     // A hostile member could date its change back to before a purge.
     if (folder.env.options.archive && purges.covers(row))
       row.until_ms = std::max(row.until_ms, store.clock.stamp_ms());
@@ -106,8 +106,8 @@ void FolderHistory::on_replaced(const VersionReplaced& note) {
 // Whoever deletes a file has no more use for its rivals, so they go into the history with it.
 // Otherwise the conflicts of a page cache would pile up for ever. Only the deleting node decides,
 // because it alone has seen the new name by now if the file was only renamed.
-void FolderHistory::close_conflicts(const VersionReplaced& note) {
-  const auto& [deleted, tombstone] = *note.versions;
+void FolderHistory::close_conflicts(const VersionReplaced& event) {
+  const auto& [deleted, tombstone] = *event.versions;
   if (folder.counts().open_conflicts == 0 || store.policy.days == 0 || !deleted ||
       deleted->content.kind == Kind::deleted || tombstone.content.kind != Kind::deleted ||
       tombstone.cause != Cause::edit || tombstone.dot.actor != folder.env.options.actor ||

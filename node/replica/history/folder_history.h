@@ -29,16 +29,16 @@ class FolderHistory {
   OfferSender sender;
   OfferReceiver receiver;
 
-  // Takes a note of this folder, before the tree does.
-  void deliver(const Note& note);
+  // Takes an internal event of this folder, before the tree does.
+  void deliver(const InternalEvent& event);
   // Reads one page and asks the disk for its bytes. Calls `done` now or in a later step. Drops the
   // query if too many are open.
   void answer(const HistoryQuery& query, std::function<void(HistoryPage)> done);
   HistorySummary summary() const;
 
  private:
-  void on_replaced(const VersionReplaced& note);
-  void close_conflicts(const VersionReplaced& note);
+  void on_replaced(const VersionReplaced& event);
+  void close_conflicts(const VersionReplaced& event);
   void note_if_backdated(const Record& live);
   void on_conflict(const Conflict& conflict);
   HistoryRow row_of(const Record& version, const Record& successor) const;

@@ -104,12 +104,12 @@ HistoryView* Histories::view(std::uint64_t run) {
   return runs_.contains(run) ? &runs_.at(run).view() : nullptr;
 }
 
-void Histories::deliver(const Note& note) {
-  if (FolderHistory* history = find(note.folder)) return history->deliver(note);
-  if (note.folder != kClusterFolder) return;
+void Histories::deliver(const InternalEvent& event) {
+  if (FolderHistory* history = find(event.folder)) return history->deliver(event);
+  if (event.folder != kClusterFolder) return;
   for (auto& [id, history] : folders_) {
-    history.purges.on_value(note.path);
-    history.book.on_value(note.path);
+    history.purges.on_value(event.path);
+    history.book.on_value(event.path);
   }
 }
 

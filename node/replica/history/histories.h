@@ -20,7 +20,7 @@ class Histories {
   Result<std::uint64_t> start(HistoryOrder order);
   HistoryView* view(std::uint64_t run);
 
-  void deliver(const Note& note);
+  void deliver(const InternalEvent& event);
   void on_query(const NodeId& asker, const HistoryQuery& query);
   void on_offer(const NodeId& peer, HistoryOffer offer);
   void on_link_up(const NodeId& peer);

@@ -19,7 +19,7 @@ class Restorer {
         pacer_(pacer) {}
 
   // Brings the version's path back to it. Call in preorder, and finish() at the end. Call
-  // OwnLog::sign_deferred() before the notes are delivered.
+  // OwnLog::sign_deferred() before the internal events are delivered.
   void restore(FoundVersion version);
   void finish();
   // Adds what the versions so far take at most on a member's disk, and reports the sum.

@@ -89,7 +89,9 @@ class FolderScope {
     return std::nullopt;
   }
 
-  void post(const std::string& path, Note::Body note) { env.post(id, path, std::move(note)); }
+  void post(const std::string& path, InternalEvent::Body event) {
+    env.post(id, path, std::move(event));
+  }
   // Has a subtree scanned. No flush waits for that.
   void scan(const std::string& path) {
     env.emit(ScanSubtree{.folder = id, .path = path, .is_awaited = path.empty()});

@@ -15,7 +15,7 @@ namespace syncline::core {
 inline constexpr std::size_t kMaxContextActors = 128;
 
 // The versions and conflicts of all folders, also of folders that this node does not have. The only
-// writer of the index's entries. Calls no other part; posts notes.
+// writer of the index's entries. Calls no other part; posts internal events.
 class Ledger {
  public:
   Ledger(Env& env, Index& index);

@@ -13,7 +13,8 @@ class Transitions {
   Transitions(Env& env, Index& index, FolderId folder, const Policy& policy)
       : env_(env), index_(index), folder_(folder), policy_(policy) {}
 
-  // ---- What a read or a failed apply has found. These post no note: the caller is at work there.
+  // ---- What a read or a failed apply has found. These post no internal event: the caller is at
+  // work there.
 
   // Nothing is at the path, and that is nobody's deletion.
   PathEntry vacate(const std::string& path);

@@ -16,55 +16,55 @@ std::vector<Content> CrashRecovery::targets_of(const std::string& path) const {
   return targets;
 }
 
-bool CrashRecovery::explain(Finding& finding) {
-  const auto [first, last] = open_.applies.equal_range(finding.path());
-  if (first == last || !finding.is_conclusive()) return false;
+bool CrashRecovery::explain(PathObservation& observation) {
+  const auto [first, last] = open_.applies.equal_range(observation.path());
+  if (first == last || !observation.is_conclusive()) return false;
   std::vector<Record> targets;
   for (auto it = first; it != last; ++it) targets.push_back(it->second.target);
-  forget(finding.path());
-  if (finding.seen.state == Seen::unchanged) return false;
+  forget(observation.path());
+  if (observation.seen.state == Seen::unchanged) return false;
   for (const Record& target : targets) {
-    if (finding.is_absent() ? target.content.kind == Kind::deleted
-                            : same_but_for_mtime(target.content, finding.content()))
-      return adopt(finding, target);
+    if (observation.is_absent() ? target.content.kind == Kind::deleted
+                                : same_but_for_mtime(target.content, observation.content()))
+      return adopt(observation, target);
     // A new directory appears with all rights for its owner, and gets a narrower mode afterwards.
     Content unfinished = target.content;
     unfinished.mode |= 0700;
-    if (finding.is_directory() && disk_kind(finding.entry) != Kind::directory &&
-        same_but_for_mtime(unfinished, finding.content()))
-      return adopt(finding, target);
+    if (observation.is_directory() && disk_kind(observation.entry) != Kind::directory &&
+        same_but_for_mtime(unfinished, observation.content()))
+      return adopt(observation, target);
   }
   for (const Record& target : targets) {
     // The apply was done, and an application has changed the attributes since.
     if (RULE(crashed_apply_needs_its_data,
-             !same_data(target.content, finding.content()) ||
-                 same_data(disk_state(finding.entry).content, finding.content())))
+             !same_data(target.content, observation.content()) ||
+                 same_data(disk_state(observation.entry).content, observation.content())))
       continue;
-    finding.entry = folder_.paths.show_version(
-        finding.path(), {target.content, finding.seen.disk.fingerprint}, target);
+    observation.entry = folder_.paths.show_version(
+        observation.path(), {target.content, observation.seen.disk.fingerprint}, target);
     return false;
   }
   // The apply ran in the tree that a restore has replaced. Nobody has written this file over it.
-  if (RULE(restored_file_follows_no_apply, !finding.entry.disk && folder_.was_never_scanned()))
+  if (RULE(restored_file_follows_no_apply, !observation.entry.disk && folder_.was_never_scanned()))
     return false;
   for (const Record& target : targets)
-    finding.interrupted = std::max(finding.interrupted.value_or(Hlc{}), target.hlc);
+    observation.interrupted = std::max(observation.interrupted.value_or(Hlc{}), target.hlc);
   return false;
 }
 
 // The disk shows `target`, perhaps with another mtime. Returns false if an application has set it.
-bool CrashRecovery::adopt(Finding& finding, const Record& target) {
-  const std::string& path = finding.path();
-  PathEntry& entry = finding.entry;
-  const DiskState& found = finding.seen.disk;
+bool CrashRecovery::adopt(PathObservation& observation, const Record& target) {
+  const std::string& path = observation.path();
+  PathEntry& entry = observation.entry;
+  const DiskState& found = observation.seen.disk;
   Transitions& paths = folder_.paths;
-  if (finding.is_absent()) {
+  if (observation.is_absent()) {
     entry = paths.vacate(path);
     return true;
   }
   if (found.content == target.content) {
     entry = paths.show_version(path, found, target);
-  } else if (finding.is_directory() ||
+  } else if (observation.is_directory() ||
              (entry.disk && entry.disk->state.content.mtime_ns == found.content.mtime_ns)) {
     // Still pending: the mode or the time is yet to be set.
     entry = entry.disk ? paths.refresh(path, found) : paths.show_placeholder(path, found);
@@ -72,26 +72,26 @@ bool CrashRecovery::adopt(Finding& finding, const Record& target) {
     entry = paths.show_version(path, {target.content, found.fingerprint}, target);
     return false;
   }
-  for (auto above = parent_of(finding.path()); !above.empty() && !folder_.peek(above).disk;
+  for (auto above = parent_of(observation.path()); !above.empty() && !folder_.peek(above).disk;
        above = parent_of(above))
     folder_.paths.record_implicit_directory(above);
   return true;
 }
 
-bool CrashRecovery::follow_rename(Finding& finding) {
-  const std::string& path = finding.path();
-  PathEntry& entry = finding.entry;
+bool CrashRecovery::follow_rename(PathObservation& observation) {
+  const std::string& path = observation.path();
+  PathEntry& entry = observation.entry;
   for (const IntentLog::Rename& rename : open_.renames) {
     if (RULE(old_name_waits_for_new_name, is_at_or_below(path, rename.from)))
-      return finding.is_absent() && entry.pending() && !exists(entry);
+      return observation.is_absent() && entry.pending() && !exists(entry);
     if (RULE(crashed_rename_skips_other_paths, !is_at_or_below(path, rename.to) ||
-                                                   !finding.is_present() || entry.disk ||
+                                                   !observation.is_present() || entry.disk ||
                                                    !entry.live))
       continue;
     const std::string old_path = rename.from + path.substr(rename.to.size());
     const PathEntry old = folder_.get(old_path);
     if (!is_on_disk(old) ||
-        old.disk->state.fingerprint.inode != finding.seen.disk.fingerprint.inode)
+        old.disk->state.fingerprint.inode != observation.seen.disk.fingerprint.inode)
       continue;
     entry = folder_.paths.show_version(path, old.disk->state, *entry.live);
     folder_.paths.vacate(old_path);

@@ -1,7 +1,7 @@
 #pragma once
 #include "node/replica/ledger/folder_scope.h"
-#include "node/replica/observer/finding.h"
 #include "node/replica/observer/intent_log.h"
+#include "node/replica/observer/path_observation.h"
 
 namespace syncline::core {
 
@@ -17,19 +17,19 @@ class CrashRecovery {
   // Returns what the interrupted applies were to put at the path.
   std::vector<Content> targets_of(const std::string& path) const;
 
-  // Ends the path's intents. Returns true if one of them explains the finding. Otherwise may update
-  // Finding::entry and set Finding::interrupted.
-  bool explain(Finding& finding);
-  // Follows a file that has moved with its directory. Returns true if the finding must be dropped:
-  // nothing follows from an old name's absence before the new name has been read.
-  bool follow_rename(Finding& finding);
+  // Ends the path's intents. Returns true if one of them explains the observation. Otherwise may
+  // update PathObservation::entry and set PathObservation::interrupted.
+  bool explain(PathObservation& observation);
+  // Follows a file that has moved with its directory. Returns true if the observation must be
+  // dropped: nothing follows from an old name's absence before the new name has been read.
+  bool follow_rename(PathObservation& observation);
 
   void forget(const std::string& path);
   void forget_all();
   void on_scan_finished();
 
  private:
-  bool adopt(Finding& finding, const Record& target);
+  bool adopt(PathObservation& observation, const Record& target);
 
   FolderScope& folder_;
   IntentLog& log_;

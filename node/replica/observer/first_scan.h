@@ -12,7 +12,7 @@ class FirstScan {
  public:
   explicit FirstScan(FolderScope& folder) : folder_(folder) {}
 
-  // True if the scan's findings are no changes: see protocol/old_copy.h.
+  // True if the files that the scan finds are not changes: see protocol/old_copy.h.
   bool reads_old_copy() const;
   void on_scan_finished();
 

@@ -66,13 +66,13 @@ Content completed_content(const FolderScope& folder, const CrashRecovery& crash,
   return inherit_attributes(found, origin_of(found, states, traits), traits);
 }
 
-bool lacks_live_metadata(const CrashRecovery& crash, const Finding& finding) {
-  const PathEntry& entry = finding.entry;
-  if (!finding.is_present() || !entry.live || entry.held != Held::no) return false;
-  const Content &live = entry.live->content, &found = finding.content();
+bool lacks_live_metadata(const CrashRecovery& crash, const PathObservation& observation) {
+  const PathEntry& entry = observation.entry;
+  if (!observation.is_present() || !entry.live || entry.held != Held::no) return false;
+  const Content &live = entry.live->content, &found = observation.content();
   if (!same_data(live, found) || same_attributes(live, found)) return false;
   const Content known = disk_state(entry).content;
-  const bool was_here = same_data(known, found), interrupted = crash.has_intent(finding.path());
+  const bool was_here = same_data(known, found), interrupted = crash.has_intent(observation.path());
   const auto differs_from_live = [wanted = metadata_of(live)](const Content& content) {
     Metadata metadata = metadata_of(content);
     metadata.mode_assumed = wanted.mode_assumed;
@@ -80,7 +80,7 @@ bool lacks_live_metadata(const CrashRecovery& crash, const Finding& finding) {
   };
   // The mode is set last, so a crash may have left only the mode wrong.
   if (interrupted && was_here && differs_from_live(known)) return true;
-  return differs_from_live(found) && (interrupted || (finding.offline && !was_here));
+  return differs_from_live(found) && (interrupted || (observation.offline && !was_here));
 }
 
 }  // namespace syncline::core

@@ -11,9 +11,9 @@ namespace syncline::core {
 Content completed_content(const FolderScope& folder, const CrashRecovery& crash,
                           FirstScan& first_scan, const Observation& seen);
 
-// True if the finding is the live version with other metadata, and the index cannot tell whether an
-// application has changed that: after a crash, or in a copied folder. The live version's metadata
-// is then applied.
-bool lacks_live_metadata(const CrashRecovery& crash, const Finding& finding);
+// True if the observation is the live version with other metadata, and the index cannot tell
+// whether an application has changed that: after a crash, or in a copied folder. The live version's
+// metadata is then applied.
+bool lacks_live_metadata(const CrashRecovery& crash, const PathObservation& observation);
 
 }  // namespace syncline::core

@@ -33,22 +33,22 @@ class Observer {
   }
 
  private:
-  void inspect(Finding& finding);
-  void on_ignored(Finding& finding);
-  void release_hold(Finding& finding);
-  void update_problem(const Finding& finding);
-  void await_live_metadata(Finding& finding);
-  bool is_left_by_crash(Finding& finding);
-  void compare(Finding& finding);
-  void remove_files_above(const Finding& finding);
-  void on_present(Finding& finding);
-  bool is_no_news(Finding& finding);
-  void adopt_live(const Finding& finding);
-  bool start_delta(const Finding& finding);
+  void inspect(PathObservation& observation);
+  void on_ignored(PathObservation& observation);
+  void release_hold(PathObservation& observation);
+  void update_problem(const PathObservation& observation);
+  void await_live_metadata(PathObservation& observation);
+  bool is_left_by_crash(PathObservation& observation);
+  void compare(PathObservation& observation);
+  void remove_files_above(const PathObservation& observation);
+  void on_present(PathObservation& observation);
+  bool is_no_news(PathObservation& observation);
+  void adopt_live(const PathObservation& observation);
+  bool start_delta(const PathObservation& observation);
   void on_delta(const Observation& seen, bool offline, const Hash128& base,
                 const Result<SharedBytes>& delta);
-  std::optional<Entries::Attachment> attachment_for(const Finding& finding);
-  bool do_peers_have(const Finding& finding);
+  std::optional<Entries::Attachment> attachment_for(const PathObservation& observation);
+  bool do_peers_have(const PathObservation& observation);
 
   FolderScope& folder_;
   const Peers& peers_;

@@ -25,37 +25,38 @@ void PowerLoss::on_opened() {
 }
 
 // File systems store a name before its bytes, so an empty file is the usual torn one.
-bool PowerLoss::is_emptied(const Finding& finding) const {
-  return finding.content().kind == Kind::file && finding.content().size == 0 &&
-         needs_bytes(disk_state(finding.entry).content) && folder_.ledger.members.has_others();
+bool PowerLoss::is_emptied(const PathObservation& observation) const {
+  return observation.content().kind == Kind::file && observation.content().size == 0 &&
+         needs_bytes(disk_state(observation.entry).content) && folder_.ledger.members.has_others();
 }
 
-Draft PowerLoss::draft_of(const Finding& finding) const {
-  const PathEntry& entry = finding.entry;
-  Draft draft(folder_.id, finding.path(), finding.content());
+Draft PowerLoss::draft_of(const PathObservation& observation) const {
+  const PathEntry& entry = observation.entry;
+  Draft draft(folder_.id, observation.path(), observation.content());
   draft.written_ms = Draft::kEarliest;
-  if (RULE(emptied_file_loses, is_emptied(finding)))
+  if (RULE(emptied_file_loses, is_emptied(observation)))
     return draft;  // loses even to the version that was here
-  if (shows_version(entry) && !finding.interrupted) {
+  if (shows_version(entry) && !observation.interrupted) {
     draft.overwrite(*entry.disk);
   } else if (RULE(torn_file_follows_disk, entry.disk)) {
     draft.follow(*entry.disk);
   } else if (RULE(upload_follows_synced_tombstone,
                   has_tombstone(entry) && survived_.covers(entry.live->dot) &&
-                      !finding.interrupted && !folder_.was_never_scanned())) {
+                      !observation.interrupted && !folder_.was_never_scanned())) {
     draft.follow(*entry.live);  // a later tombstone may be that of this very file
   }
   // All members may have lost the record. A whole copy must then win over an empty one.
-  if (needs_bytes(finding.content())) draft.date_after(draft.record.hlc, Lead::maybe_torn_bytes);
+  if (needs_bytes(observation.content()))
+    draft.date_after(draft.record.hlc, Lead::maybe_torn_bytes);
   return draft;
 }
 
-void PowerLoss::on_judged(const Finding& finding) {
-  if (finding.seen.state == Seen::busy || finding.seen.state == Seen::failed) {
-    if (RULE(unread_file_stays_in_recovery, finding.may_be_torn) ||
-        (finding.in_old_copy && finding.seen.state == Seen::failed))
-      add_unread(finding.path());
-  } else if (const auto read = unread_.extract(finding.path())) {
+void PowerLoss::on_judged(const PathObservation& observation) {
+  if (observation.seen.state == Seen::busy || observation.seen.state == Seen::failed) {
+    if (RULE(unread_file_stays_in_recovery, observation.may_be_torn) ||
+        (observation.in_old_copy && observation.seen.state == Seen::failed))
+      add_unread(observation.path());
+  } else if (const auto read = unread_.extract(observation.path())) {
     folder_.env.save(read.mapped(), "");
   }
 }

@@ -2,7 +2,7 @@
 #include <map>
 
 #include "node/replica/ledger/folder_scope.h"
-#include "node/replica/observer/finding.h"
+#include "node/replica/observer/path_observation.h"
 
 namespace syncline::core {
 
@@ -22,19 +22,19 @@ class PowerLoss {
   bool covers(const std::string& path) const {
     return (folder_.recovering && !folder_.scanned) || unread_.contains(path);
   }
-  // Returns the version for a finding at such a path.
-  Draft draft_of(const Finding& finding) const;
+  // Returns the version for an observation at such a path.
+  Draft draft_of(const PathObservation& observation) const;
 
   // Call when the folder has been opened. It may have turned out to be ahead of the index.
   void on_opened();
   // Call for each read that the observer has believed.
-  void on_judged(const Finding& finding);
+  void on_judged(const PathObservation& observation);
   void on_scan_finished();
   // Call when the folder is given up.
   void forget_all();
 
  private:
-  bool is_emptied(const Finding& finding) const;
+  bool is_emptied(const PathObservation& observation) const;
   std::string unread_prefix() const { return "unread/" + std::to_string(folder_.id) + '/'; }
   void add_unread(const std::string& path);
   void end();

@@ -7,20 +7,20 @@ namespace syncline::core {
 
 // True for a chmod, a chown or a touch. Writing the same bytes again is a write, where the read can
 // tell. While the node was down, all inodes may have changed with the disk.
-static bool changes_only_attributes(const Finding& finding) {
-  const PathEntry& entry = finding.entry;
+static bool changes_only_attributes(const PathObservation& observation) {
+  const PathEntry& entry = observation.entry;
   if (!entry.disk || (shown(entry) == Shown::unpublished && !entry.disk->revision)) return false;
   const Content& known = entry.disk->state.content;
-  const bool has_new_mtime = known.mtime_ns != finding.content().mtime_ns;
-  const bool is_written = finding.has_other_inode() ? has_new_mtime || !finding.offline
-                                                    : has_new_mtime && finding.seen.written;
-  return same_data(known, finding.content()) && !is_written;
+  const bool has_new_mtime = known.mtime_ns != observation.content().mtime_ns;
+  const bool is_written = observation.has_other_inode() ? has_new_mtime || !observation.offline
+                                                        : has_new_mtime && observation.seen.written;
+  return same_data(known, observation.content()) && !is_written;
 }
 
-// Says in the draft what the finding's writer has replaced.
-static void follow_disk(Draft& draft, const Finding& finding, bool brought_along) {
-  const PathEntry& entry = finding.entry;
-  if (changes_only_attributes(finding)) {
+// Says in the draft what the writer of the observed change has replaced.
+static void follow_disk(Draft& draft, const PathObservation& observation, bool brought_along) {
+  const PathEntry& entry = observation.entry;
+  if (changes_only_attributes(observation)) {
     const OnDisk& disk = *entry.disk;
     const bool is_placeholder = shown(entry) == Shown::placeholder;
     draft.revise(is_placeholder ? placeholder(disk.state) : disk, disk.state.content);
@@ -32,13 +32,13 @@ static void follow_disk(Draft& draft, const Finding& finding, bool brought_along
   }
   switch (shown(entry)) {
     case Shown::version:
-      if (finding.interrupted) {
+      if (observation.interrupted) {
         draft.follow(*entry.disk);
       } else {
         draft.overwrite(*entry.disk);
       }
       if (RULE(found_edit_beats_found_removal,
-               finding.offline && finding.content().kind == Kind::file))
+               observation.offline && observation.content().kind == Kind::file))
         draft.date_after(entry.disk->hlc, Lead::found_edit);
       break;
     case Shown::unpublished:
@@ -52,59 +52,61 @@ static void follow_disk(Draft& draft, const Finding& finding, bool brought_along
   }
 }
 
-void Publisher::publish(const Finding& finding, std::optional<Entries::Attachment> attachment) {
-  if (RULE(receiver_holds_change, folder_.policy.receive_only())) return hold_unpublished(finding);
-  const PathEntry& entry = finding.entry;
+void Publisher::publish(const PathObservation& observation,
+                        std::optional<Entries::Attachment> attachment) {
+  if (RULE(receiver_holds_change, folder_.policy.receive_only()))
+    return hold_unpublished(observation);
+  const PathEntry& entry = observation.entry;
   if (RULE(equal_change_makes_no_revision,
-           is_revised_to(entry, finding.content()) && changes_only_attributes(finding)))
-    return folder_.paths.adopt_live(finding.path(), finding.seen.disk);
+           is_revised_to(entry, observation.content()) && changes_only_attributes(observation)))
+    return folder_.paths.adopt_live(observation.path(), observation.seen.disk);
   // A file with the bytes that were synced is not torn.
-  const bool may_be_torn = finding.may_be_torn && !changes_only_attributes(finding) &&
-                           (entry.disk || !finding.in_old_copy);
-  Draft draft = may_be_torn ? power_loss_.draft_of(finding) : draft_of(finding);
-  draft.is_found = finding.offline;
-  draft.on_disk = finding.seen.disk;
+  const bool may_be_torn = observation.may_be_torn && !changes_only_attributes(observation) &&
+                           (entry.disk || !observation.in_old_copy);
+  Draft draft = may_be_torn ? power_loss_.draft_of(observation) : draft_of(observation);
+  draft.is_found = observation.offline;
+  draft.on_disk = observation.seen.disk;
   draft.attachment = std::move(attachment);
   const auto& revision = draft.record.revision;
   if (!entry.live || (revision ? revision->origin >= origin_of(*entry.live)
                                : folder_.ledger.time_of(draft) > origin_of(*entry.live).hlc))
-    publish_parents(finding.path());
-  keep_signature(finding);
+    publish_parents(observation.path());
+  keep_signature(observation);
   folder_.ledger.write(std::move(draft), entry);
 }
 
 // Says what the writer had seen, and when it wrote.
-Draft Publisher::draft_of(const Finding& finding) const {
+Draft Publisher::draft_of(const PathObservation& observation) const {
   // A new member's files may be an old copy. Their writer has seen nothing of what happened since.
-  const bool brought_along = finding.offline && folder_.was_never_scanned();
-  Draft draft(folder_.id, finding.path(), finding.content());
-  follow_disk(draft, finding, brought_along);
-  draft.date_after(finding.interrupted.value_or(Hlc{}));
-  draft.written_ms = written_ms(finding, brought_along);
+  const bool brought_along = observation.offline && folder_.was_never_scanned();
+  Draft draft(folder_.id, observation.path(), observation.content());
+  follow_disk(draft, observation, brought_along);
+  draft.date_after(observation.interrupted.value_or(Hlc{}));
+  draft.written_ms = written_ms(observation, brought_along);
   return draft;
 }
 
 // Directories hold no bytes, and need no order among themselves.
-static std::uint64_t date_of_old_copy(const Finding& finding, std::uint64_t now_ms) {
-  if (finding.is_directory()) return Draft::kEarliest;
-  const auto& live = finding.entry.live;
+static std::uint64_t date_of_old_copy(const PathObservation& observation, std::uint64_t now_ms) {
+  if (observation.is_directory()) return Draft::kEarliest;
+  const auto& live = observation.entry.live;
   const std::uint64_t live_ms = live ? origin_of(*live).hlc.ms() : UINT64_MAX;
   return std::min(old_copy_ms(now_ms), std::max<std::uint64_t>(live_ms, 1) - 1);
 }
 
 // Dates an offline change by its ctime, which an application cannot set.
-std::optional<std::uint64_t> Publisher::written_ms(const Finding& finding,
+std::optional<std::uint64_t> Publisher::written_ms(const PathObservation& observation,
                                                    bool brought_along) const {
-  const Content& content = finding.content();
-  if (!finding.offline) return std::nullopt;
-  if (finding.in_old_copy) return date_of_old_copy(finding, folder_.env.now.wall_ms);
-  if (RULE(torn_file_has_no_date, finding.may_be_torn))
+  const Content& content = observation.content();
+  if (!observation.offline) return std::nullopt;
+  if (observation.in_old_copy) return date_of_old_copy(observation, folder_.env.now.wall_ms);
+  if (RULE(torn_file_has_no_date, observation.may_be_torn))
     return Draft::kEarliest;  // no clock is trusted across a power loss
   // The owners and modes of a copy are often those of whoever made it. The originals must win.
   const bool is_copy =
       brought_along && !content.metadata.empty() && folder_.ledger.members.may_be_latecomer();
-  if (is_copy && finding.is_directory()) return Draft::kEarliest;
-  const Fingerprint& fingerprint = finding.seen.disk.fingerprint;
+  if (is_copy && observation.is_directory()) return Draft::kEarliest;
+  const Fingerprint& fingerprint = observation.seen.disk.fingerprint;
   std::uint64_t ms = folder_.env.now.wall_ms;  // a racy fingerprint is that of a write just now
   if (fingerprint.is_exact() && fingerprint.ctime_ns >= 1'000'000)
     ms = static_cast<std::uint64_t>(fingerprint.ctime_ns / 1'000'000);
@@ -143,17 +145,18 @@ void Publisher::remove(const std::string& path, const PathEntry& entry, const Re
   if (folder_.policy.ignores(path, entry)) return;
   if (!folder_.problems.is_stuck(path)) folder_.problems.clear(path);
   const Observation absence = observation_of(path);
-  Finding finding{.seen = absence, .entry = entry, .interrupted = interrupted};
-  if (crash_.explain(finding)) return folder_.post(path, PathChanged{});
-  if (RULE(receiver_holds_removal, folder_.policy.receive_only())) return hold_unpublished(finding);
+  PathObservation observation{.seen = absence, .entry = entry, .interrupted = interrupted};
+  if (crash_.explain(observation)) return folder_.post(path, PathChanged{});
+  if (RULE(receiver_holds_removal, folder_.policy.receive_only()))
+    return hold_unpublished(observation);
   if (shown(entry) == Shown::placeholder) return folder_.paths.drop_placeholder(path);
   Draft draft(folder_.id, path);
-  if (finding.interrupted) {
+  if (observation.interrupted) {
     draft.follow(*entry.disk);
   } else {
     draft.overwrite(*entry.disk);
   }
-  draft.date_after(finding.interrupted.value_or(Hlc{}));
+  draft.date_after(observation.interrupted.value_or(Hlc{}));
   if (time.offline) {  // nobody knows when it happened
     draft.written_ms = Draft::kEarliest;
     draft.date_after(entry.disk->hlc, Lead::found_deletion);
@@ -164,7 +167,7 @@ void Publisher::remove(const std::string& path, const PathEntry& entry, const Re
     draft.date_after(entry.disk->hlc, Lead::watched_change);
   }
   draft.on_disk = DiskState{};
-  folder_.ledger.write(std::move(draft), std::move(finding.entry));
+  folder_.ledger.write(std::move(draft), std::move(observation.entry));
 }
 
 // Goes from the leaves up: a directory's tombstone does not hold while something below it lives.
@@ -182,12 +185,12 @@ void Publisher::remove_below(const std::string& directory, const RemovalTime& ti
   }
 }
 
-void Publisher::remove_tree(const Finding& finding) {
-  const RemovalTime time{finding.offline,
-                         finding.is_absent() ? finding.seen.removed_ms : std::nullopt};
-  if (disk_kind(finding.entry) == Kind::directory) remove_below(finding.path(), time);
-  remove(finding.path(), finding.entry, time, finding.interrupted);
-  discard_if_unused(parent_of(finding.path()));
+void Publisher::remove_tree(const PathObservation& observation) {
+  const RemovalTime time{observation.offline,
+                         observation.is_absent() ? observation.seen.removed_ms : std::nullopt};
+  if (disk_kind(observation.entry) == Kind::directory) remove_below(observation.path(), time);
+  remove(observation.path(), observation.entry, time, observation.interrupted);
+  discard_if_unused(parent_of(observation.path()));
 }
 
 void Publisher::discard(const std::string& path, const PathEntry& entry) {
@@ -212,17 +215,18 @@ void Publisher::discard_if_unused(const std::string& directory) {
   }
 }
 
-void Publisher::hold_unpublished(const Finding& finding) {
-  if (finding.path() == kRootPath)
-    folder_.paths.show_placeholder(finding.path(), finding.seen.disk);  // follows the peers
+void Publisher::hold_unpublished(const PathObservation& observation) {
+  if (observation.path() == kRootPath)
+    folder_.paths.show_placeholder(observation.path(), observation.seen.disk);  // follows the peers
   else
-    folder_.paths.hold_unpublished(finding.path(), finding.seen.disk,
-                                   finding.interrupted.value_or(Hlc{}));
+    folder_.paths.hold_unpublished(observation.path(), observation.seen.disk,
+                                   observation.interrupted.value_or(Hlc{}));
 }
 
-void Publisher::keep_signature(const Finding& finding) {
-  folder_.ledger.replace_signature(folder_.id, finding.path(), disk_state(finding.entry).content,
-                                   finding.content().hash, finding.seen.signature.get());
+void Publisher::keep_signature(const PathObservation& observation) {
+  folder_.ledger.replace_signature(folder_.id, observation.path(),
+                                   disk_state(observation.entry).content,
+                                   observation.content().hash, observation.seen.signature.get());
 }
 
 }  // namespace syncline::core

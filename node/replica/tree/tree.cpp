@@ -28,8 +28,8 @@ std::vector<JobId> Tree::close() {
   return folder_.jobs.running();
 }
 
-void Tree::deliver(Note& note) {
-  const std::string& path = note.path;
+void Tree::deliver(InternalEvent& event) {
+  const std::string& path = event.path;
   const Overloaded handlers{
       [&](PathChanged&) {
         scheduler_.on_changed(path);
@@ -66,7 +66,7 @@ void Tree::deliver(Note& note) {
       [](LagChanged&) {},
       [](VersionReplaced&) {},
   };
-  std::visit(handlers, note.body);
+  std::visit(handlers, event.body);
 }
 
 void Tree::on(const ScanFound& event) {

@@ -20,7 +20,7 @@ struct TreeResources {
 };
 
 // Everything that this node does in one folder. Wires the folder's parts together, and hands each
-// event and note to the part that it concerns.
+// event, external or internal, to the part that it concerns.
 class Tree {
  public:
   Tree(Env& env, Ledger& ledger, const Gossip& gossip, TreeResources& shared, FolderId id,
@@ -54,8 +54,8 @@ class Tree {
   // While the node's clock is wrong, the results of reads are dropped. A scan makes up for them.
   void set_clock_wrong(bool wrong);
 
-  void deliver(Note& note);
-  // Call when all notes are delivered.
+  void deliver(InternalEvent& event);
+  // Call when all internal events are delivered.
   void schedule_arrived() { scheduler_.schedule_arrived(); }
   void tick();
   // Call at the end of each step, after everything that can mark a path.

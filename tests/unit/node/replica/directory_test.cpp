@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "node/replica/base/path_timers.h"
-#include "node/replica/observer/finding.h"
+#include "node/replica/observer/path_observation.h"
 #include "tests/unit/node/replica/farm.h"
 
 namespace syncline::directory_cases {

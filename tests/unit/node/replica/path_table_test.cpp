@@ -13,7 +13,7 @@ class PathTableTest : public PathTableFixture {
   // Returns the paths whose jobs have been told to try again since the last call.
   Paths turns() {
     Paths paths;
-    while (env_.has_notes()) paths.push_back(env_.take_note().path);
+    while (env_.has_internal_events()) paths.push_back(env_.take_internal_event().path);
     return paths;
   }
   // As tar does it: 50 directories of 100 files.

@@ -37,8 +37,8 @@ LbObservation healthy(std::size_t n = 6) {
 
 std::string bad_lines(const LbObservation& seen) {
   std::string out;
-  for (const LbFinding& f : judge({}, seen))
-    if (f.grade == LbFinding::Grade::bad) out += f.text + "\n";
+  for (const LbDiagnostic& f : judge({}, seen))
+    if (f.grade == LbDiagnostic::Grade::bad) out += f.text + "\n";
   return out;
 }
 

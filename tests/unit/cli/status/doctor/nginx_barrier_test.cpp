@@ -26,7 +26,7 @@ std::string verdict(const std::string& site) {
   };
   const auto found = check_nginx_barrier({"nginx.conf", "http { include site; }"}, includes);
   if (!found) return "";
-  return (found->grade == Finding::Grade::bad ? "bad " : "note ") + found->text;
+  return (found->grade == Diagnostic::Grade::bad ? "bad " : "note ") + found->text;
 }
 
 std::string in_server(const std::string& lines) { return "server { " + kFirst + lines + " }"; }

@@ -9,7 +9,7 @@ namespace syncline::core {
 using Seen = Observation::State;
 
 // An observation on its way through the observer, with what is known about its path.
-struct Finding {
+struct PathObservation {
   const Observation& seen;
   PathEntry entry;
   // Found by the first scan: the change happened at an unknown time, while nobody watched.

@@ -1,6 +1,7 @@
 #pragma once
-// A part of the core never calls a part above it. It posts a note, and the replica delivers all
-// notes in order at the end of the event. Tree::deliver() shows what follows from each note.
+// A part of the core never calls a part above it. It posts an internal event, and the replica
+// delivers these in order once it has handled the event from outside. Tree::deliver() shows what
+// follows from each internal event.
 #include <functional>
 #include <optional>
 #include <string>
@@ -77,7 +78,7 @@ struct LoserArrived {
 // The lag should be measured at once.
 struct LagChanged {};
 
-struct Note {
+struct InternalEvent {
   using Body =
       std::variant<PathChanged, VersionArrived, VersionReplaced, ChildRemoved, PathInspected,
                    TaskEnded, LockGranted, TurnCame, ReadAnswered, RenameEnded, ContentSuperseded,

@@ -6,7 +6,7 @@
 namespace syncline {
 
 // One line of `syncline doctor`. Its texts may hold any bytes: they are escaped when printed.
-struct Finding {
+struct Diagnostic {
   // `note`: Syncline works, but somebody should read this. `bad`: something does not work.
   enum class Grade : std::uint8_t { ok, note, bad };
   Grade grade = Grade::ok;
@@ -14,10 +14,10 @@ struct Finding {
   std::string text;
   std::vector<std::string> cures{};  // what to type or do, in this order
 };
-using Findings = std::vector<Finding>;
+using Diagnostics = std::vector<Diagnostic>;
 
 // Return a table, and a JSON array. Both end with a newline.
-std::string render(const Findings& findings);
-std::string findings_json(const Findings& findings);
+std::string render(const Diagnostics& diagnostics);
+std::string diagnostics_json(const Diagnostics& diagnostics);
 
 }  // namespace syncline
