@@ -265,7 +265,7 @@ void ChangeDetector::close() {
   context_.scheduler.set_timer(period_timer_, WorkScheduler::kNever);
   const auto folder = options().slot->get();
   if (!folder) return;
-  if (is_held_by_tasks(folder) || !marker_.stamper.is_idle())
+  if (is_held_by_tasks(folder) || !marker_.generation_writer.is_idle())
     return set_timer(period_timer_, kCloseRetry);
   context_.scheduler.run(
       "", Priority::bulk, [folder] { return folder->folder->sync(); },

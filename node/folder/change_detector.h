@@ -54,10 +54,10 @@ class ChangeDetector {
   // Makes earlier backups of the folder recognisable, from the index's next commit on.
   void remember_tree();
   // To be called when the index records another state of the folder's disk: see DiskChanges.
-  void on_disk_change() { marker_.stamper.on_change(); }
+  void on_disk_change() { marker_.generation_writer.on_change(); }
   // To be called before the index commits such a state.
   void before_commit() {
-    marker_.stamper.before_commit();
+    marker_.generation_writer.before_commit();
     marker_.restores.save();
   }
   RestoreDetector& restores() { return marker_.restores; }

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "node/folder/stamps.h"
+#include "node/folder/generations.h"
 #include "protocol/codec.h"
 #include "protocol/limits.h"
 #include "storage/kv/file.h"

@@ -39,7 +39,7 @@ struct FolderOptions {
   std::function<std::string(const std::string& after)> forget_disk;
   // Holds the folder while it is open.
   std::shared_ptr<FolderSlot> slot = std::make_shared<FolderSlot>();
-  // Held while the marker is stamped or replaced.
+  // Held while the marker is advanced or replaced.
   std::shared_ptr<std::mutex> marker_mutex = std::make_shared<std::mutex>();
 };
 

@@ -29,7 +29,7 @@ void log_store(const FolderOptions& options, const std::string& store) {
 
 MarkerKeeper::MarkerKeeper(const FolderContext& context, FolderCondition& condition,
                            std::function<void()> scan)
-    : stamper(context, [this] { on_altered(); }),
+    : generation_writer(context, [this] { on_altered(); }),
       restores(context),
       context_(context),
       condition_(condition),
@@ -44,7 +44,7 @@ Status MarkerKeeper::open(FileSystem& fs) {
       log_store(options, fs.store_path());
   }
   const bool is_in_order =
-      known_stamps(context_.index, options.id) &&
+      known_generations(context_.index, options.id) &&
       is_marker_intact(context_.index, options.id, read_marker(fs, options.identity));
   return is_in_order ? Status{} : mark_tree_known(context_.index, fs, options);
 }
@@ -68,9 +68,9 @@ void MarkerKeeper::set_state(State state) {
 
 void MarkerKeeper::on_seen(const Marker& marker) {
   const FolderId id = context_.options.id;
-  const auto known = known_stamps(context_.index, id);
-  // `cp -a` restores the marker in place. A stamp since the check can explain an older date as
-  // well, so overwrite() decides.
+  const auto known = known_generations(context_.index, id);
+  // `cp -a` restores the marker in place. A new generation since the check can explain an older
+  // date as well, so overwrite() decides.
   if (!is_marker_intact(context_.index, id, marker) ||
       (known && marker.fingerprint.mtime_ns < known->last_ns))
     on_altered();

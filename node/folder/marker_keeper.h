@@ -1,6 +1,6 @@
 #pragma once
+#include "node/folder/generation_writer.h"
 #include "node/folder/restore_detector.h"
-#include "node/folder/stamper.h"
 
 namespace syncline {
 
@@ -16,7 +16,7 @@ class MarkerKeeper {
   MarkerKeeper(const FolderContext& context, FolderCondition& condition,
                std::function<void()> scan);
 
-  Stamper stamper;
+  GenerationWriter generation_writer;
   RestoreDetector restores;
 
   // Opens the store of the index's own tree, and repairs its marker.

@@ -34,10 +34,10 @@ void RestoreDetector::on_step_back(std::uint64_t ms) {
 
 void RestoreDetector::on_marker(const Marker& marker) {
   const FolderOptions& options = context_.options;
-  const auto known = known_stamps(context_.index, options.id);
-  // `touch -d` changes the date of the node's own marker, and leaves no stamp.
+  const auto known = known_generations(context_.index, options.id);
+  // `touch -d` changes the date of the node's own marker to a time that is not a generation.
   if (!known || marker.fingerprint.mtime_ns >= known->last_ns || options.is_disposable() ||
-      (marker.fingerprint.inode == known->inode && !has_stamp(marker)))
+      (marker.fingerprint.inode == known->inode && !has_generation(marker)))
     return;
   const auto put_ms = static_cast<std::uint64_t>(
       std::max<std::int64_t>(marker.fingerprint.ctime_ns, 0) / 1'000'000);

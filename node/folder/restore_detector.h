@@ -2,7 +2,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "node/folder/stamps.h"
+#include "node/folder/generations.h"
 
 namespace syncline {
 

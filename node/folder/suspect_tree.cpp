@@ -1,6 +1,6 @@
 #include "node/folder/suspect_tree.h"
 
-#include "node/folder/stamps.h"
+#include "node/folder/generations.h"
 #include "protocol/control/native_path.h"
 #include "storage/disk/attributes.h"
 #include "storage/folder/names.h"

@@ -56,7 +56,7 @@ Result<TreeOrigin> origin_by_files(const Index& index, FileSystem& fs, FolderId 
 
 // The node itself replaces a marker after `chown -R` or `git clean`, and may have died just then.
 TreeOrigin origin_by_other_marker(const Index& index, FileSystem& fs, FolderId id,
-                                  const Marker& marker, const Stamps& known) {
+                                  const Marker& marker, const Generations& known) {
   if (marker.is_strangers) return TreeOrigin::in_doubt;
   // A refill writes a new marker, too, and a power loss can make the index forget that refill.
   if (marker.fingerprint.mtime_ns > known.next_ns) {
@@ -67,15 +67,16 @@ TreeOrigin origin_by_other_marker(const Index& index, FileSystem& fs, FolderId i
   return 2 * files.untouched < files.known ? TreeOrigin::copied : TreeOrigin::known;
 }
 
-Result<TreeOrigin> origin_of_stamped(const Index& index, FileSystem& fs, FolderId id,
-                                     const Result<Marker>& found) {
-  const Stamps known = known_stamps(index, id).value();
+Result<TreeOrigin> origin_of_known_tree(const Index& index, FileSystem& fs, FolderId id,
+                                        const Result<Marker>& found) {
+  const Generations known = known_generations(index, id).value();
   if (found && found->fingerprint.mtime_ns < known.last_ns) return TreeOrigin::in_doubt;
   const bool is_same_file = found && found->fingerprint.inode == known.inode;
   const bool is_current = found && found->fingerprint.mtime_ns <= known.next_ns;
   if (is_same_file && is_current) return TreeOrigin::known;
   if (index.meta(doubt_name(id))) return TreeOrigin::in_doubt;
-  if (!found || !(is_current || has_stamp(*found))) return origin_by_files(index, fs, id, found);
+  if (!found || !(is_current || has_generation(*found)))
+    return origin_by_files(index, fs, id, found);
   if (!is_same_file) return origin_by_other_marker(index, fs, id, *found, known);
   return RULE(restored_index_yields, true) ? TreeOrigin::ahead : TreeOrigin::known;
 }
@@ -108,11 +109,11 @@ Result<TreeOrigin> tree_origin(Index& index, FileSystem& fs, const FolderOptions
     return tl::unexpected(usable.error());
   const TreeMark mark = tree_mark(index, options.id);
   const auto found = read_marker(fs, options.identity);
-  if (!found && (mark != TreeMark::stamped || found.error().code != Error::Code::not_found))
+  if (!found && (mark != TreeMark::known || found.error().code != Error::Code::not_found))
     return tl::unexpected(found.error());
   Result<TreeOrigin> origin = TreeOrigin::known;
   if (mark == TreeMark::old || mark == TreeMark::unsynced) origin = TreeOrigin::old_copy;
-  if (mark == TreeMark::stamped) origin = origin_of_stamped(index, fs, options.id, found);
+  if (mark == TreeMark::known) origin = origin_of_known_tree(index, fs, options.id, found);
   // Sessions are not worth a question, and the cluster's are the ones that users are logged in to.
   if ((!origin || origin == TreeOrigin::in_doubt) && options.is_disposable() &&
       is_sites_directory(index, fs, options, found))

@@ -1,5 +1,5 @@
 #pragma once
-#include "node/folder/stamps.h"
+#include "node/folder/generations.h"
 
 // Tells whether a folder and the index are equally far. Loop thread; the caller commits the index.
 namespace syncline {

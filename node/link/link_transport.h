@@ -65,10 +65,10 @@ class LinkTransport final : public Transport, private LinkOwner {
     Id link = 0;  // the current connection, or 0
     // Handshakes that we answered and the peer has not used yet; at most limits::pending_inits.
     std::deque<Id> unconfirmed{};
-    std::uint64_t last_stamp = 0;  // the newest timestamp in its inits
-    unsigned ignored_inits = 0;    // inits ignored in favour of our own dial
-    std::string reported;          // the last reason given to dial_failed()
-    LinkStats past;                // totals of closed links
+    std::uint64_t last_timestamp = 0;  // the newest timestamp in its inits
+    unsigned ignored_inits = 0;        // inits ignored in favour of our own dial
+    std::string reported;              // the last reason given to dial_failed()
+    LinkStats past;                    // totals of closed links
     CloneDetector clones{};
     bool reported_proof = false;  // `reported` came with DialFailure::rejected
   };
@@ -168,7 +168,7 @@ class LinkTransport final : public Transport, private LinkOwner {
   ConnectionTable connections_;
   std::unordered_map<std::uint32_t, Dial> dials_;  // by the receiver index of the response
   Id next_id_ = 1;
-  std::uint64_t last_stamp_ = 0;
+  std::uint64_t last_timestamp_ = 0;
   std::size_t budget_ = 0;  // datagrams that this service() may still read
   // Returns the time, but no earlier than the `now` of the last service().
   Clock::time_point moment() const { return std::max(now_, Clock::now()); }

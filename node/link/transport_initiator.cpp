@@ -115,7 +115,7 @@ Status LinkTransport::send_init(Dial::For what, const NodeId& node, Id id,
                                 Dialer& dialer) {
   options.own = own_;
   options.index = new_index();
-  options.timestamp = last_stamp_ = std::max(last_stamp_ + 1, wall_ns());
+  options.timestamp = last_timestamp_ = std::max(last_timestamp_ + 1, wall_ns());
   options.ciphers = ciphers_;
   options.ephemeral = new_ephemeral();
   auto handshake = HandshakeInitiator::start(options, dialer.cookie(now_));

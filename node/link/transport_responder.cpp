@@ -73,8 +73,9 @@ void LinkTransport::answer_member(HandshakeResponder& responder,
     return log_refusal(datagram, HandshakeRefusal::not_member);
   }
   Peer& peer = peers_.at(node->second);
-  if (responder.timestamp() <= peer.last_stamp) return refuse(datagram, HandshakeRefusal::stale);
-  peer.last_stamp = responder.timestamp();
+  if (responder.timestamp() <= peer.last_timestamp)
+    return refuse(datagram, HandshakeRefusal::stale);
+  peer.last_timestamp = responder.timestamp();
 
   LinkConnection* link = connections_.live(peer.link);
   const bool renewal = link && link->confirmed() && responder.session() == link->session();

@@ -161,7 +161,7 @@ class FileSystem {
   // Reads the clock behind mtime and ctime: nanoseconds since the Unix epoch.
   virtual std::int64_t now_ns();
   // Two writes closer together than this may leave equal timestamps.
-  virtual std::int64_t stamp_tick_ns() const { return kStampTickNs; }
+  virtual std::int64_t timestamp_tick_ns() const { return kTimestampTickNs; }
   // True if the entry belongs to this process's user.
   virtual bool is_own(const FileStat&) const { return true; }
   // True if this process may not change the entries of `directory`, and cannot give itself that
@@ -185,7 +185,7 @@ class FileSystem {
   virtual void track_writes(std::weak_ptr<WriteTracker> /*tracker*/) {}
 
   // Twice the longest timer tick of Linux (CONFIG_HZ=100).
-  static constexpr std::int64_t kStampTickNs = 20'000'000;
+  static constexpr std::int64_t kTimestampTickNs = 20'000'000;
 };
 
 // Gives the owner all rights in the directory whose state is `stat`, if its mode locks this process

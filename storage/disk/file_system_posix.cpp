@@ -98,7 +98,7 @@ class PosixFileSystem : public FileSystem {
     tracker_ = std::move(tracker);
   }
   std::int64_t now_ns() override;
-  std::int64_t stamp_tick_ns() const override { return kStampTickNs + time_grain_ns_ - 1; }
+  std::int64_t timestamp_tick_ns() const override { return kTimestampTickNs + time_grain_ns_ - 1; }
   bool is_own(const FileStat& stat) const override { return stat.uid == ::geteuid(); }
   bool can_set_owner() const override { return privileges_.sets_owners; }
   std::unique_ptr<Hold> hold_directories() override { return paths_.hold_directories(); }

@@ -75,7 +75,7 @@ class WindowsFileSystem final : public FileSystem {
   }
   Status check_root() override;
   // Twice the default tick of the system's clock.
-  std::int64_t stamp_tick_ns() const override { return 32'000'000; }
+  std::int64_t timestamp_tick_ns() const override { return 32'000'000; }
   void interrupt() override { files_->interrupted = true; }
 
  private:

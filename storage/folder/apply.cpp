@@ -264,7 +264,7 @@ bool PathWriter::guard(Current& current) {
   if (!stat) return give_up(stat.error());
   if (!is_as_expected(*stat, r_.expect, false)) return give_up(Outcome::changed);
   // The mtime was in the future and is the current tick now. A write would not change it, so wait.
-  const std::int64_t tick = f_.fs.stamp_tick_ns(), mtime = stat->fingerprint.mtime_ns;
+  const std::int64_t tick = f_.fs.timestamp_tick_ns(), mtime = stat->fingerprint.mtime_ns;
   if (RULE(current_mtime_is_waited_out,
            mtime - stat->fingerprint.ctime_ns >= tick && std::abs(f_.fs.now_ns() - mtime) < tick))
     return give_up(Outcome::busy, "it is being changed right now; trying again");

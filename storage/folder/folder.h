@@ -56,7 +56,7 @@ struct KnownFile {
   DiskState disk;
 };
 
-// How Folder::observe() reads. Sizes and stamps are compared with what the caller knows.
+// How Folder::observe() reads. Sizes and timestamps are compared with what the caller knows.
 enum class Reading : std::uint8_t {
   if_changed,  // hashes a file if it differs
   always,      // hashes a file in any case

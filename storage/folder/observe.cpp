@@ -65,7 +65,7 @@ Observation& PathObserver::busy(std::string why) {
 // A second write in the same tick of the kernel's clock leaves the same timestamps. Only the ctime
 // counts, because applications can set the mtime.
 bool PathObserver::is_racy(const FileStat& stat, std::int64_t now_ns) const {
-  return std::abs(now_ns - stat.fingerprint.ctime_ns) < fs_.stamp_tick_ns();
+  return std::abs(now_ns - stat.fingerprint.ctime_ns) < fs_.timestamp_tick_ns();
 }
 
 bool has_same_bytes(const FileStat& stat, const DiskState& known) {

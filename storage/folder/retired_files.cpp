@@ -30,7 +30,7 @@ void RetiredFiles::add(Entry entry) {
   // Another write in this clock tick would not change the timestamps, so settle() must hash the
   // file.
   if (entry.fingerprint.mtime_ns >= entry.fingerprint.ctime_ns &&
-      std::abs(entry.since_ns - entry.fingerprint.mtime_ns) < fs_.stamp_tick_ns())
+      std::abs(entry.since_ns - entry.fingerprint.mtime_ns) < fs_.timestamp_tick_ns())
     entry.fingerprint.make_racy();
   const std::lock_guard lock(mutex_);
   entries_.push_back(std::move(entry));

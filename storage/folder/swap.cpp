@@ -34,7 +34,8 @@ bool PathWriter::came_as_expected(const std::string& at, FileStat& came) {
   }
   if (came.type != FileType::file) return true;
   // A second write in the same clock tick leaves size and mtime unchanged, so hash a recent file.
-  const bool young = std::abs(f_.fs.now_ns() - came.fingerprint.mtime_ns) < f_.fs.stamp_tick_ns();
+  const bool young =
+      std::abs(f_.fs.now_ns() - came.fingerprint.mtime_ns) < f_.fs.timestamp_tick_ns();
   if (r_.expect.fingerprint.is_exact() && !young) return true;
   const auto file = f_.fs.open(at);
   if (!file) return false;

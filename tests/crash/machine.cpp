@@ -10,7 +10,7 @@ namespace {
 
 std::string intent_name(std::size_t i) { return "apply/" + std::to_string(i); }
 constexpr std::int64_t kMtimeNs = 1'600'000'000'123'456'789;
-constexpr std::int64_t kStepNs = 1'000'000'000;  // stamps of two steps cannot be confused
+constexpr std::int64_t kStepNs = 1'000'000'000;  // timestamps of two steps cannot be confused
 
 HashKey test_key() {
   Key32 key;

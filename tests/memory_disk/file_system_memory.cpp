@@ -161,9 +161,10 @@ Status MemoryFileSystem::exchange(std::string_view a, std::string_view b) {
   if (!first) return tl::unexpected(first.error());
   auto second = state_->occupied(b);
   if (!second) return tl::unexpected(second.error());
-  state_->commit(0, [first = *first, second = *second, now = state_->stamp()](MemoryTree& tree) {
-    tree.exchange(first.directory, first.name, second.directory, second.name, now);
-  });
+  state_->commit(0,
+                 [first = *first, second = *second, now = state_->timestamp()](MemoryTree& tree) {
+                   tree.exchange(first.directory, first.name, second.directory, second.name, now);
+                 });
   return {};
 }
 
@@ -177,7 +178,7 @@ Status MemoryFileSystem::remove_file(std::string_view path) {
     return fail(Error::Code::exists, fmt::format("cannot remove '{}': Is a directory", path));
   }
   if (Status allowed = state_->may_unname(*at, path); !allowed) return allowed;
-  state_->commit(0, [at = *at, now = state_->stamp()](MemoryTree& tree) {
+  state_->commit(0, [at = *at, now = state_->timestamp()](MemoryTree& tree) {
     tree.unname(at.directory, at.name, now);
   });
   return {};
@@ -198,7 +199,7 @@ Status MemoryFileSystem::remove_directory(std::string_view path) {
     return fail(Error::Code::exists,
                 fmt::format("cannot remove the directory '{}': Directory not empty", path));
   }
-  state_->commit(0, [at = *at, now = state_->stamp()](MemoryTree& tree) {
+  state_->commit(0, [at = *at, now = state_->timestamp()](MemoryTree& tree) {
     tree.unname(at.directory, at.name, now);
   });
   return {};
@@ -221,7 +222,7 @@ Status MemoryFileSystem::set_owner(std::string_view path, std::uint32_t uid, std
   const std::lock_guard lock(state_->mutex);
   auto at = state_->occupied(path);
   if (!at) return tl::unexpected(at.error());
-  state_->commit(0, [id = *at->id, uid, gid, now = state_->stamp()](MemoryTree& tree) {
+  state_->commit(0, [id = *at->id, uid, gid, now = state_->timestamp()](MemoryTree& tree) {
     tree.set_owner(id, uid, gid, now);
   });
   return {};
@@ -241,13 +242,14 @@ Status MemoryFileSystem::clone(std::string_view from, std::string_view to) {
   const std::shared_ptr<std::string> bytes = state_->live.find(*source->id)->bytes;
   const State::Id id = state_->make(*target, FileType::file, 0600, "");
   if (auto grown = state_->grow(id, bytes->size(), to); !grown) {
-    state_->commit(0, [at = *target, now = state_->stamp()](MemoryTree& tree) {
+    state_->commit(0, [at = *target, now = state_->timestamp()](MemoryTree& tree) {
       tree.unname(at.directory, at.name, now);
     });
     return grown;
   }
-  state_->commit(
-      id, [id, bytes, now = state_->stamp()](MemoryTree& tree) { tree.write(id, 0, bytes, now); });
+  state_->commit(id, [id, bytes, now = state_->timestamp()](MemoryTree& tree) {
+    tree.write(id, 0, bytes, now);
+  });
   return {};
 }
 

@@ -42,7 +42,7 @@ class MemoryFileSystem : public FileSystem {
   // A directory cannot be renamed while any file in it is open.
   MemoryFileSystem& as_windows();
   // Ends new timestamps in nanoseconds that Windows cannot keep.
-  MemoryFileSystem& with_fine_stamps();
+  MemoryFileSystem& with_fine_timestamps();
   MemoryFileSystem& heal();  // removes the faults and the limit of space_left()
   // Fails operation `index` with Error::io, without effect.
   MemoryFileSystem& fail_at(std::uint64_t index);

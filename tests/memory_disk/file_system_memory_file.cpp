@@ -43,9 +43,9 @@ Status MemoryFile::write_at(std::uint64_t offset, BytesView data) {
   const std::lock_guard lock(state_->mutex);
   auto grown = state_->grow(id_, offset + data.size(), path_);
   if (!grown) return grown;
-  state_->commit(id_,
-                 [id = id_, offset, bytes = std::make_shared<std::string>(data),
-                  now = state_->stamp()](MemoryTree& tree) { tree.write(id, offset, bytes, now); });
+  state_->commit(
+      id_, [id = id_, offset, bytes = std::make_shared<std::string>(data),
+            now = state_->timestamp()](MemoryTree& tree) { tree.write(id, offset, bytes, now); });
   return {};
 }
 
@@ -55,7 +55,7 @@ Status MemoryFile::truncate(std::uint64_t size) {
   const std::lock_guard lock(state_->mutex);
   auto grown = state_->grow(id_, size, path_);
   if (!grown) return grown;
-  state_->commit(0, [id = id_, size, now = state_->stamp()](MemoryTree& tree) {
+  state_->commit(0, [id = id_, size, now = state_->timestamp()](MemoryTree& tree) {
     tree.truncate(id, size, now);
   });
   return {};
@@ -112,7 +112,7 @@ Status MemoryFile::set_owner(std::uint32_t uid, std::uint32_t gid) {
   auto entered = enter("set_owner");
   if (!entered) return entered;
   const std::lock_guard lock(state_->mutex);
-  state_->commit(0, [id = id_, uid, gid, now = state_->stamp()](MemoryTree& tree) {
+  state_->commit(0, [id = id_, uid, gid, now = state_->timestamp()](MemoryTree& tree) {
     tree.set_owner(id, uid, gid, now);
   });
   return {};

@@ -7,7 +7,7 @@
 namespace syncline {
 
 namespace {
-constexpr std::int64_t kTickNs = 4'000'000;  // stamps are as coarse as those of CONFIG_HZ=250
+constexpr std::int64_t kTickNs = 4'000'000;  // timestamps are as coarse as those of CONFIG_HZ=250
 constexpr std::size_t kJournalChangesMax =
     1 << 16;  // then the oldest half is written back, as a kernel does in time
 constexpr std::size_t kSettlingChangesMax = 4096;
@@ -94,7 +94,7 @@ Result<MemoryFileSystem::State::Spot> MemoryFileSystem::State::vacant(std::strin
 MemoryTree::Id MemoryFileSystem::State::make(const Spot& at, FileType type, std::uint32_t mode,
                                              std::string target, std::uint32_t uid) {
   const Id id = next_id++;
-  const std::int64_t now = stamp();
+  const std::int64_t now = timestamp();
   FileStat stat;
   stat.type = type;
   stat.mode = windows ? default_mode(type == FileType::file ? Kind::file : Kind::directory) : mode;
@@ -114,7 +114,7 @@ MemoryTree::Id MemoryFileSystem::State::make(const Spot& at, FileType type, std:
 }
 
 void MemoryFileSystem::State::move(const Spot& from, const Spot& to) {
-  commit(0, [from, to, now = stamp()](MemoryTree& tree) {
+  commit(0, [from, to, now = timestamp()](MemoryTree& tree) {
     tree.pin(*from.id);  // between its two names
     tree.unname(from.directory, from.name, now);
     tree.name(to.directory, to.name, *from.id, now);
@@ -139,9 +139,9 @@ Status MemoryFileSystem::State::grow(Id id, std::uint64_t new_size, std::string_
               fmt::format("cannot write '{}': No space left on device: free some space", path));
 }
 
-std::int64_t MemoryFileSystem::State::stamp() const {
+std::int64_t MemoryFileSystem::State::timestamp() const {
   const std::int64_t now = clock();
-  return now - now % kTickNs + (fine_stamps ? 37 : 0);
+  return now - now % kTickNs + (fine_timestamps ? 37 : 0);
 }
 
 void MemoryFileSystem::State::settle(Id data_of) {

@@ -38,7 +38,7 @@ struct MemoryFileSystem::State {
   void move(const Spot& from, const Spot& to);  // replaces `to`
   void commit(Id data_of, std::function<void(MemoryTree&)> run);
   Status grow(Id id, std::uint64_t new_size, std::string_view path);
-  std::int64_t stamp() const;
+  std::int64_t timestamp() const;
   // Makes all metadata durable, and the data of one file (0: of all files).
   void settle(Id data_of);
   MemoryTree& durable();  // what survives any power loss
@@ -87,7 +87,7 @@ struct MemoryFileSystem::State {
   bool can_exchange = true;
   bool can_lease = true;
   std::uint32_t owner = 0;  // of the files that applications make
-  bool windows = false, fine_stamps = false;
+  bool windows = false, fine_timestamps = false;
   bool logging = false;
   std::vector<std::string> log;
 };

@@ -11,9 +11,9 @@ MemoryFileSystem& MemoryFileSystem::as_windows() {
   return *this;
 }
 
-MemoryFileSystem& MemoryFileSystem::with_fine_stamps() {
+MemoryFileSystem& MemoryFileSystem::with_fine_timestamps() {
   const std::lock_guard lock(state_->mutex);
-  state_->fine_stamps = true;
+  state_->fine_timestamps = true;
   return *this;
 }
 
@@ -87,7 +87,7 @@ void MemoryFileSystem::State::set_attributes(Id id, std::optional<std::uint32_t>
                                              std::optional<std::int64_t> mtime_ns) {
   if (windows) mode.reset();
   if (windows && mtime_ns) mtime_ns = kWindowsDisk.rounded(*mtime_ns);
-  commit(0, [id, mode, mtime_ns, now = stamp()](MemoryTree& tree) {
+  commit(0, [id, mode, mtime_ns, now = timestamp()](MemoryTree& tree) {
     tree.set_attributes(id, mode, mtime_ns, now);
   });
 }

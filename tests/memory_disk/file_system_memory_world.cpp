@@ -40,7 +40,7 @@ MemoryFileSystem& MemoryFileSystem::owned_by(std::uint32_t uid) {
   const std::lock_guard lock(state_->mutex);
   state_->owner = uid;
   for (MemoryTree* tree : {&state_->live, &state_->durable()})
-    tree->set_owner(MemoryTree::kRoot, uid, uid, state_->stamp());
+    tree->set_owner(MemoryTree::kRoot, uid, uid, state_->timestamp());
   return *this;
 }
 
@@ -142,7 +142,7 @@ std::unique_ptr<MemoryFileSystem> MemoryFileSystem::copy(ClockNs clock_ns) {
   image->changes = state_->changes;
   image->next_number = state_->next_number;
   image->windows = state_->windows;
-  image->fine_stamps = state_->fine_stamps;
+  image->fine_timestamps = state_->fine_timestamps;
   image->owner = state_->owner;
   return std::unique_ptr<MemoryFileSystem>(new MemoryFileSystem(std::move(image)));
 }
@@ -179,8 +179,8 @@ class MemoryWriter : public MemoryFileSystem::Writer {
     state_->break_guard(id);
     state_->write_begin(id);
     if (truncate)
-      state_->commit(0,
-                     [id, now = state_->stamp()](MemoryTree& tree) { tree.truncate(id, 0, now); });
+      state_->commit(
+          0, [id, now = state_->timestamp()](MemoryTree& tree) { tree.truncate(id, 0, now); });
   }
   ~MemoryWriter() override { close(); }
 
@@ -189,7 +189,7 @@ class MemoryWriter : public MemoryFileSystem::Writer {
     if (boot_ != state_->boots) return;  // it died in the crash
     const auto shared = std::make_shared<std::string>(std::move(bytes));
     const std::uint64_t end = state_->live.find(id_)->bytes->size();
-    state_->commit(id_, [id = id_, shared, end, now = state_->stamp()](MemoryTree& tree) {
+    state_->commit(id_, [id = id_, shared, end, now = state_->timestamp()](MemoryTree& tree) {
       tree.write(id, end, shared, now);
     });
   }
@@ -237,7 +237,7 @@ void MemoryFileSystem::app_remove(std::string_view path) {
   const std::lock_guard lock(state_->mutex);
   const auto at = state_->occupied(path);
   if (!at || !state_->live.find(*at->id)->children.empty()) return;
-  state_->commit(0, [at = *at, now = state_->stamp()](MemoryTree& tree) {
+  state_->commit(0, [at = *at, now = state_->timestamp()](MemoryTree& tree) {
     tree.unname(at.directory, at.name, now);
   });
 }
@@ -266,7 +266,7 @@ void MemoryFileSystem::app_link(std::string_view from, std::string_view to) {
   const auto source = state_->occupied(from);
   const auto target = state_->vacant(to);
   if (!source || !target) return;
-  state_->commit(0, [at = *target, id = *source->id, now = state_->stamp()](MemoryTree& tree) {
+  state_->commit(0, [at = *target, id = *source->id, now = state_->timestamp()](MemoryTree& tree) {
     tree.name(at.directory, at.name, id, now);
   });
 }
@@ -282,7 +282,7 @@ void MemoryFileSystem::app_chown(std::string_view path, std::uint32_t uid) {
   const std::lock_guard lock(state_->mutex);
   const auto id = state_->find(path);
   if (!id) return;
-  state_->commit(0, [id = *id, uid, now = state_->stamp()](MemoryTree& tree) {
+  state_->commit(0, [id = *id, uid, now = state_->timestamp()](MemoryTree& tree) {
     tree.set_owner(id, uid, uid, now);
   });
 }

@@ -119,7 +119,7 @@ void Application::edit(const std::string& path, bool sneak) {
   if (!old || old->type != FileType::file) return;
   // Within the tick of the last change, with the mtime set back, no fingerprint could tell.
   const Shown before = *shown(path);
-  const bool can_tell = disk_.now_ns() - before.ctime_ns >= disk_.stamp_tick_ns();
+  const bool can_tell = disk_.now_ns() - before.ctime_ns >= disk_.timestamp_tick_ns();
   if (sneak && !can_tell) return;
   std::string bytes = history_.bytes(old->content);
   const std::string patch = fresh_bytes(std::min<std::size_t>(bytes.size(), 100));

@@ -54,7 +54,7 @@ Node::Node(World& world, std::size_t number, Network& network)
   if (is_windows())
     disk_->as_windows();
   else if (world.conditions.windows != 0)
-    disk_->with_fine_stamps();
+    disk_->with_fine_timestamps();
   const Status marked = create_marker(*disk_, folder_identity());
   if (!marked) world.violation("setup", marked.error().message);
   (void)disk_->sync_all();

@@ -71,7 +71,7 @@ class Node {
   void verify();  // with --repair
   void ambush(std::uint64_t ms) { ambush_until_us_ = world_.queue.now_us() + ms * 1000; }
   void rescan();
-  // Has every path read, even those that a scan skips because their stamps are unchanged.
+  // Has every path read, even those that a scan skips because their timestamps are unchanged.
   void read_everything();
   // Has the path read, as `verify` does; with `is_awaited`, as `wait` does.
   void order_read(const std::string& path, bool is_awaited);

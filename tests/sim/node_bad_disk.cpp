@@ -30,7 +30,7 @@ void Node::rot(const std::string& path, const Whole& is_elsewhere) {
       !is_told(path, shown->state) || !is_elsewhere(path, shown->state))
     return;
   // Within a clock tick of the last change, bit rot cannot be told from a write.
-  if (disk_->now_ns() - fingerprint.ctime_ns <= 2 * disk_->stamp_tick_ns()) return;
+  if (disk_->now_ns() - fingerprint.ctime_ns <= 2 * disk_->timestamp_tick_ns()) return;
   disk_->rot(path, random_.below(fingerprint.size));
   const std::string bytes = *disk_->app_read(path);
   world_.history.half_written(number_, path, bytes);  // may be seen here, and nowhere else

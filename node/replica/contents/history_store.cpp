@@ -39,7 +39,7 @@ bool HistoryStore::claim(const OnDisk& disk, const Record& successor) {
 void HistoryStore::renew(HistoryRow& row) {
   table.set_has_bytes(row, true);
   HistoryRow renewed = row;
-  renewed.stored_ms = clock.stamp_ms();
+  renewed.stored_ms = clock.timestamp_ms();
   table.replace(std::exchange(row, renewed), renewed);
   on_changed(row);
 }

@@ -15,7 +15,7 @@ class RetentionClock {
   std::uint64_t now_ms() const;
   // Dates a row that is stored now. While the two clocks differ either may be right, so this is the
   // later one.
-  std::uint64_t stamp_ms() const { return std::max(now_ms(), wall_ms()); }
+  std::uint64_t timestamp_ms() const { return std::max(now_ms(), wall_ms()); }
 
   void tick();
 

@@ -25,7 +25,7 @@ HistoryRow FolderHistory::row_of(const Record& version, const Record& successor)
   const std::uint64_t now_ms = std::min(folder.env.now.wall_ms, Hlc::kMaxMs);
   HistoryRow row{{version, arrival_ms(version, now_ms), arrival_ms(successor, now_ms),
                   successor.dot.actor, successor.content.kind},
-                 store.clock.stamp_ms()};
+                 store.clock.timestamp_ms()};
   // A revival, its undoing, and the removal of a directory that nothing needs have no time of their
   // own: see Draft::kEarliest.
   const bool undoes_revival = successor.content.kind == Kind::deleted && successor.revision;
@@ -81,7 +81,7 @@ void FolderHistory::on_replaced(const VersionReplaced& event) {
     guard.on_replaced(row, successor, event.folder_bytes);
     // A hostile member could date its change back to before a purge.
     if (folder.env.options.archive && purges.covers(row))
-      row.until_ms = std::max(row.until_ms, store.clock.stamp_ms());
+      row.until_ms = std::max(row.until_ms, store.clock.timestamp_ms());
     // A conflict can arrive before its winner. The loser then has a row, but stays live for longer.
     if (HistoryRow known = row; record(known) && known != row) {
       row.has_bytes = known.has_bytes;
@@ -127,7 +127,7 @@ void FolderHistory::note_if_backdated(const Record& live) {
   const std::uint64_t date_ms = dates.date_of(live);
   if (date_ms == arrival_ms(live, folder.env.now.wall_ms)) return;
   HistoryRow row{{live, date_ms, date_ms, live.dot.actor, live.content.kind},
-                 store.clock.stamp_ms()};
+                 store.clock.timestamp_ms()};
   record(row);
 }
 
@@ -141,7 +141,7 @@ void FolderHistory::on_conflict(const Conflict& conflict) {
     // A hostile application can close conflicts by deleting their files, and then flood the
     // history.
     if (!exists(folder.peek(loser.path)) &&
-        row->stored_ms + store.policy.protect_after_seconds * 1000 <= store.clock.stamp_ms()) {
+        row->stored_ms + store.policy.protect_after_seconds * 1000 <= store.clock.timestamp_ms()) {
       HistoryRow protected_row = *row;
       protected_row.is_protected = true;
       store.table.replace(std::exchange(*row, protected_row), protected_row);

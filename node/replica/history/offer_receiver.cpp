@@ -120,7 +120,7 @@ std::optional<HistoryRow> OfferReceiver::record(const HistoryOffer::Item& item) 
   row.is_at_hand = false;
   // The age travels with the version. Otherwise each hand-over would begin its retention anew.
   if (!row.has_bytes)
-    row.stored_ms = std::max(row.stored_ms, std::min(item.stored_ms, store_.clock.stamp_ms()));
+    row.stored_ms = std::max(row.stored_ms, std::min(item.stored_ms, store_.clock.timestamp_ms()));
   if (purges_.covers(row) || retention_.is_released(row) || retention_.has_expired(row))
     return std::nullopt;
   if (known == row) return row;

@@ -124,7 +124,7 @@ void Retention::tick() {
     save();
   }
   if (policy_.days > 0) store_.clock.tick();
-  if (policy_.days > 0 && (since_ms_ == 0 || since_ms_ > store_.clock.stamp_ms() + kHourMs)) {
+  if (policy_.days > 0 && (since_ms_ == 0 || since_ms_ > store_.clock.timestamp_ms() + kHourMs)) {
     since_ms_ = whole_since_ms_ = dense_since_ms_ = now.wall_ms;
     save();
   }

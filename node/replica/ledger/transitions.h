@@ -22,7 +22,8 @@ class Transitions {
   PathEntry show_placeholder(const std::string& path, const DiskState& found);
   // An apply of `version` was done, but a crash kept it from being recorded.
   PathEntry show_version(const std::string& path, const DiskState& found, const Record& version);
-  // The entry is still the same version or placeholder, with other stamps or half-set attributes.
+  // The entry is still the same version or placeholder, with other timestamps or half-set
+  // attributes.
   PathEntry refresh(const std::string& path, const DiskState& found);
   // The hold's reason is gone.
   PathEntry clear_hold(const std::string& path);

@@ -129,7 +129,7 @@ bool ClockGuard::admit(const Peer& peer, const Entries& entries) {
 
 bool ClockGuard::tick() {
   leave_future();
-  if (!restamping_.empty()) restamp_slice();
+  if (!redating_.empty()) redate_slice();
   if (RULE(clock_ahead_of_all_is_rechecked, is_disputed())) {
     for (auto& [node, peer] : peers_) peer.clock.far_behind &= lead_ms(peer) < -kToleranceMs;
     judge_own_clock();
@@ -162,15 +162,15 @@ void ClockGuard::leave_future() {
   env_.warn("a wrong clock had dated changes in the future; new changes get the right time again");
   clock.observe(Hlc::at_ms(env_.now.wall_ms, static_cast<std::uint8_t>(clock.epoch() + 1)));
   for (const auto& [actor, seq] : env_.index.vector().entries()) {
-    if (ledger_.members.is_own({actor, seq})) restamping_[actor] = published.get(actor);
+    if (ledger_.members.is_own({actor, seq})) redating_[actor] = published.get(actor);
   }
 }
 
 // Replaces some of our unpublished versions from the future by versions of the present.
-void ClockGuard::restamp_slice() {
-  auto& [actor, after] = *restamping_.begin();
+void ClockGuard::redate_slice() {
+  auto& [actor, after] = *redating_.begin();
   const auto slice = env_.index.log(actor, after, kPageEntries, kBatchBytes);
-  if (slice.empty()) return void(restamping_.erase(restamping_.begin()));
+  if (slice.empty()) return void(redating_.erase(redating_.begin()));
   after = slice.back().seq;
   for (const LogEntry& logged : slice) {
     const Record* old = std::get_if<Record>(&logged.item);

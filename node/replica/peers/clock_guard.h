@@ -39,7 +39,7 @@ class ClockGuard {
   bool refuses(const ActorId& actor, std::uint64_t grace_ms = 0) const;
   bool refuses_any() const;
   // True while a log of this node has versions that must not leave yet.
-  bool is_restamping(const ActorId& actor) const { return restamping_.contains(actor); }
+  bool is_redating(const ActorId& actor) const { return redating_.contains(actor); }
 
   // Call for every Hello, after the peer's vector is known.
   void on_hello(Peer& peer, const Hello& hello, bool first);
@@ -49,7 +49,7 @@ class ClockGuard {
 
   // Returns true if the peers need a new Hello: our clock was set, or our epoch rose.
   bool tick();
-  std::uint64_t next_tick_ms() const { return restamping_.empty() ? kNever : 0; }
+  std::uint64_t next_tick_ms() const { return redating_.empty() ? kNever : 0; }
 
  private:
   std::int64_t offset_ms(std::uint64_t wall_ms) const;
@@ -58,7 +58,7 @@ class ClockGuard {
   void judge_own_clock();
   void compare_clocks();
   void leave_future();
-  void restamp_slice();
+  void redate_slice();
 
   Env& env_;
   Ledger& ledger_;
@@ -70,7 +70,7 @@ class ClockGuard {
   std::optional<std::int64_t> told_offset_ms_;
   std::uint8_t told_epoch_;
   std::map<ActorId, std::uint64_t> refused_until_ms_;
-  std::map<ActorId, std::uint64_t> restamping_;  // our logs, and the seq up to which they are done
+  std::map<ActorId, std::uint64_t> redating_;  // our logs, and the seq up to which they are done
 };
 
 }  // namespace syncline::core

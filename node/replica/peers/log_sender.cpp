@@ -171,7 +171,7 @@ void LogSender::add_needs(Peer& peer, Entries& reply) {
 
 void LogSender::answer(Peer& peer, const Need::Item& need) {
   const std::uint64_t held = env_.index.vector().get(need.actor);
-  if (is_being_pushed(peer, need) || held <= need.after || clock_.is_restamping(need.actor))
+  if (is_being_pushed(peer, need) || held <= need.after || clock_.is_redating(need.actor))
     return env_.send(peer.node, Lane::small, Entries{need.actor, need.after, need.after, {}, {}});
   ledger_.log.sign_deferred();
   Entries reply{need.actor, need.after, held, {}, {}, ledger_.guard.head(need.actor)};

@@ -8,7 +8,7 @@ namespace {
 
 using Farm = testing::ReplicaFarm;
 
-// What a read of the file says, when its bytes are others and all stamps as they were.
+// What a read of the file says, when its bytes are others and all timestamps as they were.
 Observation observed(Farm& farm, bool written) {
   const auto entry = farm.machines[0].index->get(1, "picture");
   Observation o;
@@ -27,7 +27,8 @@ class RotTest : public ::testing::Test {
     farm.upload(0, "picture", "as it was");
     farm.run();
     auto entry = farm.machines[0].index->get(1, "picture");
-    entry->disk->state.fingerprint.ctime_ns = 1'700'000'000'000'000'000;  // long ago: stamps tell
+    entry->disk->state.fingerprint.ctime_ns =
+        1'700'000'000'000'000'000;  // long ago: timestamps tell
     entry->disk->state.fingerprint.trust = Fingerprint::Trust::exact;
     farm.machines[0].index->put(1, "picture", *entry);
     live = entry->live->dot;
@@ -68,7 +69,7 @@ TEST_F(RotTest, ItIsAProblemThroughRestartsAndChmodsUntilItIsReplaced) {
 
 TEST_F(RotTest, AnApplicationHasClosedItSoItIsOne) {
   farm.tell(0, observed(farm, true));
-  EXPECT_NE(now_live(), live) << "a write may leave no trace in the stamps";
+  EXPECT_NE(now_live(), live) << "a write may leave no trace in the timestamps";
   EXPECT_TRUE(farm.machines[0].replica->problems().empty());
 }
 

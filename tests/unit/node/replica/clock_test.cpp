@@ -196,7 +196,7 @@ TEST_F(WrongClockTest, AHealthyNodeRestartsBesideOneWhoseClockIsAhead) {
   EXPECT_TRUE(readiness.takes_readers()) << readiness.reason;
 }
 
-TEST_F(WrongClockTest, UnpublishedVersionsAreStampedAnew) {
+TEST_F(WrongClockTest, UnpublishedVersionsGetNewTimestamps) {
   farm_.machines[0].ahead_ms = kYearMs;
   farm_.upload(0, "x", "written alone");
   farm_.machines[0].ahead_ms = 0;

@@ -14,7 +14,7 @@ class MoveTest : public ::testing::Test {
     for (std::size_t n : {0u, 1u}) farm_.feed(n, ScanFinished{1});
     farm_.link_all();
     farm_.upload(0, "old", std::string(300'000, 'x'));
-    farm_.now_ms += 50;  // on the other disk its stamps are to vouch for it
+    farm_.now_ms += 50;  // on the other disk its timestamps are to vouch for it
     farm_.run();
     farm_.advance(1000);
     inode_ = inode("old");

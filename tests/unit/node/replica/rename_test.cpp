@@ -19,7 +19,7 @@ class RenameTest : public ::testing::Test {
       farm_.observe(0, directory);
     }
     for (const char* file : {"old/a", "old/below/b", "old/c"}) farm_.upload(0, file, file);
-    farm_.now_ms += 50;  // on the other disk their stamps are to vouch for them
+    farm_.now_ms += 50;  // on the other disk their timestamps are to vouch for them
     farm_.run();
     farm_.advance(1000);
     farm_.machines[1].kv->make_durable();

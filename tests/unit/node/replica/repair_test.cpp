@@ -19,7 +19,7 @@ class Repair : public ::testing::Test {
     farm_.run();
     EXPECT_EQ(farm_.shown(1, "a"), kGood);
     const std::uint64_t now_ms =
-        std::exchange(farm_.now_ms, written_ms);  // for the stamps to come out as they were
+        std::exchange(farm_.now_ms, written_ms);  // for the timestamps to come out as they were
     farm_.machines[0].disk->app_write("a", kRotten);
     farm_.now_ms = now_ms + 10'000;
     known_ = farm_.machines[0].index->get(1, "a")->disk->state;
@@ -27,7 +27,7 @@ class Repair : public ::testing::Test {
     EXPECT_TRUE(seen_.disk.fingerprint == known_.fingerprint &&
                 seen_.disk.content.hash != known_.content.hash);
     EXPECT_TRUE(farm_.machines[0].folder->are_unchanged({{"a", known_}}).front())
-        << "no stamp tells it";
+        << "no timestamp tells it";
   }
   Status repair() {
     const Status done =

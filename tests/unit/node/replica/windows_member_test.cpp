@@ -11,7 +11,7 @@ using ::testing::HasSubstr;
 class WindowsMemberTest : public ::testing::Test, public ReplicaFarm {
  protected:
   WindowsMemberTest() : ReplicaFarm(2, true) {
-    disk(0).with_fine_stamps();
+    disk(0).with_fine_timestamps();
     disk(1).as_windows();
     machines[1].folder->configure({});
     feed(1, DiskOpened{1, kWindowsDisk});

@@ -87,8 +87,8 @@ class RealWorld : public World {
   std::unique_ptr<MemoryFileSystem::Writer> open_writer(const std::string& path) override {
     return std::make_unique<RealWriter>(at(path));
   }
-  void let_stamps_age() override {
-    const std::int64_t until = fs_->now_ns() + 2 * fs_->stamp_tick_ns();
+  void let_timestamps_age() override {
+    const std::int64_t until = fs_->now_ns() + 2 * fs_->timestamp_tick_ns();
     while (fs_->now_ns() < until) std::this_thread::yield();
   }
 
@@ -124,7 +124,7 @@ class MemoryWorld : public World {
   std::unique_ptr<MemoryFileSystem::Writer> open_writer(const std::string& path) override {
     return fs_.app_open(path);
   }
-  void let_stamps_age() override { now_ns_ += 1'000'000'000; }
+  void let_timestamps_age() override { now_ns_ += 1'000'000'000; }
 
  private:
   std::atomic<std::int64_t> now_ns_{1'700'000'000'000'000'000};
@@ -186,7 +186,7 @@ Content Bench::file(const std::string& bytes, std::uint32_t mode, std::int64_t m
 }
 
 DiskState Bench::known(const std::string& path) {
-  world->let_stamps_age();
+  world->let_timestamps_age();
   const Observation seen = folder->observe(path, {});
   EXPECT_EQ(seen.state, Observation::State::present) << path << ": " << seen.problem;
   return seen.disk;

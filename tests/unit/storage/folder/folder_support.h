@@ -28,7 +28,7 @@ class World {
   virtual std::vector<std::string> paths() = 0;  // all but those below .syncline, sorted
   virtual std::unique_ptr<MemoryFileSystem::Writer> open_writer(const std::string& path) = 0;
   // Waits until new changes get later timestamps than all earlier ones.
-  virtual void let_stamps_age() = 0;
+  virtual void let_timestamps_age() = 0;
 };
 
 enum class Disk { real, memory, memory_without_exchange, memory_without_leases };
@@ -43,7 +43,7 @@ struct Bench {
 
   Content file(const std::string& bytes, std::uint32_t mode = 0644,
                std::int64_t mtime_ns = 1'600'000'000'123'456'789) const;
-  DiskState known(const std::string& path);  // as observed after its stamps have aged
+  DiskState known(const std::string& path);  // as observed after its timestamps have aged
   ApplyResult put(const std::string& path, const std::string& bytes, const DiskState& expect = {},
                   bool keep = false);
   ApplyResult put(const std::string& path, const Content& content, const DiskState& expect = {});

@@ -227,7 +227,7 @@ TEST_P(FolderLeaseTest, AFileOpenForWritingIsBusy) {
   auto writer = world->open_writer("a");
   writer->append("half");
   const auto stat = world->fs().stat("a");
-  world->let_stamps_age();
+  world->let_timestamps_age();
   const DiskState expect{file("half", stat->mode, stat->fingerprint.mtime_ns), stat->fingerprint};
   EXPECT_EQ(put("a", "theirs", expect).outcome, Outcome::busy);
   EXPECT_EQ(put("a", Content{}, expect).outcome, Outcome::busy);
@@ -507,7 +507,7 @@ TEST_P(FolderBlindTest, AWriterThatWasLateIsReported) {
   auto writer = world->open_writer("a");  // truncates
   writer->append("old");
   const auto stat = world->fs().stat("a");
-  world->let_stamps_age();
+  world->let_timestamps_age();
   ASSERT_EQ(
       put("a", "new", {file("old", stat->mode, stat->fingerprint.mtime_ns), stat->fingerprint})
           .outcome,

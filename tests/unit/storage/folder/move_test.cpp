@@ -101,7 +101,7 @@ TEST_P(FolderTakeDirectoryTest, ItMovesWithAllThatIsInIt) {
   EXPECT_EQ(world->paths(), (std::vector<std::string>{"new", "new/below", "new/below/file"}));
   EXPECT_TRUE(folder->are_unchanged({{"new", result.disk}}).front());
   EXPECT_TRUE(folder->are_unchanged({{"new/below/file", inside_.back().disk}}).front())
-      << "no stamp of its files has changed";
+      << "no timestamp of its files has changed";
 }
 
 TEST_P(FolderTakeDirectoryTest, SomethingElseInItKeepsIt) {
@@ -110,7 +110,7 @@ TEST_P(FolderTakeDirectoryTest, SomethingElseInItKeepsIt) {
 }
 
 TEST_P(FolderTakeDirectoryTest, AChangedFileKeepsIt) {
-  world->let_stamps_age();
+  world->let_timestamps_age();
   world->write("old/below/file", "other bytes");
   expect_left_alone(take());
 }
@@ -146,7 +146,7 @@ TEST_P(FolderTakeTest, ARenamedFileIsNotRead) {
   const DiskState now = known("new");
   const Observation moved = folder->observe_moved("new", "gone", now);
   EXPECT_EQ(moved.state, Observation::State::present);
-  EXPECT_FALSE(moved.content) << "its stamps say what it is";
+  EXPECT_FALSE(moved.content) << "its timestamps say what it is";
   EXPECT_EQ(moved.disk, now);
   world->write("gone", "somebody else's");
   EXPECT_EQ(folder->observe_moved("new", "gone", now).vacated, "");

@@ -14,7 +14,7 @@ TEST(FolderKilledTest, ADisplacedVersionIsKnownByItsPathAfterwards) {
   auto& fs = dynamic_cast<MemoryFileSystem&>(b.world->fs());
   b.world->write("a", "old");
   const DiskState a = b.known("a");
-  b.world->let_stamps_age();
+  b.world->let_timestamps_age();
   fs.before_each([&](const MemoryFileSystem::Access& access) {
     if (access.operation == "exchange") fs.app_replace("a", "the application's");
   });
@@ -30,7 +30,7 @@ TEST(FolderKilledTest, ADisplacedVersionIsKnownByItsPathAfterwards) {
   EXPECT_EQ(late[0].by, b.key.hash("new"));
   EXPECT_EQ(late[0].disk.content.hash, result.displaced->content.hash);
   EXPECT_EQ(b.version(late[0].disk.content.hash), "the application's");
-  for (int s = 0; s < 10; ++s) b.world->let_stamps_age();
+  for (int s = 0; s < 10; ++s) b.world->let_timestamps_age();
   b.folder->settle_retired();
   EXPECT_EQ(b.folder->retired_count(), 0u) << "the note goes once it must have been heard";
   b.reopen();

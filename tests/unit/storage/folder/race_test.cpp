@@ -14,7 +14,7 @@ using Outcome = ApplyResult::Outcome;
 
 const std::string kPath = "dir/p";
 const std::string kOld = "old-bytes", kNew = "new-bytes",
-                  kApp = "app-bytes";  // of equal size: only stamps and hashes differ
+                  kApp = "app-bytes";  // of equal size: only timestamps and hashes differ
 
 enum class Act { none, write, replace, append_late, remove, chmod, rename_away, make_directory };
 enum class Wanted { file, file_kept, attributes, symlink, directory, nothing };
@@ -23,7 +23,7 @@ struct Race {
   Disk disk = Disk::memory;
   Act act = Act::none;
   Wanted wanted = Wanted::file;
-  bool fresh = false;  // the stamps of what is expected are too young to tell anything
+  bool fresh = false;  // the timestamps of what is expected are too young to tell anything
   bool yields = false;
   std::string name() const {
     return "disk " + std::to_string(int(disk)) + " act " + std::to_string(int(act)) + " wanted " +
@@ -43,7 +43,7 @@ class Attempt : public Bench {
     if (race.wanted == Wanted::file_kept) request_.keep = Keep::for_conflict;
     request_.yields = race.yields;
     if (race.wanted == Wanted::attributes) request_.source = FromStaging{};
-    if (!race.fresh) world->let_stamps_age();
+    if (!race.fresh) world->let_timestamps_age();
     base_ = fs_.operations();
   }
 

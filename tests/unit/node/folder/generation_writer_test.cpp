@@ -1,5 +1,6 @@
-// However late the index is committed, a kill leaves no stamp that passes for a restored index.
-#include "node/folder/stamper.h"
+// However late the index is committed, a kill leaves no generation that passes for a restored
+// index.
+#include "node/folder/generation_writer.h"
 
 #include <gtest/gtest.h>
 
@@ -7,7 +8,7 @@
 #include "protocol/content_hash.h"
 #include "tests/memory_disk/file_system_memory.h"
 
-namespace syncline::stamper_cases {
+namespace syncline::generation_writer_cases {
 namespace {
 
 // Runs timers and tasks only when the test lets time pass.
@@ -49,22 +50,22 @@ class SteppedScheduler final : public WorkScheduler {
   std::vector<std::shared_ptr<Task>> tasks_;
 };
 
-// Begins with one stamp on the marker that the index has recorded, but not committed.
-class StamperTest : public ::testing::Test {
+// Begins with one generation on the marker that the index has recorded, but not committed.
+class GenerationWriterTest : public ::testing::Test {
  protected:
-  StamperTest() {
+  GenerationWriterTest() {
     EXPECT_TRUE(create_marker(*disk_, {}));
     context_.options.slot->put(
         std::make_shared<OpenFolder>(OpenFolder{disk_, *Folder::open(*disk_, key_, {})}));
     EXPECT_TRUE(mark_tree_known(*index_, *disk_, context_.options));
     EXPECT_TRUE(index_->commit());
-    const std::int64_t before_ns = stamp_ns();
-    stamper_.on_change();
+    const std::int64_t before_ns = generation_ns();
+    generation_writer_.on_change();
     scheduler_.run_turn();
-    EXPECT_GT(stamp_ns(), before_ns);
+    EXPECT_GT(generation_ns(), before_ns);
   }
 
-  std::int64_t stamp_ns() { return read_marker(*disk_, {}).value().fingerprint.mtime_ns; }
+  std::int64_t generation_ns() { return read_marker(*disk_, {}).value().fingerprint.mtime_ns; }
   TreeOrigin origin_after_a_kill() {
     const std::unique_ptr<Index> committed = *Index::open(*kv_);
     return tree_origin(*committed, *disk_, context_.options).value();
@@ -77,57 +78,57 @@ class StamperTest : public ::testing::Test {
   const std::unique_ptr<Index> index_ = *Index::open(*kv_);
   SteppedScheduler scheduler_;
   FolderContext context_{{}, scheduler_, *index_, *kv_, [](const Event&) {}};
-  Stamper stamper_{context_, [] { ADD_FAILURE(); }};
+  GenerationWriter generation_writer_{context_, [] { ADD_FAILURE(); }};
 };
 
-TEST_F(StamperTest, ABusyLoopStampsOnceForEachCommit) {
-  stamper_.on_change();
+TEST_F(GenerationWriterTest, ABusyLoopAdvancesOnceForEachCommit) {
+  generation_writer_.on_change();
   scheduler_.stall();
-  stamper_.before_commit();
+  generation_writer_.before_commit();
   EXPECT_EQ(origin_after_a_kill(), TreeOrigin::known);
 }
 
-TEST_F(StamperTest, AWorkersStampWaitsForTheCommit) {
-  const std::int64_t before_ns = stamp_ns();
-  stamper_.on_change();
+TEST_F(GenerationWriterTest, AWorkersGenerationWaitsForTheCommit) {
+  const std::int64_t before_ns = generation_ns();
+  generation_writer_.on_change();
   scheduler_.run_turn();
   EXPECT_EQ(origin_after_a_kill(), TreeOrigin::known);
   ASSERT_TRUE(index_->commit());
   scheduler_.run_turn();
-  EXPECT_GT(stamp_ns(), before_ns);
+  EXPECT_GT(generation_ns(), before_ns);
   EXPECT_EQ(origin_after_a_kill(), TreeOrigin::known);
 }
 
-TEST_F(StamperTest, APeriodicScanAddsNoSecondStamp) {
+TEST_F(GenerationWriterTest, APeriodicScanAddsNoSecondGeneration) {
   ASSERT_TRUE(mark_tree_known(*index_, *disk_, context_.options));
   EXPECT_EQ(origin_after_a_kill(), TreeOrigin::known);
 }
 
-TEST_F(StamperTest, ARedatedOrLostMarkerGetsNoUncommittedStamp) {
-  const std::int64_t last_ns = stamp_ns();
+TEST_F(GenerationWriterTest, ARedatedOrLostMarkerGetsNoUncommittedGeneration) {
+  const std::int64_t last_ns = generation_ns();
   ASSERT_TRUE(date_marker(*disk_, {}, last_ns + 3600 * to_ns(kRsyncTime)));
   ASSERT_TRUE(mark_tree_known(*index_, *disk_, context_.options));
-  EXPECT_EQ(stamp_ns(), last_ns);
+  EXPECT_EQ(generation_ns(), last_ns);
   ASSERT_TRUE(disk_->remove_file(".syncline/folder"));
   ASSERT_TRUE(mark_tree_known(*index_, *disk_, context_.options));
-  EXPECT_EQ(stamp_ns(), last_ns);
+  EXPECT_EQ(generation_ns(), last_ns);
   EXPECT_EQ(origin_after_a_kill(), TreeOrigin::known);
 }
 
-TEST_F(StamperTest, ALateWorkerDatesNoMarkerBack) {
+TEST_F(GenerationWriterTest, ALateWorkerDatesNoMarkerBack) {
   ASSERT_TRUE(index_->commit());
-  const CommittedStamp late = CommittedStamp::take(*index_, 1).value();
+  const CommittedGeneration late = CommittedGeneration::take(*index_, 1).value();
   for (int i = 0; i < 2; ++i) {
     ASSERT_TRUE(mark_tree_known(*index_, *disk_, context_.options));
     ASSERT_TRUE(index_->commit());
   }
-  EXPECT_FALSE(stamp_marker(*disk_, context_.options, late));
+  EXPECT_FALSE(advance_marker(*disk_, context_.options, late));
   EXPECT_EQ(origin_after_a_kill(), TreeOrigin::known);
 }
 
-TEST_F(StamperTest, NoJobEndsTheDoubtAboutAnOlderMarker) {
+TEST_F(GenerationWriterTest, NoJobEndsTheDoubtAboutAnOlderMarker) {
   const auto origin = [&] { return tree_origin(*index_, *disk_, context_.options).value(); };
-  ASSERT_TRUE(date_marker(*disk_, {}, stamp_ns() - to_ns(kRsyncTime)));
+  ASSERT_TRUE(date_marker(*disk_, {}, generation_ns() - to_ns(kRsyncTime)));
   EXPECT_EQ(origin(), TreeOrigin::in_doubt);
   ASSERT_TRUE(disk_->remove_file(".syncline/folder"));
   EXPECT_EQ(origin(), TreeOrigin::in_doubt);
@@ -136,4 +137,4 @@ TEST_F(StamperTest, NoJobEndsTheDoubtAboutAnOlderMarker) {
 }
 
 }  // namespace
-}  // namespace syncline::stamper_cases
+}  // namespace syncline::generation_writer_cases

@@ -1,35 +1,35 @@
 #pragma once
-#include "node/folder/stamps.h"
+#include "node/folder/generations.h"
 
 namespace syncline {
 
-// Stamps the marker of an open folder after each change of the tree (stamps.h). Workers make
-// most stamps, so that a busy disk does not hold the loop. Loop thread.
-class Stamper {
+// Advances the generation of an open folder after each change of the tree (generations.h). Workers
+// write most generations, so that a busy disk does not hold the loop. Loop thread.
+class GenerationWriter {
  public:
-  // Calls `altered` if the marker is not as the last stamp has left it.
-  Stamper(const FolderContext& context, std::function<void()> altered);
+  // Calls `altered` if the marker is not as the last advance has left it.
+  GenerationWriter(const FolderContext& context, std::function<void()> altered);
 
-  // Orders a stamp. Does not call the index.
+  // Has a worker advance the generation. Does not call the index.
   void on_change();
-  // Stamps on this thread, at most once a second. So the first change after a snapshot is never
-  // committed without a stamp, however soon the machine dies.
+  // Advances it on this thread, at most once a second. So the first change after a snapshot is
+  // never committed without a new generation, however soon the machine dies.
   void before_commit();
   bool is_idle() const { return state_ == State::idle; }
 
  private:
   enum class State : std::uint8_t { idle, due, running, running_and_due };
-  void order_stamp();
+  void order_advance();
   void on_quiet();
-  void stamp();
-  void on_stamped(const Stamps& before, const Result<Marker>& marker, std::int64_t now_ns);
+  void advance();
+  void on_advanced(const Generations& before, const Result<Marker>& marker, std::int64_t now_ns);
 
   const FolderContext& context_;
   const std::function<void()> altered_;
   const WorkScheduler::Timer timer_, quiet_timer_;
   State state_ = State::idle;
   Clock::time_point not_before_{}, prompt_not_before_{};
-  bool is_catching_up_ = false;  // the last stamp was ordered by no change
+  bool is_catching_up_ = false;  // the last advance was not caused by a change
 };
 
 // Tells `changed` of each folder for which the index records another state of the disk. `changed`
