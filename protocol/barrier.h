@@ -26,7 +26,7 @@ enum class ClientRole : std::uint8_t {
 };
 
 // What a server knows of one client's recent requests to it.
-struct Sighting {
+struct LastSeen {
   enum class Kind : std::uint8_t {
     unknown,  // its node has crashed or had to forget clients
     not_seen,
@@ -35,7 +35,7 @@ struct Sighting {
   Kind kind = Kind::unknown;
   ClientRole role = ClientRole::reader;  // the position covers what this role waits for
   std::uint64_t age_ms = 0;              // with `seen`: of the latest request
-  bool operator==(const Sighting&) const = default;
+  bool operator==(const LastSeen&) const = default;
 };
 
 // How much of a server's disk its position vouches for.

@@ -12,15 +12,15 @@ namespace {
 
 constexpr unsigned kIsReady = 1, kIsFullySynced = 2, kIsHalted = 4, kIsLeaving = 8;
 constexpr unsigned kIsArchive = 16, kIsEphemeral = 32, kTakesVisitors = 64;
-constexpr std::uint64_t kSightingTag = 1;  // in the extensions of a PositionReply
+constexpr std::uint64_t kLastSeenTag = 1;  // in the extensions of a PositionReply
 
-void put_state(Writer& w, bool ready, const Standing& s) {
+void put_state(Writer& w, bool ready, const NodeRole& s) {
   w.u8(static_cast<std::uint8_t>((ready ? kIsReady : 0) | (s.fully_synced ? kIsFullySynced : 0) |
                                  (s.halted ? kIsHalted : 0) | (s.leaving ? kIsLeaving : 0) |
                                  (s.archive ? kIsArchive : 0) | (s.ephemeral ? kIsEphemeral : 0) |
                                  (s.takes_visitors ? kTakesVisitors : 0)));
 }
-void get_state(Reader& r, bool& ready, Standing& s) {
+void get_state(Reader& r, bool& ready, NodeRole& s) {
   const unsigned flags = r.u8();
   ready = (flags & kIsReady) != 0;
   s = {(flags & kIsFullySynced) != 0, (flags & kIsHalted) != 0,    (flags & kIsLeaving) != 0,
@@ -31,7 +31,7 @@ void get_state(Reader& r, bool& ready, Standing& s) {
 
 void put(Writer& w, const Hello& m) {
   w.varint(m.version), w.bytes(m.name), w.u64(m.wall_ms), w.id(m.actor),
-      put_state(w, m.ready, m.standing), write(w, m.vector);
+      put_state(w, m.ready, m.role), write(w, m.vector);
   w.varint(m.epoch), w.varint(m.oldest_version), write(w, m.gc_watermark);
   write(w, m.snapshot), w.varint(m.snapshot_due_ms);
 }
@@ -40,7 +40,7 @@ void get(Reader& r, Hello& m) {
   m.name = r.bytes(limits::node_name_bytes);
   m.wall_ms = r.u64();
   m.actor = r.id<ActorId>();
-  get_state(r, m.ready, m.standing);
+  get_state(r, m.ready, m.role);
   m.vector = read_vector(r, limits::vector_entries);
   m.epoch = static_cast<std::uint8_t>(r.count(Hlc::kMaxEpoch));
   m.oldest_version = static_cast<std::uint32_t>(r.count(m.version));
@@ -50,11 +50,11 @@ void get(Reader& r, Hello& m) {
 }
 
 void put(Writer& w, const Announce& m) {
-  w.id(m.actor), put_state(w, m.ready, m.standing), write(w, m.vector), w.u8(m.behind);
+  w.id(m.actor), put_state(w, m.ready, m.role), write(w, m.vector), w.u8(m.behind);
 }
 void get(Reader& r, Announce& m) {
   m.actor = r.id<ActorId>();
-  get_state(r, m.ready, m.standing);
+  get_state(r, m.ready, m.role);
   m.vector = read_vector(r, limits::vector_entries);
   m.behind = r.u8() != 0;
 }
@@ -207,13 +207,13 @@ void get(Reader& r, Probe& m) {
 }
 
 void put(Writer& w, const ProbeAnswer& m) {
-  w.varint(m.id), w.u8(m.unholdable ? 2 : m.never ? 1 : 0);
+  w.varint(m.id), w.u8(m.unsupported ? 2 : m.never ? 1 : 0);
 }
 void get(Reader& r, ProbeAnswer& m) {
   m.id = r.varint();
   const std::uint8_t why = r.u8();
   m.never = why != 0;
-  m.unholdable = why == 2;
+  m.unsupported = why == 2;
 }
 
 void put(Writer& w, const ClockRefusal& m) { w.id(m.actor), w.varint(m.ahead_ms); }
@@ -336,25 +336,25 @@ void get(Reader& r, PositionQuery& m) {
   m.uploaded_there = r.u8() != 0;
 }
 
-Bytes extensions_with(const Sighting& sighting) {
+Bytes extensions_with(const LastSeen& last_seen) {
   Writer field;
-  field.u8(static_cast<std::uint8_t>(sighting.kind));
-  field.u8(static_cast<std::uint8_t>(sighting.role));
-  field.varint(sighting.age_ms);
+  field.u8(static_cast<std::uint8_t>(last_seen.kind));
+  field.u8(static_cast<std::uint8_t>(last_seen.role));
+  field.varint(last_seen.age_ms);
   Writer extensions;
-  extensions.varint(kSightingTag);
+  extensions.varint(kLastSeenTag);
   extensions.bytes(field.data());
   return extensions.take();
 }
-Sighting sighting_in(BytesView extensions) {
+LastSeen last_seen_in(BytesView extensions) {
   Reader fields(extensions);
-  if (fields.varint() != kSightingTag) return {};
+  if (fields.varint() != kLastSeenTag) return {};
   Reader field(fields.bytes(extensions.size()));
-  Sighting sighting;
-  sighting.kind = get_enum(field, Sighting::Kind::seen);
-  sighting.role = get_enum(field, ClientRole::uploader);
-  sighting.age_ms = field.varint();
-  return field.ok() ? sighting : Sighting{};
+  LastSeen last_seen;
+  last_seen.kind = get_enum(field, LastSeen::Kind::seen);
+  last_seen.role = get_enum(field, ClientRole::uploader);
+  last_seen.age_ms = field.varint();
+  return field.ok() ? last_seen : LastSeen{};
 }
 
 void put(Writer& w, const PositionReply& m) {
@@ -362,7 +362,7 @@ void put(Writer& w, const PositionReply& m) {
   w.varint(m.uploads.size());
   for (const auto& upload : m.uploads) w.id(upload.server), w.varint(upload.age_ms);
   w.varint(m.since_power_loss_ms ? *m.since_power_loss_ms + 1 : 0);
-  if (m.sighting != Sighting{}) write_extensions(w, extensions_with(m.sighting));
+  if (m.last_seen != LastSeen{}) write_extensions(w, extensions_with(m.last_seen));
 }
 void get(Reader& r, PositionReply& m) {
   m.id = r.varint();
@@ -374,7 +374,7 @@ void get(Reader& r, PositionReply& m) {
     upload.age_ms = r.varint();
   }
   if (const std::uint64_t since = r.varint(); since > 0) m.since_power_loss_ms = since - 1;
-  m.sighting = sighting_in(read_trailing_extensions(r));
+  m.last_seen = last_seen_in(read_trailing_extensions(r));
 }
 
 void put(Writer& w, const UploadNotice& m) { w.u64(m.client); }

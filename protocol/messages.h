@@ -20,7 +20,7 @@ enum class Encoding : std::uint8_t { raw = 0, delta = 1 };
 
 // What the others may expect of a node's copy of the folders. See MEMBERSHIP.md, "Fully synced
 // members".
-struct Standing {
+struct NodeRole {
   bool fully_synced = false;    // it has caught up with a fully synced member, or was bootstrapped
   bool halted = false;          // it cannot show or send all of its copy now
   bool leaving = false;         // it is about to go, and its copy with it
@@ -29,7 +29,7 @@ struct Standing {
   bool takes_visitors = false;  // a web server asks it for barriers
   // True if a new node may take this copy for the whole truth.
   bool is_source() const { return fully_synced && !halted; }
-  bool operator==(const Standing&) const = default;
+  bool operator==(const NodeRole&) const = default;
 };
 
 // The first message of each side. The sender speaks protocol `oldest_version` to `version`.
@@ -38,7 +38,7 @@ struct Hello {
   std::string name;
   std::uint64_t wall_ms = 0;  // the sender's clock, in milliseconds since 1970
   ActorId actor;              // the sender's own; zero until it has written something
-  bool ready = false;         // the sender is fit for readers, by its own account
+  bool ready = false;         // the sender has caught up, by its own account
   VersionVector vector;
   std::uint8_t epoch = 0;  // of the sender's Hlc; the receiver adopts a greater one
   std::uint32_t oldest_version = kOldestProtocolVersion;
@@ -46,7 +46,7 @@ struct Hello {
   // What the sender will add to its GC watermark next, after this much running time.
   VersionVector snapshot{};
   std::uint64_t snapshot_due_ms = 0;
-  Standing standing{};
+  NodeRole role{};
   bool operator==(const Hello&) const = default;
 };
 
@@ -56,7 +56,7 @@ struct Announce {
   bool ready = false;
   VersionVector vector;
   bool behind = false;  // the sender has lacked a change for half of the time that it may
-  Standing standing{};
+  NodeRole role{};
   bool operator==(const Announce&) const = default;
 };
 
@@ -159,8 +159,8 @@ struct Probe {
 };
 struct ProbeAnswer {
   std::uint64_t id = 0;
-  bool never = false;       // the node ignores the path, only sends, or lacks the folder
-  bool unholdable = false;  // with `never`: its disk cannot hold the path
+  bool never = false;        // the node ignores the path, only sends, or lacks the folder
+  bool unsupported = false;  // with `never`: its disk cannot hold the path
   bool operator==(const ProbeAnswer&) const = default;
 };
 
@@ -274,7 +274,7 @@ struct PositionReply {
   std::vector<Upload> uploads{};  // the receiver may have missed their queries
   // The sender's uptime, if it has started after a power loss. Older uploads may be lost.
   std::optional<std::uint64_t> since_power_loss_ms{};
-  Sighting sighting{};  // with `not_seen`, the sender has read nothing and `position` is zero
+  LastSeen last_seen{};  // with `not_seen`, the sender has read nothing and `position` is zero
   bool operator==(const PositionReply&) const = default;
 };
 

@@ -105,9 +105,9 @@ ProblemKind problem_kind_of(const Error& error) {
       break;
   }
   if (error.code == Error::Code::full) return ProblemKind::disk_full;
-  const bool is_unfit =
+  const bool is_unsupported =
       error.code == Error::Code::unsupported || error.code == Error::Code::refused;
-  return is_unfit ? ProblemKind::unsupported_file : ProblemKind::stuck_path;
+  return is_unsupported ? ProblemKind::unsupported_file : ProblemKind::stuck_path;
 }
 
 }  // namespace syncline

@@ -59,7 +59,7 @@ struct ProblemTraits {
   ProblemKind kind;
   std::string_view name;  // that of the enumerator
   Severity severity;
-  bool casts_doubt_on_rewind;  // the disk may differ from what the index says
+  bool leaves_rewind_unverified;  // the disk may differ from what the index says
   std::string_view advice;
 };
 std::span<const ProblemTraits> problem_kinds();

@@ -5,8 +5,8 @@
 
 #include "cli/commands.h"
 #include "cli/output.h"
-#include "cli/recover/rewind_doubts.h"
 #include "cli/recover/rewind_report.h"
+#include "cli/recover/rewind_verification.h"
 #include "cli/recover/selection.h"
 
 namespace syncline {
@@ -31,8 +31,9 @@ class RestoreTotal {
     sum_.directories += one.directories;
     sum_.failed += one.failed;
     sum_.failures.insert(sum_.failures.end(), one.failures.begin(), one.failures.end());
-    sum_.doubted += one.doubted;
-    sum_.doubts.insert(sum_.doubts.end(), one.doubts.begin(), one.doubts.end());
+    sum_.unverified += one.unverified;
+    sum_.unverified_paths.insert(sum_.unverified_paths.end(), one.unverified_paths.begin(),
+                                 one.unverified_paths.end());
     for (const RewindReply::Line& line : one.changes) add_change(line);
     for (const std::string& server : one.absent)
       if (std::ranges::count(sum_.absent, server) == 0) sum_.absent.push_back(server);
@@ -99,10 +100,10 @@ Status restore_one(const Context& context, const RewindRequest& request, Restore
         undeletes && total.sum().done && reply.error().code == Error::Code::not_found;
     return is_back ? Status{} : tl::unexpected(reply.error());
   }
-  reply->doubted = 0;  // an ignored path that was asked for is a failure already
-  reply->doubts.clear();
+  reply->unverified = 0;  // an ignored path that was asked for is a failure already
+  reply->unverified_paths.clear();
   const bool has_time = !undeletes && request.to.ms != 0;
-  const Status checked = has_time ? doubt_unknown_past(context, request, *reply) : Status{};
+  const Status checked = has_time ? report_unknown_past(context, request, *reply) : Status{};
   total.add(*reply);
   return checked;
 }

@@ -44,7 +44,7 @@ std::string without_answer(const std::vector<std::string>& absent) {
          '\n';
 }
 
-bool is_complete(const RewindReply& r) { return r.failed + r.spared + r.doubted == 0; }
+bool is_complete(const RewindReply& r) { return r.failed + r.spared + r.unverified == 0; }
 
 std::string render_rewind(const RewindReply& r, bool lists_all) {
   const auto some_paths = [&](const auto& lines, std::uint64_t total) {
@@ -72,9 +72,9 @@ std::string render_rewind(const RewindReply& r, bool lists_all) {
   if (r.failed > 0)
     out += fmt::format("cannot be restored: {}\n{}", human_count(r.failed),
                        some_paths(r.failures, r.failed));
-  if (r.doubted > 0)
-    out += fmt::format("cannot vouch for: {}\n{}", human_count(r.doubted),
-                       some_paths(r.doubts, r.doubted));
+  if (r.unverified > 0)
+    out += fmt::format("cannot vouch for: {}\n{}", human_count(r.unverified),
+                       some_paths(r.unverified_paths, r.unverified));
   if (!r.dry_run && !r.writers.empty())
     out += printable(fmt::format("not checked: what a program hides on {}; after a break-in, run "
                                  "there: syncline folder refill {}",

@@ -5,8 +5,8 @@
 
 #include "cli/ask.h"
 #include "cli/output.h"
-#include "cli/recover/rewind_doubts.h"
 #include "cli/recover/rewind_report.h"
+#include "cli/recover/rewind_verification.h"
 #include "cli/system.h"
 #include "cli/table.h"
 
@@ -54,8 +54,8 @@ Status run_rewind(const Context& context, const RewindOptions& options) {
   const bool has_work = request.action == RewindRequest::Action::reject ||
                         !reply->changes.empty() || reply->directories > 0;
   const bool is_final = !options.request.dry_run && !(asks && has_work);
-  Status checked = doubt_unknown_past(context, request, *reply);
-  if (checked && is_final) checked = doubt_servers(context, *reply);
+  Status checked = report_unknown_past(context, request, *reply);
+  if (checked && is_final) checked = report_unverified_servers(context, *reply);
   std::cout << (context.json ? json_text(*reply) + "\n" : render_rewind(*reply, request.all))
             << std::flush;
   if (!checked) return checked;

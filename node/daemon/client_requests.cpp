@@ -210,7 +210,8 @@ void ClientRequests::find(const std::string& name, const std::string& path, Find
   driver_.post(Tick{});  // carries out the request's effects
 }
 
-// Ephemeral members count here: a node that stays ready without them still doubts a missing file.
+// Ephemeral members count here: a node that stays ready without them still cannot be sure that a
+// file is missing.
 bool ClientRequests::is_cut_off(std::size_t silent) const {
   const std::size_t members = members_.peers().size() + 1;
   return driver_.replica().readiness().state == Readiness::State::cut_off ||
@@ -222,7 +223,7 @@ void ClientRequests::end_find(std::uint64_t id) {
   driver_.replica().end_find(id);
   FoundFile found;
   found.minority_silent = !view.silent.empty() && !is_cut_off(view.silent.size()) &&
-                          driver_.replica().standing().fully_synced;
+                          driver_.replica().role().fully_synced;
   if (view.state == FindView::State::here) {
     found.where = FoundFile::Where::here;
   } else if (view.state == FindView::State::nowhere) {

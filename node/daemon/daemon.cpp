@@ -197,7 +197,7 @@ Result<Daemon::End> Daemon::run() {
 // met a member or has begun, nothing binds it to that cluster.
 bool Daemon::must_start_anew() {
   return discovery_.has_foreign_key() && members_.all().size() == 1 &&
-         !handover_.has_had_signal() && !driver_.replica().standing().fully_synced &&
+         !handover_.has_had_signal() && !driver_.replica().role().fully_synced &&
          is_first_try(home_);
 }
 

@@ -317,9 +317,10 @@ static Status prepare_resume(Index& index, const FolderRunner& runner,
                 "its marker is missing and the index does not recognise its files: mount its file "
                 "system; or, if this is a new disk or a backup, add --refill");
   if (!origin) return tl::unexpected(origin.error());
-  if (request.accept_deletions && (origin == TreeOrigin::in_doubt || origin == TreeOrigin::copied))
+  if (request.accept_deletions &&
+      (origin == TreeOrigin::unverified || origin == TreeOrigin::copied))
     return settle(WhoIsRight::folder);
-  if (origin == TreeOrigin::in_doubt) return fail(Error::Code::refused, origin_question(options));
+  if (origin == TreeOrigin::unverified) return fail(Error::Code::refused, origin_question(options));
   // Setting the marker's time shows whether the folder can be written.
   const std::lock_guard lock(*options.marker_mutex);
   const auto marker = read_marker(**fs, options.identity);

@@ -105,7 +105,7 @@ void Handover::take_over() {
     const Member* member = members_.find(peer.node);
     if (!peer.linked || !member || !member->ephemeral) continue;
     has_ephemeral_peer = true;
-    if (peer.standing.leaving) stays_until_ = Clock::now() + kAwaitHandOvers;
+    if (peer.role.leaving) stays_until_ = Clock::now() + kAwaitHandOvers;
   }
   if (!is_confirmed() && driver_.problem().empty()) return;
   if (!has_ephemeral_peer || Clock::now() >= stays_until_) end();
@@ -124,7 +124,7 @@ bool Handover::has_nothing_to_lose() const {
 void Handover::hand_over() {
   Replica& replica = driver_.replica();
   if (!replica.drain_view().for_good && replica.drain(current_time(), true)) driver_.post(Tick{});
-  const auto stays = [](const PeerView& peer) { return peer.linked && !peer.standing.leaving; };
+  const auto stays = [](const PeerView& peer) { return peer.linked && !peer.role.leaving; };
   if (has_nothing_to_lose() && std::ranges::none_of(replica.peers(), stays)) return conclude();
   // Until another member has its files, this node stays ready.
   if (replica.drain_view().phase >= DrainView::Phase::leaving) prepare_stop();

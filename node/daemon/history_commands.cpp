@@ -232,14 +232,16 @@ RewindReply HistoryCommands::progress_of(const Client& client, const HistoryView
   if (!view.over && !view.order.lists_all) return reply;
   for (const auto& [member, needed, free, replaced] : view.space)
     if (reply.dry_run) reply.space.push_back({members_.name_of(member), needed, free, replaced});
-  reply.doubted = view.doubted;
-  for (const auto& line : view.doubts) reply.doubts.push_back({line.path, line.what});
+  reply.unverified = view.unverified;
+  for (const auto& line : view.unverified_paths)
+    reply.unverified_paths.push_back({line.path, line.what});
   for (const NodeId& writer : view.writers)
     if (reply.writers.size() < limits::members) reply.writers.push_back(members_.name_of(writer));
   for (const auto& line : view.spared_paths) reply.spared_paths.push_back({line.path, line.what});
   for (const auto& line : view.changes) reply.changes.push_back({line.path, line.what});
   for (const auto& line : view.failures) reply.failures.push_back({line.path, line.what});
-  for (auto* lines : {&reply.doubts, &reply.spared_paths, &reply.changes, &reply.failures})
+  for (auto* lines :
+       {&reply.unverified_paths, &reply.spared_paths, &reply.changes, &reply.failures})
     for (RewindReply::Line& line : *lines)
       line.path = driver_.replica().shown(view.order.folder, line.path);
   return reply;

@@ -29,7 +29,7 @@ void Refiller::refill(const RefillRequest& request, ControlAnswer answer) {
 bool Refiller::has_source(FolderId folder) const {
   return std::ranges::any_of(driver_.replica().peers(), [&](const PeerView& peer) {
     const Report* report = links_.report_of(peer.node);
-    return peer.linked && peer.standing.is_source() && report &&
+    return peer.linked && peer.role.is_source() && report &&
            std::ranges::count(report->folders, folder) > 0;
   });
 }

@@ -146,15 +146,13 @@ FolderStatus StatusReporter::folder_status(const LocalFolder& local, bool thorou
   return f;
 }
 
-static bool is_fully_synced_copy(const Standing& standing) {
-  return standing.is_source() && !standing.leaving;
-}
+static bool is_fully_synced_copy(const NodeRole& role) { return role.is_source() && !role.leaving; }
 
 void StatusReporter::add_peers(StatusReply& s) const {
   const auto views = driver_.replica().peers();
   s.ephemeral = home_.config.ephemeral;
   s.archive = home_.config.archive;
-  s.fully_synced = is_fully_synced_copy(driver_.replica().standing());
+  s.fully_synced = is_fully_synced_copy(driver_.replica().role());
   s.fully_synced_copies = s.fully_synced;
   s.persistent_copies = s.fully_synced && !s.ephemeral;
   for (const Member& m : members_.all()) {
@@ -182,7 +180,7 @@ void StatusReporter::add_peers(StatusReply& s) const {
     }
     p.ephemeral = m.ephemeral;
     p.archive = traits_of(m).archive;
-    p.fully_synced = p.linked && is_fully_synced_copy(view->standing);
+    p.fully_synced = p.linked && is_fully_synced_copy(view->role);
     s.fully_synced_copies += p.fully_synced;
     s.persistent_copies += p.fully_synced && !p.ephemeral;
     describe(p);

@@ -155,7 +155,7 @@ bool Verifier::is_repaired() {
 
 bool Verifier::is_compared() const {
   return std::ranges::none_of(members_.peers(), [this](const NodeId& node) {
-    return driver_.replica().likeness(node) == Likeness::comparing;
+    return driver_.replica().comparison_result(node) == ComparisonResult::comparing;
   });
 }
 
@@ -178,10 +178,11 @@ void Verifier::compare_with_peers(VerifyReply& reply) const {
   for (const NodeId& node : members_.peers()) {
     const auto view = std::ranges::find(views, node, &PeerView::node);
     const bool linked = view != views.end() && view->linked;
-    const Likeness likeness = driver_.replica().likeness(node);
-    const bool equal = linked && likeness == Likeness::same;
+    const ComparisonResult comparison_result = driver_.replica().comparison_result(node);
+    const bool equal = linked && comparison_result == ComparisonResult::same;
     (equal ? reply.agree : linked ? reply.differ : reply.absent).push_back(members_.name_of(node));
-    if (linked && likeness == Likeness::diverged) reply.diverged.push_back(members_.name_of(node));
+    if (linked && comparison_result == ComparisonResult::diverged)
+      reply.diverged.push_back(members_.name_of(node));
   }
   for (const auto& f : folders_.all()) reply.pending += driver_.index().counts(f->id()).pending;
 }

@@ -53,10 +53,10 @@ ChangeDetector::ChangeDetector(FolderContext context, FolderPlatform& platform)
       marker_(context_, condition_, [this] { queue_scan("", ""); }),
       events_(context_),
       reads_(context_, condition_, events_.removals(),
-             {.absence_doubted =
+             {.absence_unverified =
                   [this](bool is_news) {
                     // Only news shows that a job still deletes. The coming scan finds the rest.
-                    if (is_news || !marker_.delays_scans()) on_absence_doubted();
+                    if (is_news || !marker_.delays_scans()) on_absence_unverified();
                   },
               .stepped_back = [this](std::uint64_t ms) { marker_.restores.on_step_back(ms); },
               .ignore_file_touched = [this] { ignore_file_.reread(); },
@@ -160,7 +160,7 @@ void ChangeDetector::try_open() {
   if (!disk) return stop(disk.error().message);
   const auto origin = tree_origin(context_.index, **disk, options());
   if (!origin) return stop(origin.error().message);
-  if (origin == TreeOrigin::in_doubt) return stop(origin_question(options()));
+  if (origin == TreeOrigin::unverified) return stop(origin_question(options()));
   const bool is_same_tree = origin == TreeOrigin::known || origin == TreeOrigin::ahead;
   if (!is_same_tree && options().is_busy())
     return stop("the directory was replaced; finishing the work in the old one");
@@ -296,7 +296,7 @@ void ChangeDetector::on_period() {
   set_timer(period_timer_, stopped().empty() ? options().rescan : reopen_delay_);
 }
 
-void ChangeDetector::on_absence_doubted() {
+void ChangeDetector::on_absence_unverified() {
   const auto folder = open();
   if (!folder) return;
   if (stopped().empty()) {
@@ -305,7 +305,7 @@ void ChangeDetector::on_absence_doubted() {
     stop(marked.error().message);
   }
   if (!stopped().empty()) return;
-  if (!condition_.doubts_absences) cancel_scans();
+  if (!condition_.absences_unverified) cancel_scans();
   marker_.on_absence();
   report_scans();
 }
@@ -334,7 +334,7 @@ void ChangeDetector::check_up() {
         if (open() != folder || !stopped().empty()) return;
         on_path_checked(found.root);
         if (!found.root) return;
-        if (!found.marker && !condition_.doubts_absences) on_absence_doubted();
+        if (!found.marker && !condition_.absences_unverified) on_absence_unverified();
         if (found.marker) marker_.on_seen(*found.marker);
         if (!exclusions_.remove_mounts(found.unmounted)) return;
         condition_.scan_awaited = true;
@@ -489,12 +489,12 @@ void ChangeDetector::rescan() {
 }
 
 void ChangeDetector::request_scan(const std::string& subtree, const std::string& moved_from) {
-  condition_.doubted.add(subtree);
+  condition_.unverified.add(subtree);
   queue_scan(subtree, moved_from);
 }
 
-// Does not doubt the watcher. The scan after a lost marker only judges deletions. It often meets
-// the `chown -R` of the same cron job, and would then read the whole folder again.
+// Trusts the watcher. The scan after a lost marker only judges deletions. It often meets the
+// `chown -R` of the same cron job, and would then read the whole folder again.
 void ChangeDetector::queue_scan(const std::string& subtree, const std::string& moved_from) {
   const auto folder = open();
   if (!folder) return;
@@ -502,7 +502,7 @@ void ChangeDetector::queue_scan(const std::string& subtree, const std::string& m
   if (watcher_starting_ && subtree.empty()) return;  // on_event() asks again
   if (marker_.delays_scans()) return;                // it asks for a full one
   if (stopped().empty()) read_what_scans_skip(subtree.empty());
-  const bool has_marker = !condition_.doubts_absences;
+  const bool has_marker = !condition_.absences_unverified;
   scans_.add({folder, subtree, moved_from, accept_deletions_, has_marker,
               has_marker && has_scanned_ && stopped().empty()});
 }
@@ -541,10 +541,10 @@ void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
   context_.tell(ScanFound{options().id, std::move(slice.reads), std::move(problems)});
   if (slice.state == State::refused) {
     const auto folder = open();
-    const bool lacks_marker = folder && stopped().empty() && !condition_.doubts_absences &&
+    const bool lacks_marker = folder && stopped().empty() && !condition_.absences_unverified &&
                               !folder->folder->check_marker();
     if (lacks_marker) {
-      on_absence_doubted();
+      on_absence_unverified();
     } else {
       stop(slice.reason);
     }
@@ -556,7 +556,8 @@ void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
 void ChangeDetector::on_files_missing(const ScanSlice& slice) {
   // The scan may have been ahead of the events that report those deletions, so a second one
   // decides.
-  if (stopped().empty() && !condition_.doubts_absences && !std::exchange(has_missed_files_, true))
+  if (stopped().empty() && !condition_.absences_unverified &&
+      !std::exchange(has_missed_files_, true))
     return queue_scan("", "");
   // An index that is behind may have forgotten those deletions. The other servers know.
   if (RULE(restored_index_asks_nobody, std::exchange(index_is_behind_, false))) {
@@ -579,7 +580,7 @@ void ChangeDetector::on_events_taken() {
 
 void ChangeDetector::end_scans() {
   condition_.scanning = accept_deletions_ = index_is_behind_ = false;
-  condition_.doubted.clear();
+  condition_.unverified.clear();
   blind_scans_.on_scans_ended();
   if (is_blind()) blind_scans_.plan();
   if (const Status marked = marker_.on_scans_ended(); !marked) return stop(marked.error().message);
@@ -589,7 +590,7 @@ void ChangeDetector::end_scans() {
 
 // Deletions that are held back for want of the marker wait for a scan, too.
 void ChangeDetector::report_scans() {
-  const ScansChanged now{options().id, scanning() || condition_.doubts_absences, scan_ticket_};
+  const ScansChanged now{options().id, scanning() || condition_.absences_unverified, scan_ticket_};
   const ScansChanged before = std::exchange(reported_scans_, now);
   if (now.are_running != before.are_running ||
       (!now.are_running && now.ordered_upto != before.ordered_upto))

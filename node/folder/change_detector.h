@@ -111,7 +111,7 @@ class ChangeDetector {
   void close();
   std::string resume_command() const;
   void on_period();
-  void on_absence_doubted();
+  void on_absence_unverified();
   void check_up();
   void check_up_soon();
   void on_path_checked(const Status& same);

@@ -5,8 +5,8 @@
 #include <mutex>
 #include <string>
 
-#include "node/folder/doubted_subtrees.h"
 #include "node/folder/folder_slots.h"
+#include "node/folder/unverified_subtrees.h"
 #include "node/loop/scheduler.h"
 #include "node/replica/api/events.h"
 #include "storage/index/index.h"
@@ -59,13 +59,13 @@ struct FolderCondition {
   std::string stopped;  // why nothing is synced; empty while the folder is in service
   // The marker has gone from the open folder. Perhaps everything is being removed, so only a full
   // scan may report absences.
-  bool doubts_absences = false;
+  bool absences_unverified = false;
   // Advances whenever the scans are cancelled. Tells the reads of the present scans from older
   // ones.
   std::uint64_t scan_generation = 1;
-  bool scanning = false;     // a scan is wanted or running, or its reads are
-  bool scan_awaited = true;  // the replica waits for a ScanFinished
-  DoubtedSubtrees doubted;   // until the scans have ended
+  bool scanning = false;          // a scan is wanted or running, or its reads are
+  bool scan_awaited = true;       // the replica waits for a ScanFinished
+  UnverifiedSubtrees unverified;  // until the scans have ended
 };
 
 }  // namespace syncline

@@ -8,7 +8,7 @@ namespace syncline {
 
 namespace {
 // A job that walks the folder would stumble over a marker that changes under it.
-constexpr std::chrono::seconds kJobHasEnded{2}, kLongestDoubt{30};
+constexpr std::chrono::seconds kJobHasEnded{2}, kMaxUnverifiedTime{30};
 
 void log_store(const FolderOptions& options, const std::string& store) {
   if (store.empty())
@@ -51,7 +51,7 @@ Status MarkerKeeper::open(FileSystem& fs) {
 
 void MarkerKeeper::renew() {
   const auto folder = context_.options.slot->get();
-  if (folder && condition_.stopped.empty() && !condition_.doubts_absences &&
+  if (folder && condition_.stopped.empty() && !condition_.absences_unverified &&
       folder->folder->check_marker())
     (void)overwrite(*folder->fs);  // the next check-up tries again
 }
@@ -63,7 +63,7 @@ Status MarkerKeeper::overwrite(FileSystem& fs) {
 
 void MarkerKeeper::set_state(State state) {
   state_ = state;
-  condition_.doubts_absences = state == State::waiting || state == State::scanning;
+  condition_.absences_unverified = state == State::waiting || state == State::scanning;
 }
 
 void MarkerKeeper::on_seen(const Marker& marker) {
@@ -88,7 +88,7 @@ void MarkerKeeper::on_absence() {
   const Clock::time_point now = context_.scheduler.now();
   if (state_ != State::waiting) lost_at_ = now;
   set_state(State::waiting);
-  context_.scheduler.set_timer(timer_, std::min(now + kJobHasEnded, lost_at_ + kLongestDoubt));
+  context_.scheduler.set_timer(timer_, std::min(now + kJobHasEnded, lost_at_ + kMaxUnverifiedTime));
 }
 
 void MarkerKeeper::on_timer() {

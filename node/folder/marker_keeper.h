@@ -12,7 +12,7 @@ namespace syncline {
 // marker is written again. Everything else is synced meanwhile. Loop thread.
 class MarkerKeeper {
  public:
-  // Writes FolderCondition::doubts_absences. `scan` asks for a full scan.
+  // Writes FolderCondition::absences_unverified. `scan` asks for a full scan.
   MarkerKeeper(const FolderContext& context, FolderCondition& condition,
                std::function<void()> scan);
 

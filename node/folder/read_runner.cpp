@@ -48,7 +48,7 @@ bool keeps_known_hash(const ReadOrder& order, const Observation& seen) {
 struct ReadRunner::Batch {
   std::shared_ptr<OpenFolder> folder;
   std::vector<ReadOrder> orders;
-  bool doubts_absences = false;
+  bool absences_unverified = false;
   std::vector<Observation> results{};
   // Checked after a path was found absent: its marker, or only the folder's path if that is gone.
   bool is_folder_there = true;
@@ -85,9 +85,9 @@ ReadRunner::ReadRunner(const FolderContext& context, const FolderCondition& cond
 void ReadRunner::start(std::shared_ptr<OpenFolder> folder, ReadPaths reads) {
   // A scan may be about to find a write that the watcher has missed. A new ctime would hide it.
   for (ReadOrder& order : reads.orders)
-    order.request.only_attributes &= !condition_.doubted.covers(order.request.path);
+    order.request.only_attributes &= !condition_.unverified.covers(order.request.path);
   const auto batch = std::make_shared<Batch>(
-      Batch{std::move(folder), std::move(reads.orders), condition_.doubts_absences});
+      Batch{std::move(folder), std::move(reads.orders), condition_.absences_unverified});
   context_.scheduler.run(
       batch->orders.front().request.path, reads.priority,
       [batch] {
@@ -102,8 +102,9 @@ void ReadRunner::run(Batch& batch) {
   for (const ReadOrder& order : batch.orders)
     batch.results.push_back(read_path(*batch.folder, order));
   if (std::ranges::count(batch.results, State::absent, &Observation::state) == 0) return;
-  batch.is_folder_there = batch.doubts_absences ? batch.folder->fs->check_root().has_value()
-                                                : batch.folder->folder->check_marker().has_value();
+  batch.is_folder_there = batch.absences_unverified
+                              ? batch.folder->fs->check_root().has_value()
+                              : batch.folder->folder->check_marker().has_value();
 }
 
 void ReadRunner::finish(Batch& batch) {
@@ -122,10 +123,10 @@ void ReadRunner::finish(Batch& batch) {
     // Without the marker, only the full scan that has begun since may report an absence.
     const bool is_of_scan = order.request.scan_generation == condition_.scan_generation;
     const bool is_believed = seen.state != State::absent ||
-                             (batch.is_folder_there && (!batch.doubts_absences || is_of_scan));
+                             (batch.is_folder_there && (!batch.absences_unverified || is_of_scan));
     const bool is_deletion = order.known.present() && order.request.moved_from.empty();
-    if (!is_believed && (is_deletion || !condition_.doubts_absences))
-      listener_.absence_doubted(order.is_reported || is_of_scan);
+    if (!is_believed && (is_deletion || !condition_.absences_unverified))
+      listener_.absence_unverified(order.is_reported || is_of_scan);
     report(order, std::move(seen), is_believed || !is_deletion);
   }
 }

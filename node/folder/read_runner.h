@@ -24,7 +24,7 @@ class ReadRunner {
   struct Listener {
     // A path is missing, and so is the marker. `is_news`: the watcher or a scan has found that,
     // and not the retry of an apply or a peer's question.
-    std::function<void(bool is_news)> absence_doubted;
+    std::function<void(bool is_news)> absence_unverified;
     // A file was deleted, or replaced by an older one, at this time in milliseconds since 1970.
     std::function<void(std::uint64_t ms)> stepped_back;
     std::function<void()> ignore_file_touched;

@@ -13,7 +13,7 @@ namespace {
 constexpr std::size_t kComparedAtOnce = 500;
 constexpr std::size_t kFilesUntilForeign = 10'000;  // an unmounted disk is checked again and again
 
-std::string doubt_name(FolderId folder) { return "doubt/" + std::to_string(folder); }
+std::string unverified_name(FolderId folder) { return "doubt/" + std::to_string(folder); }
 
 // How the files that the index knows look on the disk now.
 struct FileCounts {
@@ -50,17 +50,17 @@ Result<TreeOrigin> origin_by_files(const Index& index, FileSystem& fs, FolderId 
   const FileCounts files = compare_files(index, fs, id);
   if (files.known == 0 && fs.stat(kOwnDirectory)) return TreeOrigin::known;
   if (files.present == 0 && !found) return tl::unexpected(found.error());
-  if (files.older > 0 || 2 * files.untouched <= files.known) return TreeOrigin::in_doubt;
+  if (files.older > 0 || 2 * files.untouched <= files.known) return TreeOrigin::unverified;
   return files.present == files.known ? TreeOrigin::known : TreeOrigin::copied;
 }
 
 // The node itself replaces a marker after `chown -R` or `git clean`, and may have died just then.
 TreeOrigin origin_by_other_marker(const Index& index, FileSystem& fs, FolderId id,
                                   const Marker& marker, const Generations& known) {
-  if (marker.is_strangers) return TreeOrigin::in_doubt;
+  if (marker.is_strangers) return TreeOrigin::unverified;
   // A refill writes a new marker, too, and a power loss can make the index forget that refill.
   if (marker.fingerprint.mtime_ns > known.next_ns) {
-    if (!index.is_recovering(id)) return TreeOrigin::in_doubt;
+    if (!index.is_recovering(id)) return TreeOrigin::unverified;
     return RULE(forgotten_refill_goes_on, true) ? TreeOrigin::old_copy : TreeOrigin::ahead;
   }
   const FileCounts files = compare_files(index, fs, id);
@@ -70,11 +70,11 @@ TreeOrigin origin_by_other_marker(const Index& index, FileSystem& fs, FolderId i
 Result<TreeOrigin> origin_of_known_tree(const Index& index, FileSystem& fs, FolderId id,
                                         const Result<Marker>& found) {
   const Generations known = known_generations(index, id).value();
-  if (found && found->fingerprint.mtime_ns < known.last_ns) return TreeOrigin::in_doubt;
+  if (found && found->fingerprint.mtime_ns < known.last_ns) return TreeOrigin::unverified;
   const bool is_same_file = found && found->fingerprint.inode == known.inode;
   const bool is_current = found && found->fingerprint.mtime_ns <= known.next_ns;
   if (is_same_file && is_current) return TreeOrigin::known;
-  if (index.meta(doubt_name(id))) return TreeOrigin::in_doubt;
+  if (index.meta(unverified_name(id))) return TreeOrigin::unverified;
   if (!found || !(is_current || has_generation(*found)))
     return origin_by_files(index, fs, id, found);
   if (!is_same_file) return origin_by_other_marker(index, fs, id, *found, known);
@@ -94,12 +94,12 @@ bool is_sites_directory(const Index& index, FileSystem& fs, const FolderOptions&
          (!fs.can_set_owner() || !fs.is_own(*root) || (root->mode & kWritableByOthers) != 0);
 }
 
-void set_doubt(Index& index, FolderId id, bool is_in_doubt) {
-  if (index.meta(doubt_name(id)).has_value() == is_in_doubt) return;
-  if (is_in_doubt)
-    index.put_meta(doubt_name(id), "1");
+void set_unverified(Index& index, FolderId id, bool is_unverified) {
+  if (index.meta(unverified_name(id)).has_value() == is_unverified) return;
+  if (is_unverified)
+    index.put_meta(unverified_name(id), "1");
   else
-    index.drop_meta(doubt_name(id));
+    index.drop_meta(unverified_name(id));
 }
 
 }  // namespace
@@ -115,10 +115,10 @@ Result<TreeOrigin> tree_origin(Index& index, FileSystem& fs, const FolderOptions
   if (mark == TreeMark::old || mark == TreeMark::unsynced) origin = TreeOrigin::old_copy;
   if (mark == TreeMark::known) origin = origin_of_known_tree(index, fs, options.id, found);
   // Sessions are not worth a question, and the cluster's are the ones that users are logged in to.
-  if ((!origin || origin == TreeOrigin::in_doubt) && options.is_disposable() &&
+  if ((!origin || origin == TreeOrigin::unverified) && options.is_disposable() &&
       is_sites_directory(index, fs, options, found))
     origin = TreeOrigin::old_copy;
-  set_doubt(index, options.id, origin == TreeOrigin::in_doubt);
+  set_unverified(index, options.id, origin == TreeOrigin::unverified);
   return origin;
 }
 

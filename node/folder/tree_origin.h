@@ -5,16 +5,16 @@
 namespace syncline {
 
 enum class TreeOrigin : std::uint8_t {
-  known,     // the index describes this tree, or no tree yet
-  ahead,     // it is this tree, but the index has forgotten its latest changes
-  copied,    // its files may be edits, but its gaps are no deletions
-  old_copy,  // its files are no edits, and its gaps are no deletions
-  in_doubt,  // a restore or new work: only an administrator can tell; never if disposable
+  known,       // the index describes this tree, or no tree yet
+  ahead,       // it is this tree, but the index has forgotten its latest changes
+  copied,      // its files may be edits, but its gaps are no deletions
+  old_copy,    // its files are no edits, and its gaps are no deletions
+  unverified,  // a restore or new work: only an administrator can tell; never if disposable
 };
 
 // Changes nothing on the disk. Fails if the directory is not the folder at all, or like
-// check_mounted_again(). A doubt lasts until settle_origin(), or until the node's own marker is
-// back. If the marker says nothing, this takes one stat of each known file.
+// check_mounted_again(). The origin stays unverified until settle_origin(), or until the node's own
+// marker is back. If the marker says nothing, this takes one stat of each known file.
 Result<TreeOrigin> tree_origin(Index& index, FileSystem& fs, const FolderOptions& options);
 
 enum class WhoIsRight : std::uint8_t { cluster, folder };

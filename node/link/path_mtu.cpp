@@ -9,8 +9,8 @@ constexpr std::size_t kEthernet = 1500, kTunnel = 1420;  // WireGuard's MTU; als
 constexpr std::size_t kIpv4Heads = 28, kIpv6Heads = 48;
 constexpr unsigned kTries = 3;  // datagrams get lost
 constexpr std::chrono::seconds kTryAgain{1};
-constexpr std::chrono::seconds kDoubtAgain{3};   // a probe may queue on a slow line
-constexpr std::chrono::minutes kBeginAgain{10};  // routes change
+constexpr std::chrono::seconds kRevalidateAgain{3};  // a probe may queue on a slow line
+constexpr std::chrono::minutes kBeginAgain{10};      // routes change
 
 }  // namespace
 
@@ -24,7 +24,7 @@ std::optional<std::size_t> PathMtu::due(Clock::time_point now) {
   if (now < next_) return std::nullopt;
   if (state_ == State::revalidating && tries_ < kTries) {
     ++tries_;
-    next_ = now + kDoubtAgain;
+    next_ = now + kRevalidateAgain;
     return bytes_;
   }
   if (state_ != State::searching) {

@@ -18,8 +18,7 @@ Trust::Standpoint Members::standpoint() const {
 
 AdmitContext Members::admit_context(const ClusterSecrets& cluster, Now now) const {
   AdmitContext context{cluster, members_, keys_, WallTime{now.wall_ms}, &trust_};
-  if (!replica_->standing().fully_synced)
-    context.only_key = held_ ? held_admitter_ : voucher_of(self_);
+  if (!replica_->role().fully_synced) context.only_key = held_ ? held_admitter_ : voucher_of(self_);
   context.is_starting = now.mono_ms < started_ms_.value_or(now.mono_ms) + kListenFirstMs &&
                         !peers().empty() &&
                         std::ranges::none_of(replica_->peers(), &PeerView::linked);
@@ -155,7 +154,7 @@ bool Members::knows_every_member(const NodeId& but) const {
 
 // A node that is not fully synced would leave out the members that it has yet to hear of.
 bool Members::can_write_checkpoint() const {
-  return replica_->standing().fully_synced && !is_gone() && trust_.accepts(credential_of(self_));
+  return replica_->role().fully_synced && !is_gone() && trust_.accepts(credential_of(self_));
 }
 
 std::vector<Mark> Members::state_pages(const Marks& marks, Now now) {

@@ -15,8 +15,8 @@ bool Branch::accepts(const Holder& holder) const {
   if (ended.contains(holder.departure) || closures.contains(holder.departure)) return false;
   const auto closure = closures.find(holder.key);
   if (closure != closures.end() && !closure->second.contains(holder.credential)) return false;
-  return standing.contains(holder.credential) ||
-         (standing.contains(holder.key) && !ended.contains(holder.key));
+  return in_force.contains(holder.credential) ||
+         (in_force.contains(holder.key) && !ended.contains(holder.key));
 }
 
 bool Branch::accepts(const Backing& backing) const {
@@ -32,10 +32,10 @@ Ruling::Ruling(std::vector<Branch> branches, std::span<const Backing> backings, 
     if (!effort.spend(backings.size() * branches_.size())) return;
     for (const Backing& backing : backings) {
       const auto agrees = [&](const Branch& branch) {
-        return branch.standing.contains(backing.subject) || branch.accepts(backing);
+        return branch.in_force.contains(backing.subject) || branch.accepts(backing);
       };
       if (!std::ranges::all_of(branches_, agrees)) continue;
-      for (Branch& branch : branches_) has_grown |= branch.standing.insert(backing.subject).second;
+      for (Branch& branch : branches_) has_grown |= branch.in_force.insert(backing.subject).second;
     }
   }
 }
@@ -52,7 +52,7 @@ bool Ruling::has_closure(const Mark& subject) const {
 
 bool Ruling::lacks(const Mark& subject) const {
   return std::ranges::any_of(branches_, [&](const Branch& branch) {
-    return !branch.standing.contains(subject) && !branch.ended.contains(subject);
+    return !branch.in_force.contains(subject) && !branch.ended.contains(subject);
   });
 }
 

@@ -46,7 +46,7 @@ using Closures = std::map<Mark, Marks>;
 struct Branch {
   Marks past;      // those checkpoints and itself
   Marks ended;     // by any of them
-  Marks standing;  // what it lists, and what has been endorsed from there
+  Marks in_force;  // what it lists, and what has been endorsed from there
   Closures closures;
 
   bool accepts(const Holder& holder) const;

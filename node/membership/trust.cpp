@@ -132,7 +132,7 @@ Ruling Trust::ruling_of(const Marks& heads, const Closures& closures) const {
   std::vector<Branch> branches;
   for (const Mark& head : heads) {
     Branch& branch = branches.emplace_back();
-    branch.standing = marks_on(checkpoints_.at(head).stays);
+    branch.in_force = marks_on(checkpoints_.at(head).stays);
     branch.past = past_of({head});
     for (const Mark& mark : branch.past) branch.ended.merge(marks_on(checkpoints_.at(mark).ends));
     for (const auto& closure : closures) {

@@ -106,10 +106,10 @@ void Replica::Dispatcher::dispatch(Peer& peer, Message& message) {
       },
       [&](Announce& m) {
         if (m.ready && !peer.ready) waits.ask_again(peer.node);
-        const Standing before = peer.standing;
+        const NodeRole before = peer.role;
         gossip.on(peer, m);
         other_visitors.on_announce(peer, before);
-        if (!before.is_source() && peer.standing.is_source()) on_source(peer);
+        if (!before.is_source() && peer.role.is_source()) on_source(peer);
       },
       [&](VectorPage& m) { gossip.on(peer, m); },
       [&](Digest& m) { gossip.on(peer, m); },
@@ -209,7 +209,7 @@ void Replica::Dispatcher::spread_clock_state() {
 }
 
 core::Exit Replica::Dispatcher::exit() const {
-  if (!gossip.announcer.standing.leaving) return core::Exit::staying;
+  if (!gossip.announcer.role.leaving) return core::Exit::staying;
   return drain.phase() == DrainView::Phase::drained ? core::Exit::drained : core::Exit::leaving;
 }
 

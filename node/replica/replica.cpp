@@ -30,8 +30,8 @@ std::uint64_t Replica::next_tick_ms() const { return core_->next_tick_ms(); }
 
 // A file that a reader waits for arrives on the same lane as the others.
 bool Replica::is_full() const {
-  const std::size_t limit = standing().takes_visitors ? core::Budget::kMaxPromptWritingBytes
-                                                      : core::Budget::kMaxWritingBytes;
+  const std::size_t limit =
+      role().takes_visitors ? core::Budget::kMaxPromptWritingBytes : core::Budget::kMaxWritingBytes;
   return core_->shared.budget.writing_bytes > limit && core_->finds.idle();
 }
 
@@ -245,8 +245,8 @@ Status Replica::repair(FolderId folder, const std::string& path, const DiskState
 }
 
 void Replica::start_comparison(Now now) { at(now).comparisons.start(); }
-Likeness Replica::likeness(const NodeId& member) const {
-  return core_->comparisons.likeness(member);
+ComparisonResult Replica::comparison_result(const NodeId& member) const {
+  return core_->comparisons.comparison_result(member);
 }
 
 bool Replica::reapply_owner(FolderId folder, const std::string& path, Now now) {
@@ -296,7 +296,7 @@ void Replica::bootstrap(Now now) {
     core_->health.become_fully_synced("`syncline bootstrap` was run");
 }
 void Replica::hold_bootstrap(bool held) { core_->health.hold_bootstrap(held); }
-const Standing& Replica::standing() const { return core_->gossip.announcer.standing; }
+const NodeRole& Replica::role() const { return core_->gossip.announcer.role; }
 
 const Readiness& Replica::readiness() const { return core_->health.readiness(); }
 std::vector<PeerView> Replica::peers() const { return core_->gossip.views(); }

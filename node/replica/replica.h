@@ -141,8 +141,8 @@ class Replica {
                 const Hash128& found, Now now);
   // Begins to compare the live versions of this node's folders with those of the linked members.
   void start_comparison(Now now);
-  // Returns the outcome so far. A hostile member can stay Likeness::comparing for ever.
-  Likeness likeness(const NodeId& member) const;
+  // Returns the outcome so far. A hostile member can stay ComparisonResult::comparing for ever.
+  ComparisonResult comparison_result(const NodeId& member) const;
   // Applies the owner of the path's version again. Returns false if the path is being changed.
   bool reapply_owner(FolderId folder, const std::string& path, Now now);
 
@@ -196,7 +196,7 @@ class Replica {
   void bootstrap(Now now);
   // While `held`, ReplicaOptions::bootstraps has no effect: the node cannot tell who else there is.
   void hold_bootstrap(bool held);
-  const Standing& standing() const;
+  const NodeRole& role() const;
 
   const Readiness& readiness() const;  // as of the last step
   std::vector<PeerView> peers() const;

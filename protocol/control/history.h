@@ -99,8 +99,8 @@ struct RewindReply {
   std::vector<SpaceEstimate> space{};  // of a dry run
   std::string path{};                  // in the folder; "" for all of it
   // What may not be as it was, although nothing has failed, and the first limits::history_listed.
-  std::uint64_t doubted = 0;
-  std::vector<Line> doubts{};
+  std::uint64_t unverified = 0;
+  std::vector<Line> unverified_paths{};
   std::vector<std::string> writers{};  // the members whose changes are undone
   bool operator==(const RewindReply&) const = default;
 };
@@ -112,7 +112,7 @@ struct RewindRequest {
     restore,   // `path` to the time `to`, or to `version`
     undelete,  // what has gone after `to`; `path` is a pattern, as in .synclineignore
     reject,    // the one alarm that fits `folder`, `server` and `to` (its start), where given
-    check,     // changes nothing; doubts the files whose version of the time `to` nobody knows
+    check,     // changes nothing; reports the files whose version of the time `to` nobody knows
   };
   Action action = Action::rewind;
   std::string folder{}, path{};

@@ -69,8 +69,8 @@ void fields(Io& io, T& v) {
   io("folder", v.folder), io("server", v.server), io("since", v.since), io("spared", v.spared);
   io("spared_paths", v.spared_paths, limits::history_listed), io("room", v.space, limits::members);
   io("path", v.path, limits::path_bytes);
-  io("doubted", v.doubted);
-  io("doubts", v.doubts, limits::history_listed);
+  io("doubted", v.unverified);
+  io("doubts", v.unverified_paths, limits::history_listed);
   io("writers", v.writers, limits::members);
 }
 template <class Io, json::Is<RewindRequest> T>

@@ -211,7 +211,7 @@ void Scanner::met(const WalkEntry& entry, const PathEntry* known, ScanSlice& sli
     return slice.elsewhere.push_back(entry.path);
   }
   if (!entry.problem.empty()) report(entry, entry.problem, slice);
-  if (entry.state == WalkEntry::State::unfit) return;
+  if (entry.state == WalkEntry::State::too_long) return;
   if (entry.state != WalkEntry::State::found) blocked_ = entry.path;
   if (entry.state == WalkEntry::State::unknown) return;
   if (entry.stat.type == FileType::other) {

@@ -95,7 +95,7 @@ void TreeWalk::arrive(Result<FileStat> stat) {
   const std::size_t name_size = path.size() - (path.rfind('/') + 1);  // npos + 1 is 0
   if (path.size() > limits::path_bytes || name_size > limits::name_bytes ||
       depth_of(path) > limits::path_depth) {
-    current_.state = WalkEntry::State::unfit;
+    current_.state = WalkEntry::State::too_long;
     current_.problem = "its path or name is too deep or too long to be synced";
     return;
   }

@@ -17,7 +17,7 @@ struct WalkEntry {
     unlistable,  // `stat` is valid, but the directory cannot be listed; see `problem`.
     unknown,     // The stat failed; see `problem`.
     elsewhere,   // A directory of another file system. It is never entered.
-    unfit,       // The path or name is too long, and is not entered; see `problem`.
+    too_long,    // The path or name is too long, and is not entered; see `problem`.
   };
   State state = State::found;
   std::string path;

@@ -85,7 +85,7 @@ Seeds message_seeds() {
       TreeSum{1, {}, "a", {}, 2},
       PositionQuery{1, 2, Visit::Kind::upload, ClientRole::uploader, true},
       PositionReply{1, {kSender, 7}, Coverage::partial, {{NodeId{}, 5}}, 3},
-      PositionReply{.id = 1, .sighting = {Sighting::Kind::seen, ClientRole::writer, 9}},
+      PositionReply{.id = 1, .last_seen = {LastSeen::Kind::seen, ClientRole::writer, 9}},
       UploadNotice{2},
       Withdrawal{1, {kSender, 7}},
       ChangesQuery{1, 1, "d/g"},

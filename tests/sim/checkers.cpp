@@ -39,7 +39,7 @@ void check_trees(World& world, const std::vector<NodeView>& nodes, const Exempti
     for (const std::string& path : paths) {
       const auto x = a.find(path), y = b.find(path);
       if (x != a.end() && y != b.end() && same(x->second, y->second, other.windows)) continue;
-      if (other.unholdable.contains(path) || exemptions.is_exempt(path, other)) continue;
+      if (other.unsupported.contains(path) || exemptions.is_exempt(path, other)) continue;
       world.violation("convergence of trees",
                       fmt::format("{} / {}: {}", nodes.front().name, other.name,
                                   path_difference(world, path, a, b)));
@@ -270,7 +270,7 @@ void check_resurrection(World& world, const NodeView& node, const Exemptions& ex
   for (const auto& [path, shown] : node.tree) {
     if (exemptions.was_ignored(path) || world.history.has_stand_in(path)) continue;
     if (shown.state.type != FileType::file && shown.state.type != FileType::symlink) continue;
-    if (node.unholdable.contains(path)) continue;  // a link has replaced it
+    if (node.unsupported.contains(path)) continue;  // a link has replaced it
     const Write* made = nullptr;
     std::size_t count = 0;
     const bool any_mode = had_chmod(world.history, path);  // old bytes must not return in any mode
@@ -408,7 +408,7 @@ void check_conflicts_are_concurrent(World& world, const NodeView& node,
                                     const Exemptions& exemptions) {
   if (world.stats.crashes > 0) return;
   for (const ConflictView& c : node.conflicts) {
-    if (exemptions.was_ignored(c.path) || node.unholdable.contains(c.path)) continue;
+    if (exemptions.was_ignored(c.path) || node.unsupported.contains(c.path)) continue;
     if (c.resolved || !c.loser || c.loser->type != FileType::file) continue;
     if (sole_write(world.history, c.path, c.loser) == nullptr) continue;
     const auto live = node.tree.find(c.path);
@@ -438,7 +438,7 @@ void check_fabricated(World& world, const std::vector<NodeView>& nodes) {
       if (shown.state.type == FileType::directory || world.history.was_written(path, shown.state))
         continue;
       // A link has replaced the file elsewhere, so nobody can repair its rot (KNOWN.md).
-      if (node.unholdable.contains(path) &&
+      if (node.unsupported.contains(path) &&
           world.rotten.contains(world.hash_key.hash(world.history.bytes(shown.state.content))))
         continue;
       world.violation("no fabricated content",

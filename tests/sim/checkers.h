@@ -25,7 +25,7 @@ struct NodeView {
   FolderMode mode = FolderMode::send_receive;
   std::uint64_t rules_since_us = 0;  // When the current ignore rules took effect.
   bool windows = false;
-  std::set<std::string> unholdable;  // See Node::unholdable().
+  std::set<std::string> unsupported;  // See Node::unsupported().
   Tree tree;
   std::vector<ConflictView> conflicts;  // resolved ones too
   std::vector<LogItem> log;             // every live entry of every actor

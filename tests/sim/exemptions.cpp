@@ -114,7 +114,7 @@ void Exemptions::check_receiver(const NodeView& node) const {
     if (w.node != node.number || last_write(node.number, w.path) != &w || w.racing || w.forgiven ||
         w.by_crash)
       continue;
-    if (last_.ignores_either(w.path) || w.unfinished || node.unholdable.contains(w.path)) continue;
+    if (last_.ignores_either(w.path) || w.unfinished || node.unsupported.contains(w.path)) continue;
     if ((w.after && w.after->type == FileType::directory) ||
         (w.before && w.before->type == FileType::directory))
       continue;

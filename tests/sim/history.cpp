@@ -48,7 +48,7 @@ void History::wrote(std::uint64_t at_us, std::size_t node, const std::string& pa
                      .unwatched = unwatched_ || away,
                      .change = change,
                      .unheard = has_heard_of && !has_heard_of(node, path)});
-  if (doubted_.contains(node)) doubt(writes_.back());
+  if (unverified_.contains(node)) mark_unverified(writes_.back());
   const auto reverting = reverting_.find({node, path});
   if (reverting != reverting_.end() && reverting->second == writes_.back().after)
     writes_.back().forgiven = true;
@@ -135,14 +135,14 @@ void History::set_back(std::size_t node, std::size_t since, const Known& known) 
   }
 }
 
-void History::doubt(std::size_t node, const Known& others_know) {
-  doubted_.insert(node);
+void History::mark_unverified(std::size_t node, const Known& others_know) {
+  unverified_.insert(node);
   for (Write& w : writes_) {
-    if (w.node == node && w.lost && !others_know(w)) doubt(w);
+    if (w.node == node && w.lost && !others_know(w)) mark_unverified(w);
   }
 }
 
-void History::doubt(Write& write) const {
+void History::mark_unverified(Write& write) const {
   write.of_untold = true;
   write.forgiven |= write.after && std::ranges::any_of(writes_, [&](const Write& w) {
                       return w.id < write.id && w.path == write.path && w.after &&

@@ -144,10 +144,11 @@ class History {
             const Known& known);
   // Records that the disk of `node` is back at the moment when `since` writes had been made.
   void set_back(std::size_t node, std::size_t since, const Known& known);
-  // Records that folder and index of `node` are not equally far. Until end_doubt(), what only this
-  // node has written may lose to older versions. It must be listed then, unless its bytes are old.
-  void doubt(std::size_t node, const Known& others_know);
-  void end_doubt(std::size_t node) { doubted_.erase(node); }
+  // Records that folder and index of `node` are not equally far. Until mark_verified(), what only
+  // this node has written may lose to older versions. It must be listed then, unless its bytes are
+  // old.
+  void mark_unverified(std::size_t node, const Known& others_know);
+  void mark_verified(std::size_t node) { unverified_.erase(node); }
   void imaged_untold(const std::string& path, const State& state);
   // Records that an administrator dropped or restored a conflict, so its loser may be discarded.
   void let_go(const std::string& path, const State& state) { let_go_.insert({path, state}); }
@@ -177,7 +178,7 @@ class History {
 
  private:
   bool is_forgotten(std::uint64_t at_us, std::size_t node, const std::string& path) const;
-  void doubt(Write& write) const;
+  void mark_unverified(Write& write) const;
 
   std::unordered_map<std::string, std::size_t> numbers_;
   struct Numbered {
@@ -188,7 +189,7 @@ class History {
   std::vector<const std::string*> contents_;
   std::vector<Write> writes_;
   bool racing_ = false, unwatched_ = false;
-  std::set<std::size_t> receive_only_, doubted_;
+  std::set<std::size_t> receive_only_, unverified_;
   std::map<std::pair<std::size_t, std::string>, State> reverting_;  // The reverted states.
   std::map<std::size_t, std::size_t> away_;  // node -> writes made before it left
   std::map<std::size_t, std::set<std::string>> untold_;

@@ -105,7 +105,7 @@ class Intrusion {
   // As SECURITY.md says. The news may reach only some servers, and only some get the new key soon.
   void respond_to_leak() {
     ElasticServer& desk = *random_.pick(desks_);
-    if (!desk.running() || !desk.replica().standing().fully_synced || !has_heard(desk) ||
+    if (!desk.running() || !desk.replica().role().fully_synced || !has_heard(desk) ||
         !desk.members().trust().admits(key_of(key_).admitter) ||
         !desk.members().keys().find(key_of(key_).admitter))
       return;

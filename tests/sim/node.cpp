@@ -369,7 +369,7 @@ bool Node::has_waiting_reads() const {
          (process_->detector && process_->detector->awaits_ignore_file());
 }
 
-std::set<std::string> Node::unholdable() const {
+std::set<std::string> Node::unsupported() const {
   std::set<std::string> paths;
   if (!is_windows()) return paths;
   for (const std::string& path : index().pending(1, "", SIZE_MAX)) {
@@ -390,7 +390,7 @@ std::uint64_t Node::pending() const {
     });
   };
   return index().counts(1).pending -
-         static_cast<std::uint64_t>(std::ranges::count_if(unholdable(), is_named));
+         static_cast<std::uint64_t>(std::ranges::count_if(unsupported(), is_named));
 }
 
 const VersionVector& Node::vector() const { return process_->index->vector(); }

@@ -50,7 +50,7 @@ class Node {
   void lock(const std::string& path, std::uint64_t ms);
   // Returns the pending paths that this disk cannot hold. pending() counts them only until
   // `status` names them.
-  std::set<std::string> unholdable() const;
+  std::set<std::string> unsupported() const;
   void feed(const Event& event);
   void resolve(const std::string& path, bool restore);
   void revert(const std::string& path);
@@ -218,7 +218,7 @@ class Node {
   void open_folder();
   void tell(Event event);
   void feed_queued();
-  void answer_doubt();
+  void answer_origin_question();
   void note_event(const Event& event);
   bool has_replaced_files() const;  // that an application may still write to
   void notice(const std::vector<WatchEvent>& notices);

@@ -67,7 +67,7 @@ void Node::follow_rot(const std::string& from, const std::string& to) {
 bool Node::has_rot() {
   const auto rotten = rotten_;
   return std::any_of(rotten.begin(), rotten.end(), [this](const auto& r) {
-    return is_rotten(r.first) && !unholdable().contains(r.first);
+    return is_rotten(r.first) && !unsupported().contains(r.first);
   });
 }
 

@@ -42,7 +42,8 @@ void Node::roll_back(const std::string& what) {
   fall_asleep();
   for (const auto& [path, state] : snapshot_->untold) world_.history.imaged_untold(path, state);
   world_.history.set_back(number_, snapshot_->writes, anyone_knows);
-  if (what == "folder" || what == "home" || was_off) world_.history.doubt(number_, others_know);
+  if (what == "folder" || what == "home" || was_off)
+    world_.history.mark_unverified(number_, others_know);
   powered_ = true;
   if (!with_memory) return;
   reverted_secret_ = snapshot_->actor_secret;
@@ -50,7 +51,7 @@ void Node::roll_back(const std::string& what) {
 }
 
 // The administrator says at once that the cluster is right.
-void Node::answer_doubt() {
+void Node::answer_origin_question() {
   if (!was_partly_restored_)
     world_.violation("only a restore needs a command", name_ + " asks who is right");
   world_.trace(name_ + " is told that the cluster is right");

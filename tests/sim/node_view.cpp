@@ -151,7 +151,7 @@ NodeView Node::view() {
   out.number = number_;
   out.mode = mode_;
   out.windows = is_windows();
-  out.unholdable = unholdable();
+  out.unsupported = unsupported();
   out.rules_since_us = rules_since_us_;
   out.tree = read_tree(*disk_, world_.history);
   Process& p = *process_;

@@ -63,12 +63,13 @@ void Node::note_event(const Event& event) {
     p.awaits_scan = true;
   } else if (std::holds_alternative<ScanFinished>(event)) {
     p.awaits_scan = false;
-    world_.history.end_doubt(number_);
+    world_.history.mark_verified(number_);
   } else if (const auto* stopped = std::get_if<FolderStopped>(&event)) {
     // The administrator confirms at once that the folder was emptied on purpose.
     if (!p.paused && !given_up_ && stopped->reason.ends_with("--accept-deletions"))
       p.detector->resume(true);
-    if (p.detector && stopped->reason == origin_question(p.detector->options())) answer_doubt();
+    if (p.detector && stopped->reason == origin_question(p.detector->options()))
+      answer_origin_question();
   }
 }
 

@@ -103,7 +103,7 @@ class RewindDrill {
 
   void remember_trees() {
     damaged_ = nullptr;
-    for (Node* node : members_) before_[node] = {node->tree(), node->unholdable()};
+    for (Node* node : members_) before_[node] = {node->tree(), node->unsupported()};
   }
 
   // The damage is an application's, or a rewind into the midst of the schedule.
@@ -140,7 +140,7 @@ class RewindDrill {
   void compare() {
     for (Node* node : members_) {
       auto [before, excused] = before_.at(node);
-      excused.merge(node->unholdable());
+      excused.merge(node->unsupported());
       const Tree after = node->tree();
       Tree both = after;
       both.insert(before.begin(), before.end());
@@ -158,14 +158,14 @@ class RewindDrill {
  private:
   struct Snapshot {
     Tree tree;
-    std::set<std::string> unholdable;
+    std::set<std::string> unsupported;
   };
 
   // True at or below a file that no disk but the damaged one could hold.
   bool had_one_copy(const std::string& path) const {
     return damaged_ && std::ranges::any_of(before_.at(damaged_).tree, [&](const auto& file) {
              const auto lacks = [&](const Node* node) {
-               return node == damaged_ || before_.at(node).unholdable.contains(file.first);
+               return node == damaged_ || before_.at(node).unsupported.contains(file.first);
              };
              return file.second.state.type == FileType::file && is_at_or_below(path, file.first) &&
                     std::ranges::all_of(members_, lacks);

@@ -12,10 +12,10 @@ std::string in_other_case(Random& random, std::string path) {
 }
 
 void vary_name(Random& random, std::string& path) {
-  static const std::vector<std::string> unholdable = {"a:b", "d/nul.txt", "e.", "e./a"};
+  static const std::vector<std::string> unsupported = {"a:b", "d/nul.txt", "e.", "e./a"};
   const std::uint64_t k = random.below(100);
   if (k < 12) path = in_other_case(random, path);
-  if (k >= 96) path = random.pick(unholdable);
+  if (k >= 96) path = random.pick(unsupported);
 }
 
 // Returns a step that concerns what `earlier` has worked on.

@@ -155,7 +155,7 @@ void Siege::check_way_back() {
     if (promised.contains(each.get()))
       world_.violation(kWayBack, each->name() + " lacks the room that the dry run has promised");
     each->set_disk_bytes(10 * each->disk_bytes());
-    ++world_.stats.doubted_disks;
+    ++world_.stats.unverified_disks;
   }
   await_trees();
   if (const std::string difference = find_difference(); !difference.empty())

@@ -21,7 +21,7 @@ using namespace syncline::sim;
 struct Totals {
   std::uint64_t runs = 0, failures = 0, steps = 0, writes = 0, conflicts = 0, crashes = 0,
                 ambushes = 0, renames = 0, messages = 0, losses = 0, kept_versions = 0, rewinds = 0,
-                holds = 0, enlarged_disks = 0, doubted_disks = 0;
+                holds = 0, enlarged_disks = 0, unverified_disks = 0;
   std::uint64_t seen_after_barriers = 0, chunks = 0, refused_chunks = 0;
   std::uint64_t rollbacks = 0, agreed_paths = 0;
 
@@ -36,7 +36,7 @@ struct Totals {
     rewinds += o.stats.rewinds;
     holds += o.stats.holds;
     enlarged_disks += o.stats.enlarged_disks;
-    doubted_disks += o.stats.doubted_disks;
+    unverified_disks += o.stats.unverified_disks;
     failures += !o.violations.empty();
     losses += o.stats.losses > 0;
     steps += o.stats.steps;
@@ -116,7 +116,7 @@ int run_many(const Run& run, std::uint64_t first, std::uint64_t count, double mi
     fmt::print(
         "{} nodes held changes; dry runs asked for {} larger disks; {} that they doubted ran "
         "full\n",
-        totals.holds, totals.enlarged_disks, totals.doubted_disks);
+        totals.holds, totals.enlarged_disks, totals.unverified_disks);
   return totals.failures == 0 ? 0 : 1;
 }
 

@@ -54,12 +54,12 @@ void check_quiet_status(World& world, const std::vector<std::unique_ptr<Node>>& 
     for (const TransferView& transfer : node->replica().transfers())
       world.violation("honest status", fmt::format("{} still speaks of a transfer of {}",
                                                    node->name(), transfer.path));
-    const std::set<std::string> unholdable = node->unholdable();
-    std::set<std::string> unnamed = unholdable;
+    const std::set<std::string> unsupported = node->unsupported();
+    std::set<std::string> unnamed = unsupported;
     for (const ProblemView& problem : node->replica().problems()) {
       if (problem.path == kIgnoreFile) continue;  // a power loss may have torn it for good
       // No repair can replace a rotten file by a version that this disk cannot hold.
-      if (problem.kind == ProblemKind::damaged_file && unholdable.contains(problem.path)) continue;
+      if (problem.kind == ProblemKind::damaged_file && unsupported.contains(problem.path)) continue;
       if (unnamed.erase(problem.path) > 0) continue;
       world.violation("honest status", fmt::format("{} still has a problem: {}: {}", node->name(),
                                                    problem.path, problem.text));

@@ -74,7 +74,7 @@ struct MessageText {
   }
   std::string operator()(const PositionReply& m) const {
     return fmt::format("PositionReply #{} {} coverage {} sighting {}", m.id, dot_text(m.position),
-                       static_cast<int>(m.coverage), static_cast<int>(m.sighting.kind));
+                       static_cast<int>(m.coverage), static_cast<int>(m.last_seen.kind));
   }
   std::string operator()(const UploadNotice& m) const {
     return fmt::format("UploadNotice of client {}", m.client);

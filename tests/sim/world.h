@@ -74,7 +74,7 @@ struct Stats {
   std::uint64_t converged_us = 0;        // from the end of the schedule
   std::uint64_t writes = 0, conflicts = 0;
   std::uint64_t kept_versions = 0, rewinds = 0;                           // that were checked
-  std::uint64_t holds = 0, enlarged_disks = 0, doubted_disks = 0;         // at the end of a Siege
+  std::uint64_t holds = 0, enlarged_disks = 0, unverified_disks = 0;      // at the end of a Siege
   std::uint64_t seen_after_barriers = 0, chunks = 0, refused_chunks = 0;  // that were checked
   std::uint64_t staying_requests = 0, seen_by_jobs = 0;                   // likewise
   std::uint64_t rollbacks = 0, agreed_paths = 0;                          // see Agreements

@@ -39,7 +39,7 @@ class ClientReader {
         places.push_back({without_user(word), words_[at_].flaw});
     }
     take_places(places);
-    if (!given_.contains("recursive")) doubt("without -a or -r it copies no tree");
+    if (!given_.contains("recursive")) add_ambiguity("without -a or -r it copies no tree");
     out_.keeps_all_attributes =
         std::ranges::all_of(kArchive, [&](const char* name) { return given_.contains(name); });
     out_.deletes = std::ranges::any_of(given_, [](auto name) { return name.starts_with("del"); });
@@ -50,11 +50,11 @@ class ClientReader {
   static constexpr const char* kArchive[] = {"recursive", "links", "perms",
                                              "times",     "owner", "group"};
 
-  void doubt(const std::string& text) { out_.doubts.push_back(where_ + ": " + text); }
+  void add_ambiguity(const std::string& text) { out_.ambiguities.push_back(where_ + ": " + text); }
 
   void say(const std::string& option, std::string value, Verdict verdict, const std::string& text) {
     out_.answers.push_back({where_, option, std::move(value), verdict, text});
-    if (verdict >= Verdict::unsupported) doubt(option + ": " + text);
+    if (verdict >= Verdict::unsupported) add_ambiguity(option + ": " + text);
   }
 
   // `value` is in the word at `at_`.
@@ -134,14 +134,16 @@ class ClientReader {
       const std::string shown = printable(place.text);
       // rsync itself fills in the wildcards of a remote source.
       if (place_of(place.text).path.find_first_of("*?[") != std::string::npos)
-        doubt(shown +
-              " has a wildcard, which leaves out hidden files; name the directory, with / at its "
-              "end");
+        add_ambiguity(
+            shown +
+            " has a wildcard, which leaves out hidden files; name the directory, with / at its "
+            "end");
       else if (place.flaw && !place.text.starts_with('['))
-        doubt(shown + ' ' + place.flaw);
+        add_ambiguity(shown + ' ' + place.flaw);
     }
     if (places.size() != 2)
-      return doubt("it needs one source and one destination; give each source its own --client");
+      return add_ambiguity(
+          "it needs one source and one destination; give each source its own --client");
     out_.source = places[0].text;
     out_.destination = places[1].text;
     say("SRC", printable(out_.source), Verdict::differs,

@@ -21,7 +21,7 @@ int run_import(const Context& context, const ImportRsync& import) {
   const ImportResult result =
       import_rsync(*text, import.file == "-" ? "standard input" : import.file, *clients);
   print(context.json ? import_json(result) + "\n" : render(result));
-  if (result.doubts.empty()) return kDone;
+  if (result.ambiguities.empty()) return kDone;
   return failed({Error::Code::unsupported,
                  "no commands, because they might sync other files than the job does; see what is "
                  "not understood"});

@@ -49,20 +49,23 @@ ImportModule module_of(ConfSection section, const ConfSection& global, const Imp
   auto& values = section.values;
   values.insert(global.values.begin(), global.values.end());
   ImportModule module{section.name, place_of(values["path"]).path, items(values["hosts allow"])};
-  const auto doubt = [&](std::string_view parameter, std::string_view why) {
-    module.doubts.push_back(printable(fmt::format("[{}]: {}: {}", module.name, parameter, why)));
+  const auto add_ambiguity = [&](std::string_view parameter, std::string_view why) {
+    module.ambiguities.push_back(
+        printable(fmt::format("[{}]: {}: {}", module.name, parameter, why)));
   };
-  if (module.path.find('%') != std::string::npos) doubt("path", "has a variable; write its value");
+  if (module.path.find('%') != std::string::npos)
+    add_ambiguity("path", "has a variable; write its value");
   for (const auto& [name, value] : values) {
     const ConfParameter& parameter = *conf_parameter(name);
-    if (parameter.verdict == Verdict::unsupported && !value.empty()) doubt(name, parameter.text);
+    if (parameter.verdict == Verdict::unsupported && !value.empty())
+      add_ambiguity(name, parameter.text);
   }
   // The daemon takes them in this order, wherever they stand.
   for (const char* name : {"filter", "include from", "include", "exclude from", "exclude"}) {
     if (values[name].empty()) continue;
     if (const Status added = add_rules_of_parameter(name, values[name], files, module.rules);
         !added)
-      doubt(name, added.error().message);
+      add_ambiguity(name, added.error().message);
   }
   return module;
 }
@@ -89,8 +92,8 @@ class ConfReader {
       ImportModule& module =
           out_.modules.emplace_back(module_of(std::move(section), global_, files));
       if (merges_)
-        module.doubts.push_back(printable(file_) +
-                                ": &merge is not followed; put those lines in its place");
+        module.ambiguities.push_back(printable(file_) +
+                                     ": &merge is not followed; put those lines in its place");
     }
     return std::move(out_);
   }

@@ -66,7 +66,7 @@ Result<Side> side_of(const ImportPlace& place, const std::vector<ImportModule>& 
     return not_understood(
         fmt::format("where the module [{}] is, only the rsyncd.conf of {} says; give it as FILE",
                     *place.module, place.host.empty() ? "its server" : place.host));
-  if (!module->doubts.empty()) return not_understood(module->doubts.front());
+  if (!module->ambiguities.empty()) return not_understood(module->ambiguities.front());
   auto side = side_at(module->path);
   if (!side) return side;
   side->rules = module->rules;
@@ -115,7 +115,7 @@ void take_job(Result<Job> job, const std::string& where, std::vector<Job>& jobs,
   if (job) {
     jobs.push_back(*std::move(job));
   } else {
-    result.doubts.push_back(printable(where + ": " + job.error().message));
+    result.ambiguities.push_back(printable(where + ": " + job.error().message));
   }
 }
 
@@ -127,13 +127,14 @@ void read_line(const std::string& line, const std::string& where, const ImportCo
                const ImportFiles& files, std::vector<Job>& jobs, ImportResult& result) {
   const auto commands = line.size() <= limits::import_line_bytes ? rsync_commands(line)
                                                                  : not_understood("it is too long");
-  if (!commands) return result.doubts.push_back(where + ": " + commands.error().message);
+  if (!commands) return result.ambiguities.push_back(where + ": " + commands.error().message);
   if (line.find("RSYNC_PASSWORD=") != line.npos)
     add_note(result,
              "servers prove themselves by keys: change RSYNC_PASSWORD where else it is used");
   for (const ShellCommand& arguments : *commands) {
     ImportClient client = read_client(arguments, where, files);
-    if (client.doubts.empty()) take_job(job_of(client, where, conf.modules), where, jobs, result);
+    if (client.ambiguities.empty())
+      take_job(job_of(client, where, conf.modules), where, jobs, result);
     if (!client.deletes)
       add_note(result,
                "without --delete a copy has old files, which will appear on all servers; `join "
@@ -141,7 +142,7 @@ void read_line(const std::string& line, const std::string& where, const ImportCo
     if (!client.keeps_all_attributes)
       add_note(result, "symlinks, modes, times and owners will travel, as with -a");
     std::ranges::move(client.answers, std::back_inserter(result.answers));
-    std::ranges::move(client.doubts, std::back_inserter(result.doubts));
+    std::ranges::move(client.ambiguities, std::back_inserter(result.ambiguities));
   }
 }
 
@@ -182,7 +183,7 @@ void make_folders(const std::vector<Job>& jobs, ImportResult& result) {
       if (is_same_tree(jobs[i], job)) folder = folder_of[i];
     for (std::size_t i = 0; i < folder_of.size(); ++i) {
       if (folder_of[i] != folder && share_files(jobs[i], job))
-        return result.doubts.push_back(
+        return result.ambiguities.push_back(
             printable(fmt::format("{} and {} share files, but differ in their sources or rules; "
                                   "give only the one that is to count",
                                   jobs[i].where, job.where)));
@@ -228,12 +229,13 @@ ImportResult import_rsync(std::string_view text, const std::string& file,
     }
   }
   if (std::max(clients.size(), jobs.size()) > limits::import_clients)
-    result.doubts.push_back(fmt::format("give at most {} jobs", limits::import_clients));
+    result.ambiguities.push_back(fmt::format("give at most {} jobs", limits::import_clients));
   else
     make_folders(jobs, result);
-  if (jobs.empty() && result.doubts.empty())
-    result.doubts.push_back("there is no module and no job; give the cron line with --client");
-  if (!result.doubts.empty()) return {std::move(result.answers), std::move(result.doubts), {}, {}};
+  if (jobs.empty() && result.ambiguities.empty())
+    result.ambiguities.push_back("there is no module and no job; give the cron line with --client");
+  if (!result.ambiguities.empty())
+    return {std::move(result.answers), std::move(result.ambiguities), {}, {}};
   result.notes.push_back(
       "as long as the old job still runs, give it --exclude=/.syncline/ and no --delete; "
       "cli/manual/from-rsync.md has the steps");

@@ -41,8 +41,8 @@ struct ImportFolder {
 
 struct ImportResult {
   std::vector<ImportAnswer> answers;
-  std::vector<std::string> doubts;    // what was not understood, and what to do about it
-  std::vector<ImportFolder> folders;  // empty if there is any doubt
+  std::vector<std::string> ambiguities;  // what was not understood, and what to do about it
+  std::vector<ImportFolder> folders;     // empty if anything is ambiguous
   std::vector<std::string> notes;
 };
 

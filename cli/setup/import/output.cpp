@@ -144,8 +144,8 @@ std::string render(const ImportResult& result) {
                std::string(verdict_name(a.verdict)), a.text});
   std::string out = result.answers.empty() ? "" : "== Every option\n" + table.text();
   for (const std::string& note : result.notes) out += "Note: " + note + ".\n";
-  out += result.doubts.empty() ? "\n== Commands\n" : "\n== Not understood\n";
-  for (const std::string& doubt : result.doubts) out += doubt + ".\n";
+  out += result.ambiguities.empty() ? "\n== Commands\n" : "\n== Not understood\n";
+  for (const std::string& ambiguity : result.ambiguities) out += ambiguity + ".\n";
   for (const std::string& line : import_commands(result)) out += line + "\n";
   return out;
 }
@@ -153,7 +153,7 @@ std::string render(const ImportResult& result) {
 std::string import_json(const ImportResult& result) {
   using Json = nlohmann::ordered_json;
   Json out{{"answers", Json::array()},
-           {"not_understood", result.doubts},
+           {"not_understood", result.ambiguities},
            {"folders", Json::array()},
            {"commands", import_commands(result)},
            {"notes", result.notes}};

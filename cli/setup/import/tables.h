@@ -47,8 +47,8 @@ Result<Rules> rules_below(const Rules& rules, const std::string& name);
 // One rsync command.
 struct ImportClient {
   std::vector<ImportAnswer> answers;
-  std::vector<std::string> doubts;
-  std::string source, destination;  // without user names and passwords; set if there is no doubt
+  std::vector<std::string> ambiguities;
+  std::string source, destination;  // without user names and passwords; set if nothing is ambiguous
   Rules rules;
   bool deletes = false, keeps_all_attributes = false;
 };
@@ -68,7 +68,7 @@ struct ImportModule {
   std::string name, path;
   std::vector<std::string> allow{};
   Rules rules{};
-  std::vector<std::string> doubts{};
+  std::vector<std::string> ambiguities{};
 };
 struct ImportConf {
   std::vector<ImportAnswer> answers;

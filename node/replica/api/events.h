@@ -194,7 +194,7 @@ struct ScansChanged {
 struct Observed {
   FolderId folder = 0;
   Observation observation;
-  bool doubted = false;  // an absence while the marker is gone: it is no deletion yet
+  bool unverified = false;  // an absence while the marker is gone: it is no deletion yet
 };
 // Must follow every StartJob, with the outcome type of that job.
 struct FileDone {

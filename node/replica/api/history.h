@@ -69,12 +69,12 @@ struct HistoryView {
   std::uint64_t spared = 0;  // files that a reject leaves as another member has changed them
   std::vector<Line> changes, failures, spared_paths;  // the first limits::history_listed of each
   std::vector<SpaceEstimate> space;                   // once all versions are chosen
-  std::uint64_t doubted = 0;  // paths that may not be as they were, although nothing has failed
-  std::vector<Line> doubts;   // the first limits::history_listed
-  std::set<NodeId> writers;   // the members whose changes are undone
+  std::uint64_t unverified = 0;  // paths that may not be as they were, although nothing has failed
+  std::vector<Line> unverified_paths;  // the first limits::history_listed
+  std::set<NodeId> writers;            // the members whose changes are undone
 
-  void add_doubt(const std::string& path, const char* why) {
-    if (++doubted <= limits::history_listed) doubts.push_back({path, why});
+  void add_unverified(const std::string& path, const char* why) {
+    if (++unverified <= limits::history_listed) unverified_paths.push_back({path, why});
   }
 
   // True if the next slice of the run might have to drop lines.

@@ -57,11 +57,11 @@ struct PeerView {
   bool ready = false;
   std::uint64_t behind = 0;  // log positions that this node has and the peer has not announced
   std::uint64_t ahead = 0;   // log positions that the peer has and this node lacks
-  Standing standing{};
+  NodeRole role{};
 };
 
 // How the files of a member compare with those of this node.
-enum class Likeness : std::uint8_t {
+enum class ComparisonResult : std::uint8_t {
   unknown,    // it was not linked when the comparison began
   comparing,  // the answer is not complete yet
   same,

@@ -13,7 +13,7 @@ constexpr std::size_t kApplyOverheadBytes = 16 << 10;  // what a file costs besi
 // After so many failures a directory is scanned, and a path is reported as stuck.
 constexpr unsigned kFailuresUntilScan = 3, kFailuresUntilStuck = 7;
 // After a rename that changes only the case, the old name is in the way for a moment.
-constexpr unsigned kFailuresUntilUnholdable = 4;
+constexpr unsigned kFailuresUntilUnsupported = 4;
 constexpr unsigned kFailuresUntilCopy = 2;
 // So many removals and changes of attributes run like uploads. Further ones are background jobs.
 constexpr std::size_t kMaxPromptLightJobs = 16;
@@ -163,9 +163,9 @@ void Applier::on_fetched(Task& task, const FetchResult& result) {
     return fail_for_space(task, target.content.size);
   if (result.disk_error)
     space.on_error(target.path);
-  else if (RULE(sourceless_path_is_reported,
+  else if (RULE(unavailable_path_is_reported,
                 retries.failures(target.path) + 1 == kFailuresUntilStuck))
-    folder_.problems.report_sourceless(target.path);
+    folder_.problems.report_unavailable(target.path);
   folder_.problems.set_denied(target.path, result.denied_by_linked);
   retry(task, peers_.empty() || result.disk_error ? kMaxRetryMs : kMinRetryMs);
   if (RULE(denied_bytes_are_lost, result.denied_by_all))
@@ -520,9 +520,9 @@ void Applier::record_success(const Task& task, const ApplyResult& result) {
 
 void Applier::on_unsupported(const Record& version, const std::string& why, bool name_taken) {
   const std::string& path = version.path;
-  if (retries.failures(path) < kFailuresUntilUnholdable && !folder_.problems.is_stuck(path))
+  if (retries.failures(path) < kFailuresUntilUnsupported && !folder_.problems.is_stuck(path))
     return retries.add(path);
-  folder_.problems.report_unholdable(version, why, name_taken);
+  folder_.problems.report_unsupported(version, why, name_taken);
   retries.erase(path);  // see Scheduler::on_changed()
 }
 

@@ -82,7 +82,7 @@ PathReason Scheduler::try_to_begin(const PathEntry& entry, Payload payload) {
   if (folder_.paths.update_hold(path)) return folder_.policy.reason_of_hold(folder_.peek(path));
   if (auto why = folder_.policy.traits.refusal(path, live.content);
       !why.empty() && !same_data(disk_state(entry).content, live.content)) {
-    folder_.problems.report_unholdable(live, std::move(why));
+    folder_.problems.report_unsupported(live, std::move(why));
     applier_.retries.erase(path);
     parked_.erase(path);
     return PathReason::cannot_hold;
@@ -122,7 +122,7 @@ PathReason Scheduler::try_to_begin(const PathEntry& entry, Payload payload) {
     return PathReason::transfer_queue;
   }
   if (!same_bytes(disk_state(entry).content, live.content) &&
-      !folder_.problems.is_unholdable(path) && !applier_.space.reserve(path, live.content))
+      !folder_.problems.is_unsupported(path) && !applier_.space.reserve(path, live.content))
     return PathReason::disk_full;
   std::uint64_t since_ms = folder_.now_ms();
   if (payload.sender.is_zero())
@@ -202,7 +202,7 @@ void Scheduler::on(const std::string& path, VersionArrived arrival) {
 // A removal may have freed the name of a case twin. The delay grows by 1 ms for each path to check.
 void Scheduler::on_changed(const std::string& path) {
   schedule(path);
-  const std::size_t waiting = folder_.problems.unholdable_count();
+  const std::size_t waiting = folder_.problems.unsupported_count();
   if (waiting > 0 && !is_on_disk(folder_.peek(path)))
     recheck_ms_ = std::min(recheck_ms_, folder_.now_ms() + kRecheckSoonMs + waiting);
 }
@@ -274,7 +274,7 @@ void Scheduler::tick() {
   if (folder_.now_ms() >= recheck_ms_) {
     recheck_ms_ = folder_.now_ms() + kRecheckMs;
     // More than this would count as an overload. The others follow with the next round.
-    for (const std::string& path : folder_.problems.next_unholdable(Budget::kMaxTasks / 2))
+    for (const std::string& path : folder_.problems.next_unsupported(Budget::kMaxTasks / 2))
       schedule(path);
   }
   for (const std::string& path : applier_.retries.take_due()) try_again(path);
@@ -282,7 +282,7 @@ void Scheduler::tick() {
   applier_.backlog.set_blocked(awaiting_read_.size() >= Budget::kMaxTasks / 2);
   applier_.backlog.tick([this](const std::string& path) {
     return tasks_.contains(path) || applier_.retries.contains(path) ||
-           folder_.problems.is_unholdable(path) || schedule(path);
+           folder_.problems.is_unsupported(path) || schedule(path);
   });
   transfers_.tick([this](const std::string& path) {
     if (!applier_.retries.is_backing_off(path)) try_again(path);

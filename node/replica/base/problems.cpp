@@ -88,63 +88,63 @@ std::vector<std::string> Problems::take_due_rereads() {
 void Problems::report_stuck(const std::string& path, std::string why, ProblemKind kind,
                             bool lacks_space) {
   report(path, std::move(why), kind);
-  sourceless_.erase(path);
+  unavailable_.erase(path);
   locked_out_.erase(path);
   if (stuck_.empty()) env_.post(folder_, {}, LagChanged{});  // only once: measuring is O(stuck)
   if (stuck_.size() < kMaxStuck || is_stuck(path)) stuck_[path] = lacks_space;
-  if (lacks_space) unholdable_.erase(path);  // the backlog has to offer it again
+  if (lacks_space) unsupported_.erase(path);  // the backlog has to offer it again
 }
 
-void Problems::report_unholdable(const Record& version, std::string why, bool name_taken) {
+void Problems::report_unsupported(const Record& version, std::string why, bool name_taken) {
   const std::string& path = version.path;
   report_stuck(path, std::move(why), ProblemKind::unsupported_file);
   if (is_stuck(path) &&
-      std::exchange(unholdable_[path], {version.dot, name_taken}).version != version.dot)
+      std::exchange(unsupported_[path], {version.dot, name_taken}).version != version.dot)
     env_.post(folder_, path, PathChanged{});
 }
 
-bool Problems::is_unholdable(const std::string& path) const {
-  const auto it = unholdable_.find(path);
-  const PathEntry* entry = it == unholdable_.end() ? nullptr : env_.index.peek(folder_, path);
+bool Problems::is_unsupported(const std::string& path) const {
+  const auto it = unsupported_.find(path);
+  const PathEntry* entry = it == unsupported_.end() ? nullptr : env_.index.peek(folder_, path);
   return entry && entry->pending() && entry->live->dot == it->second.version;
 }
 
 bool Problems::is_name_taken(const std::string& path) const {
-  return is_unholdable(path) && unholdable_.at(path).name_taken;
+  return is_unsupported(path) && unsupported_.at(path).name_taken;
 }
 
-std::vector<std::string> Problems::next_unholdable(std::size_t limit) {
+std::vector<std::string> Problems::next_unsupported(std::size_t limit) {
   std::vector<std::string> paths;
-  while (paths.size() < std::min(limit, unholdable_.size())) {
-    const auto next = unholdable_.upper_bound(unholdable_cursor_);
-    unholdable_cursor_ = (next == unholdable_.end() ? unholdable_.begin() : next)->first;
-    paths.push_back(unholdable_cursor_);
+  while (paths.size() < std::min(limit, unsupported_.size())) {
+    const auto next = unsupported_.upper_bound(unsupported_cursor_);
+    unsupported_cursor_ = (next == unsupported_.end() ? unsupported_.begin() : next)->first;
+    paths.push_back(unsupported_cursor_);
   }
   return paths;
 }
 
-void Problems::report_sourceless(const std::string& path) {
+void Problems::report_unavailable(const std::string& path) {
   report_stuck(path, "no reachable server has this file's content; waiting for one that does",
                ProblemKind::missing_content);
-  if (is_stuck(path)) sourceless_[path] = false;
+  if (is_stuck(path)) unavailable_[path] = false;
 }
 
 void Problems::set_denied(const std::string& path, bool denied) {
-  if (const auto it = sourceless_.find(path); it != sourceless_.end()) it->second = denied;
+  if (const auto it = unavailable_.find(path); it != unavailable_.end()) it->second = denied;
 }
 
 bool Problems::is_denied(const std::string& path) const {
-  const auto it = sourceless_.find(path);
-  return it != sourceless_.end() && it->second;
+  const auto it = unavailable_.find(path);
+  return it != unavailable_.end() && it->second;
 }
 
 bool Problems::may_find_source() const {
-  return std::ranges::any_of(sourceless_, [](const auto& path) { return !path.second; });
+  return std::ranges::any_of(unavailable_, [](const auto& path) { return !path.second; });
 }
 
-std::vector<std::string> Problems::doubt_denials() {
+std::vector<std::string> Problems::expire_denials() {
   std::vector<std::string> paths;
-  for (auto& [path, denied] : sourceless_) {
+  for (auto& [path, denied] : unavailable_) {
     if (std::exchange(denied, false)) paths.push_back(path);
   }
   return paths;
@@ -156,10 +156,10 @@ void Problems::mark_locked_out(const std::string& path) {
 
 void Problems::clear_stuck(const std::string& path) {
   locked_out_.erase(path);
-  sourceless_.erase(path);
+  unavailable_.erase(path);
   clear(path);
   stuck_.erase(path);
-  unholdable_.erase(path);
+  unsupported_.erase(path);
 }
 
 std::size_t Problems::lacking_space_count() const {

@@ -55,24 +55,24 @@ class Problems {
   void report_stuck(const std::string& path, std::string why, ProblemKind kind,
                     bool lacks_space = false);
   // Like report_stuck(), for a version that this disk cannot hold. Tells those who wait for it.
-  void report_unholdable(const Record& version, std::string why, bool name_taken = false);
+  void report_unsupported(const Record& version, std::string why, bool name_taken = false);
   // True if that has been reported of the path's pending version.
-  bool is_unholdable(const std::string& path) const;
-  // True if the path is unholdable only while another spelling of its name exists.
+  bool is_unsupported(const std::string& path) const;
+  // True if the path is unsupported only while another spelling of its name exists.
   bool is_name_taken(const std::string& path) const;
-  std::size_t unholdable_count() const { return unholdable_.size(); }
+  std::size_t unsupported_count() const { return unsupported_.size(); }
   // Returns up to `limit` such paths. The next call goes on behind them.
-  std::vector<std::string> next_unholdable(std::size_t limit);
+  std::vector<std::string> next_unsupported(std::size_t limit);
   // Like report_stuck(), for a version whose bytes no peer has sent.
-  void report_sourceless(const std::string& path);
+  void report_unavailable(const std::string& path);
   // Says of such a path whether every linked peer has denied having the bytes. Ignores other paths.
   void set_denied(const std::string& path, bool denied);
-  bool is_sourceless(const std::string& path) const { return sourceless_.contains(path); }
+  bool is_unavailable(const std::string& path) const { return unavailable_.contains(path); }
   bool is_denied(const std::string& path) const;
   // True if a linked peer may have the bytes of a path that is stuck without them.
   bool may_find_source() const;
   // Makes all denials count as out of date. Returns the paths that had one.
-  std::vector<std::string> doubt_denials();
+  std::vector<std::string> expire_denials();
   // Says of a stuck path that this node may not write to its directory. Lasts until the next
   // report.
   void mark_locked_out(const std::string& path);
@@ -89,7 +89,7 @@ class Problems {
   struct Listed : ProblemView {
     Subject subject = Subject::path;
   };
-  struct Unholdable {
+  struct Unsupported {
     Dot version;
     bool name_taken = false;
   };
@@ -101,11 +101,11 @@ class Problems {
   std::map<std::string, Listed> listed_;
   PathTimers unreadable_;
   std::set<std::string> unread_;
-  std::map<std::string, bool> stuck_;             // true: for lack of space
-  std::map<std::string, Unholdable> unholdable_;  // some of stuck_
-  std::map<std::string, bool> sourceless_;        // some of stuck_; true: denied
-  std::set<std::string> locked_out_;              // some of stuck_
-  std::string prune_cursor_, unholdable_cursor_;
+  std::map<std::string, bool> stuck_;               // true: for lack of space
+  std::map<std::string, Unsupported> unsupported_;  // some of stuck_
+  std::map<std::string, bool> unavailable_;         // some of stuck_; true: denied
+  std::set<std::string> locked_out_;                // some of stuck_
+  std::string prune_cursor_, unsupported_cursor_;
 };
 
 }  // namespace syncline::core

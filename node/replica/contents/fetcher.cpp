@@ -63,7 +63,7 @@ void Fetcher::choose_peer(Fetch& fetch) {
                            (!fetch.is_delta() && peer.ready && peer.catch_up_goal.covers(version));
     const Wants::Service service = wants_.service(peer.node);
     const std::size_t queued = queues_.contains(peer.node) ? queues_.at(peer.node).size() : 0;
-    const bool is_spared = peer.standing.archive && peer.node != writer;
+    const bool is_spared = peer.role.archive && peer.node != writer;
     return std::tuple(service.silent, is_spared, !has_bytes, !peer.vector.covers(version), queued,
                       service.owed_bytes);
   };
@@ -306,7 +306,7 @@ void Fetcher::on_link_up() {
     if (fetch.peer.is_zero()) fetch.tried.clear();
     // The archive may only have been the first to link.
     const Peer* chosen = peers_.greeted(fetch.peer);
-    if (!chosen || !chosen->standing.archive || !fetch.place || fetch.asked > 0) continue;
+    if (!chosen || !chosen->role.archive || !fetch.place || fetch.asked > 0) continue;
     dequeue(fetch);
     choose_peer(fetch);
     enqueue(fetch);

@@ -22,22 +22,22 @@ Health::Health(Env& env, const MemberIds& members, Gossip& gossip, Trees& trees)
       lag_(env, gossip, trees),
       has_caught_up_once_(!env.load(kWasReadyKey).empty()),
       has_met_fully_synced_(!env.load(kMetFullySyncedKey).empty()) {
-  gossip.announcer.standing.fully_synced = has_caught_up_once_ || env.options.founder;
+  gossip.announcer.role.fully_synced = has_caught_up_once_ || env.options.founder;
 }
 
 void Health::become_fully_synced(std::string_view how) {
   if (std::exchange(has_caught_up_once_, true)) return;
   env_.save(kWasReadyKey, "1");
-  if (!std::exchange(gossip_.announcer.standing.fully_synced, true))
+  if (!std::exchange(gossip_.announcer.role.fully_synced, true))
     env_.info(fmt::format("this server is fully synced now: {}", how));
 }
 
 // A node that has seen a fully synced member knows that it is not the first, even if that member
 // dies.
 void Health::bootstrap_if_first() {
-  if (gossip_.announcer.standing.fully_synced || has_met_fully_synced_) return;
+  if (gossip_.announcer.role.fully_synced || has_met_fully_synced_) return;
   has_met_fully_synced_ =
-      gossip_.peers.any([](const Peer& peer) { return peer.standing.fully_synced; });
+      gossip_.peers.any([](const Peer& peer) { return peer.role.fully_synced; });
   if (has_met_fully_synced_) return env_.save(kMetFullySyncedKey, "1");
   if (env_.options.bootstraps && !is_bootstrap_held_ && exclusion_.empty() &&
       env_.now.mono_ms >= env_.started_ms + kBootstrapMs)
@@ -45,29 +45,29 @@ void Health::bootstrap_if_first() {
 }
 
 void Health::on_source(Peer& peer) {
-  if (gossip_.announcer.standing.fully_synced) return;
+  if (gossip_.announcer.role.fully_synced) return;
   peer.catch_up_goal = peer.vector;
   lag_.measure_soon();
 }
 
 void Health::tick(DrainView::Phase drain) {
-  const bool was_ready = ready_, was_fit = gossip_.announcer.fit;
+  const bool was_ready = ready_, was_caught_up = gossip_.announcer.caught_up;
   lag_.tick(ready_);
   bootstrap_if_first();
-  bool fit = judge_fitness(drain);
-  if (was_fit && !fit && lag_.is_stale()) {
+  bool caught_up = judge_caught_up(drain);
+  if (was_caught_up && !caught_up && lag_.is_stale()) {
     lag_.measure(ready_);
-    fit = judge_fitness(drain);
+    caught_up = judge_caught_up(drain);
   }
-  if (fit != was_fit) set_fit(fit);
+  if (caught_up != was_caught_up) set_caught_up(caught_up);
   tell_lag();
-  if (fit && !ready_) confirm();
-  tell_standing();
+  if (caught_up && !ready_) confirm();
+  tell_role();
   if (ready_ != was_ready)
     env_.info(ready_ ? "this server is ready" : "this server is not ready: " + readiness_.reason);
 }
 
-bool Health::judge_fitness(DrainView::Phase drain) {
+bool Health::judge_caught_up(DrainView::Phase drain) {
   using Phase = DrainView::Phase;
   readiness_ = lag_.figures();
   std::optional<Verdict> verdict = find_stop();
@@ -77,7 +77,7 @@ bool Health::judge_fitness(DrainView::Phase drain) {
            (!tree.folder().scanned && tree.folder().was_never_scanned());
   };
   const bool scans = any_tree(trees_, needs_scan);
-  gossip_.announcer.standing.halted = verdict || scans;
+  gossip_.announcer.role.halted = verdict || scans;
   if (!verdict && is_stopping_) verdict = {State::drained, "Syncline is stopping"};
   if (!verdict && drain >= Phase::leaving)
     verdict = {State::drained, "out of service until `syncline resume`"};
@@ -130,7 +130,7 @@ std::optional<Health::Verdict> Health::find_isolation() {
   const bool may_find_more = !peers.all_members_linked() || (is_alone && members_.has_others());
   if (now_ms < env_.started_ms + kSearchMs && may_find_more && !ready_)
     return Verdict{State::starting, kSearching};
-  if (!gossip_.announcer.standing.fully_synced && !peers.has_source())
+  if (!gossip_.announcer.role.fully_synced && !peers.has_source())
     return Verdict{State::starting,
                    "it is not fully synced yet, and reaches no server that is; if this is the "
                    "first server, put your files into the folder and run `syncline bootstrap`"};
@@ -150,10 +150,11 @@ std::optional<Health::Verdict> Health::find_isolation() {
   return std::nullopt;
 }
 
-// A fit node may be behind within ReadyLimits. To become fit, a node has to catch up completely.
+// A node must catch up completely once. It then counts as caught up while its lag is within
+// ReadyLimits.
 std::optional<Health::Verdict> Health::find_lag() const {
-  const bool fit = gossip_.announcer.fit;
-  if (!fit) {
+  const bool caught_up = gossip_.announcer.caught_up;
+  if (!caught_up) {
     for (const auto& [node, peer] : gossip_.peers) {
       if (is_catching_up_with(peer) || gossip_.roll_calls.awaits(peer))
         return Verdict{State::catching_up, "catching up with " + peer.name};
@@ -165,7 +166,7 @@ std::optional<Health::Verdict> Health::find_lag() const {
                                                    counted(readiness_.missing, "change"),
                                                    readiness_.missing_ms / 1000)};
   for (const FolderLag& lag : readiness_.folders) {
-    if ((!fit && !lag_.has_caught_up() && lag.changes > 0) ||
+    if ((!caught_up && !lag_.has_caught_up() && lag.changes > 0) ||
         (too_old && lag.behind_ms == lag_ms()))
       return Verdict{State::catching_up,
                      fmt::format("{} still to be transferred, {} s behind",
@@ -192,7 +193,7 @@ bool Health::are_others_better() const {
   const auto level =
       static_cast<std::size_t>(std::ranges::count_if(gossip_.peers, [](const auto& link) {
         const Peer& peer = link.second;
-        return peer.ready && !peer.behind && !peer.standing.archive;
+        return peer.ready && !peer.behind && !peer.role.archive;
       }));
   const bool advances = any_tree(trees_, [&](const Tree& tree) {
     return env_.now.mono_ms < tree.folder().progress_ms + env_.options.limits.behind_ms;
@@ -212,28 +213,28 @@ void Health::tell_lag() {
   }
 }
 
-void Health::tell_standing() {
+void Health::tell_role() {
   Announcer& announcer = gossip_.announcer;
-  if (std::exchange(told_standing_, announcer.standing) == announcer.standing) return;
+  if (std::exchange(told_role_, announcer.role) == announcer.role) return;
   for (auto& [node, peer] : gossip_.peers) {
-    if (peer.greeted && peer.told.standing != announcer.standing) announcer.announce(peer);
+    if (peer.greeted && peer.told.role != announcer.role) announcer.announce(peer);
   }
 }
 
-void Health::set_fit(bool fit) {
-  gossip_.announcer.fit = fit;
+void Health::set_caught_up(bool caught_up) {
+  gossip_.announcer.caught_up = caught_up;
   ready_ = false;
   offers_.clear();
   for (auto& [node, peer] : gossip_.peers) {
     if (peer.greeted) {
-      if (fit) {
+      if (caught_up) {
         offer(peer);
       } else {
         gossip_.announcer.announce(peer);
       }
     }
   }
-  if (fit) {
+  if (caught_up) {
     lag_.measure(false);
   } else {
     lag_.measure_soon();
@@ -241,9 +242,9 @@ void Health::set_fit(bool fit) {
 }
 
 void Health::on_link_up(Peer& peer) {
-  if (gossip_.announcer.fit && !ready_) offer(peer);
-  if (peer.told.fit != gossip_.announcer.fit || peer.told.behind != gossip_.announcer.behind ||
-      peer.told.standing != gossip_.announcer.standing)
+  if (gossip_.announcer.caught_up && !ready_) offer(peer);
+  if (peer.told.caught_up != gossip_.announcer.caught_up ||
+      peer.told.behind != gossip_.announcer.behind || peer.told.role != gossip_.announcer.role)
     gossip_.announcer.announce(peer);
   lag_.measure_soon();
 }
@@ -273,7 +274,7 @@ void Health::confirm() {
            !gossip_.peers.any([this](const Peer& peer) { return is_catching_up_with(peer); });
   // While its source was away, a filling node has listed all that it lacks as stuck.
   const auto may_get_more = [](const Tree& t) { return t.folder().problems.may_find_source(); };
-  if (ready_ && !gossip_.announcer.standing.fully_synced) ready_ = !any_tree(trees_, may_get_more);
+  if (ready_ && !gossip_.announcer.role.fully_synced) ready_ = !any_tree(trees_, may_get_more);
   if (ready_) return become_fully_synced("it has caught up with a fully synced server");
   readiness_.state = State::catching_up;
   readiness_.reason =

@@ -29,7 +29,7 @@ void GapFinder::finish() {
   if (!version) return;
   const PastVersion missing{.record = {.path = version->path}, .until_ms = at_ms_};
   if (!purges_.covers(missing))
-    view_.add_doubt(version->path, "it had an earlier version, which no server knows");
+    view_.add_unverified(version->path, "it had an earlier version, which no server knows");
 }
 
 }  // namespace syncline::core

@@ -12,7 +12,7 @@ namespace syncline::core {
 // nobody knows when that was written.
 class GapFinder {
  public:
-  // Adds what it finds to the doubts of `view`.
+  // Adds what it finds to the unverified paths of `view`.
   GapFinder(std::uint64_t at_ms, const Purges& purges, HistoryView& view)
       : at_ms_(at_ms), purges_(purges), view_(view) {}
 

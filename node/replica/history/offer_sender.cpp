@@ -20,7 +20,7 @@ OfferSender::OfferSender(FolderScope& folder, HistoryStore& store, const Purges&
 }
 
 void OfferSender::on_link_up(const Peer& peer) {
-  if (peer.greeted && peer.standing.archive) streams_[peer.node];
+  if (peer.greeted && peer.role.archive) streams_[peer.node];
 }
 
 void OfferSender::follow(Exit exit) {
@@ -28,7 +28,7 @@ void OfferSender::follow(Exit exit) {
   if (exit == Exit::staying) {
     handover_ = Handover::not_due;
     std::erase_if(streams_, [this](const auto& stream) {
-      return !peers_.greeted(stream.first)->standing.archive;
+      return !peers_.greeted(stream.first)->role.archive;
     });
   }
   if (exit != Exit::drained || handover_ != Handover::not_due) return;
@@ -43,11 +43,11 @@ void OfferSender::follow(Exit exit) {
 void OfferSender::choose_heirs() {
   std::vector<const Peer*> staying;
   for (const auto& [node, peer] : peers_) {
-    if (peer.greeted && !peer.standing.leaving) staying.push_back(&peer);
+    if (peer.greeted && !peer.role.leaving) staying.push_back(&peer);
   }
   std::ranges::stable_sort(staying, {}, [](const Peer* peer) {
-    const Standing& standing = peer->standing;
-    return std::tuple(!standing.archive, standing.ephemeral, !standing.is_source());
+    const NodeRole& role = peer->role;
+    return std::tuple(!role.archive, role.ephemeral, !role.is_source());
   });
   bool has_heir = false;
   for (const Peer* peer : staying) {

@@ -138,8 +138,8 @@ void Run::check_ignore_rules() {
   const PathEntry rules = history_.folder.get(kIgnoreFile);
   if (exists(rules) && rules.live->cause != Cause::restore &&
       arrival_ms(*rules.live, history_.folder.env.now.wall_ms) > order.at_ms)
-    view_.add_doubt(rules.live->path,
-                    "newer rules may hide changes; once they have gone, rewind again");
+    view_.add_unverified(rules.live->path,
+                         "newer rules may hide changes; once they have gone, rewind again");
 }
 
 void Run::list(FoundVersion version) {

@@ -99,7 +99,7 @@ class FolderScope {
 
   Location locate(const std::string& path) const {
     if (peek(path).held != Held::no || policy.ignores(path, Kind::file)) return Location::withheld;
-    if (problems.is_unholdable(path)) return Location::elsewhere;
+    if (problems.is_unsupported(path)) return Location::elsewhere;
     const PathEntry& entry = peek(path);
     if (!exists(entry)) return Location::nowhere;
     return entry.pending() ? Location::coming : Location::here;

@@ -19,7 +19,7 @@ Ledger::Ledger(Env& env, Index& index)
       guard(index, env.options),
       log(env, index, clock, guard),
       conflicts(env, index, log, members),
-      doubted_dots(env),
+      unverified_dots(env),
       gc_watermark(env),
       value_paths(index),
       env_(env),
@@ -204,9 +204,9 @@ bool Ledger::may_be_unseen(const Record& loser, const Record& winner) const {
   if (winner.base == loser.content.hash || !worth_a_conflict(winner.content, loser.content))
     return false;
   if (!loser.revision && env_.load(kForkedActorKey) == loser.dot.actor.view()) return true;
-  return RULE(doubted_loser_is_listed, doubted_dots.contains(origin_of(loser).dot) &&
-                                           winner.dot.actor != env_.options.actor &&
-                                           !same_data(winner.content, loser.content));
+  return RULE(unverified_loser_is_listed, unverified_dots.contains(origin_of(loser).dot) &&
+                                              winner.dot.actor != env_.options.actor &&
+                                              !same_data(winner.content, loser.content));
 }
 
 // Returns whether `record` has become the entry's live version.

@@ -2,10 +2,10 @@
 #include <map>
 
 #include "node/replica/ledger/conflicts.h"
-#include "node/replica/ledger/doubted_dots.h"
 #include "node/replica/ledger/draft.h"
 #include "node/replica/ledger/gc_watermark.h"
 #include "node/replica/ledger/transitions.h"
+#include "node/replica/ledger/unverified_dots.h"
 #include "node/replica/ledger/value_paths.h"
 #include "storage/index/history_table.h"
 
@@ -25,7 +25,7 @@ class Ledger {
   LogGuard guard;
   OwnLog log;
   Conflicts conflicts;
-  DoubtedDots doubted_dots;
+  UnverifiedDots unverified_dots;
   GcWatermark gc_watermark;
   ValuePaths value_paths;
 

@@ -30,7 +30,7 @@ void Observer::observe(const Observation& seen) {
   power_loss.on_judged(observation);
 }
 
-void Observer::observe_doubted(const Observation& seen) {
+void Observer::observe_unverified(const Observation& seen) {
   const std::string& path = seen.path;
   const PathEntry entry = folder_.get(path);
   if (!folder_.scanned || !entry.pending() || !is_on_disk(entry) || crash.has_intent(path)) return;
@@ -104,7 +104,7 @@ void Observer::update_problem(const PathObservation& observation) {
   // A stat of a directory succeeds even if no scan can list it.
   if (observation.is_conclusive() && observation.content().kind != Kind::directory)
     folder_.problems.mark_read(observation.path());
-  if (!observation.is_conclusive() || folder_.problems.is_unholdable(observation.path())) return;
+  if (!observation.is_conclusive() || folder_.problems.is_unsupported(observation.path())) return;
   if (observation.seen.problem.empty()) return folder_.problems.clear(observation.path());
   folder_.problems.report(observation.path(), observation.seen.problem,
                           observation.seen.problem_kind);

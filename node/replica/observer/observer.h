@@ -21,9 +21,10 @@ class Observer {
 
   // If the change needs a delta first, the Observer takes the read's claim over, and ends it later.
   void observe(const Observation& seen);
-  // Takes an absence that may not be published, see Observed::doubted. If another node's write or
-  // deletion waits for the path, lets that be applied. Otherwise leaves the path to the next scan.
-  void observe_doubted(const Observation& seen);
+  // Takes an absence that may not be published, see Observed::unverified. If another node's write
+  // or deletion waits for the path, lets that be applied. Otherwise leaves the path to the next
+  // scan.
+  void observe_unverified(const Observation& seen);
   // After observe() of a renamed file: true if its old path may count as absent without a read.
   bool proves_vacated(const Observation& moved) const;
 

@@ -120,8 +120,8 @@ void PathReader::on(const Observed& event) {
     end = ReadEnd::busy;
     // The next read may come after the recovery has ended, and may still find a torn file.
     if (read.is_of_scan && folder_.recovering) observer_.observe(seen);
-  } else if (event.doubted) {
-    observer_.observe_doubted(seen);
+  } else if (event.unverified) {
+    observer_.observe_unverified(seen);
   } else if (seen.state != Seen::unchanged || !request.whole || read.cause != ReadCause::watcher) {
     publish(seen);  // else it was the echo of this node's own apply
   }

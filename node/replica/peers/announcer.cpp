@@ -22,8 +22,8 @@ Hash128 digest_of(const VersionVector& vector) {
 void Announcer::on_link_up(Peer& peer) {
   peer.told = {.own_seq = ledger_.log.last_seq(),
                .actor = ledger_.log.actor(),
-               .fit = fit,
-               .standing = standing};
+               .caught_up = caught_up,
+               .role = role};
   schedule_digest(peer);
   greet(peer);
 }
@@ -46,13 +46,13 @@ void Announcer::greet(const Peer& peer) {
             Hello{.name = env_.options.name,
                   .wall_ms = env_.now.wall_ms,
                   .actor = ledger_.log.actor(),
-                  .ready = fit,
+                  .ready = caught_up,
                   .vector = send_pages(peer, Of::vector, env_.index.vector()),
                   .epoch = ledger_.clock.epoch(),
                   .gc_watermark = send_pages(peer, Of::gc_watermark, ledger_.gc_watermark.held()),
                   .snapshot = send_pages(peer, Of::snapshot, collector_.next_snapshot()),
                   .snapshot_due_ms = collector_.next_due_ms(),
-                  .standing = standing});
+                  .role = role});
 }
 
 // Everybody hears of a version from its writer. Announcements are for nodes that the writer cannot
@@ -109,18 +109,18 @@ VersionVector Announcer::untold(const Peer& peer, bool everything) const {
 }
 
 void Announcer::announce(Peer& peer, bool everything) {
-  const Announce message{ledger_.log.actor(), fit,
+  const Announce message{ledger_.log.actor(), caught_up,
                          send_pages(peer, VectorPage::Of::vector, untold(peer, everything)), behind,
-                         standing};
+                         role};
   ++peer.told.announces;
   peer.told.announce_ms = kNever;
   peer.told.news.clear();
   if (everything) peer.told.digested.clear();
   peer.told.own_seq = ledger_.log.last_seq();
   peer.told.actor = message.actor;
-  peer.told.fit = fit;
+  peer.told.caught_up = caught_up;
   peer.told.behind = behind;
-  peer.told.standing = standing;
+  peer.told.role = role;
   env_.send(peer.node, Lane::control, message);
 }
 
@@ -128,7 +128,7 @@ void Announcer::announce_news(Peer& peer) {
   Peer::Told& told = peer.told;
   told.announce_ms = kNever;
   told.unacknowledged_bytes = 0;
-  if (told.actor != ledger_.log.actor() || told.fit != fit || !told.news.empty() ||
+  if (told.actor != ledger_.log.actor() || told.caught_up != caught_up || !told.news.empty() ||
       told.own_seq < ledger_.log.last_seq())
     announce(peer);
 }

@@ -7,23 +7,21 @@ namespace syncline::core {
 // Returns the hash that a Digest carries.
 Hash128 digest_of(const VersionVector& vector);
 
-// Tells the peers what this node holds and whether it is fit for readers: Hello, Announce, Digest.
+// Tells the peers what this node holds and whether it has caught up: Hello, Announce, Digest.
 class Announcer {
  public:
   Announcer(Env& env, const Ledger& ledger, Peers& peers, const TombstoneCollector& collector)
-      : standing{.halted = true,
-                 .archive = env.options.archive,
-                 .ephemeral = env.options.ephemeral},
+      : role{.halted = true, .archive = env.options.archive, .ephemeral = env.options.ephemeral},
         env_(env),
         ledger_(ledger),
         peers_(peers),
         collector_(collector) {}
 
-  // Fit for readers by our own account. The peers' waits count on a node that says so.
-  bool fit = false;
+  // This node has caught up, by its own account. The peers' waits count on a node that says so.
+  bool caught_up = false;
   bool behind = false;  // see Announce
   // `leaving` is set by Drain, `fully_synced` and `halted` by Health.
-  Standing standing;
+  NodeRole role;
 
   void on_link_up(Peer& peer);
   // Call when a peer has greeted or is gone.

@@ -47,7 +47,7 @@ void ClockGuard::on_hello(Peer& peer, const Hello& hello, bool first) {
 
 // A new server with a wrong clock must not stop the last ephemeral one.
 bool ClockGuard::is_witness(const Peer& peer) const {
-  return peer.greeted && (!env_.options.ephemeral || peer.standing.fully_synced);
+  return peer.greeted && (!env_.options.ephemeral || peer.role.fully_synced);
 }
 
 // Without a peer there is no evidence: the peer that has gone may have had the wrong clock.

@@ -65,7 +65,7 @@ void Forks::forget_compared_runs() {
 
 void Forks::on_greeted(const Peer& peer) {
   for (const ActorId& actor : runs_) {
-    ledger_.doubted_dots.on_claimed({actor, peer.vector.get(actor)});
+    ledger_.unverified_dots.on_claimed({actor, peer.vector.get(actor)});
     if (actor == env_.options.actor || RULE(last_run_is_compared, actor != forked_))
       read(peer, actor);
   }
@@ -95,16 +95,17 @@ void Forks::note_acknowledgements() {
   VersionVector positions;
   for (const ActorId& actor : runs_) {
     const std::uint64_t held = env_.index.vector().get(actor);
-    positions.raise(actor, ledger_.doubted_dots.acknowledged().get(actor));
+    positions.raise(actor, ledger_.unverified_dots.acknowledged().get(actor));
     for (const auto& [node, peer] : peers_)
       positions.raise(actor, std::min(held, peer.vector.get(actor)));
   }
-  ledger_.doubted_dots.set_acknowledged(std::move(positions));
+  ledger_.unverified_dots.set_acknowledged(std::move(positions));
 }
 
 void Forks::tick(bool caught_up) {
-  // A doubt ends when the logs are compared, and all that may have replaced those dots is here.
-  if (ledger_.doubted_dots.empty() || (caught_up && idle())) note_acknowledgements();
+  // Dots count as verified when the logs are compared, and all that may have replaced those dots is
+  // here.
+  if (ledger_.unverified_dots.empty() || (caught_up && idle())) note_acknowledgements();
   if (caught_up && idle()) forget_compared_runs();
   if (env_.now.mono_ms < checked_ms_ + kForkCheckMs) return;
   checked_ms_ = env_.now.mono_ms;
@@ -163,9 +164,9 @@ void Forks::on_end_of_log(const Peer& peer, const Entries& entries, bool caught_
     return on_fork(peer, entries.actor);
   }
   for (const Entries::Item& item : entries.items) {
-    const bool is_doubted = ledger_.doubted_dots.contains({entries.actor, seq_of(item)}) &&
-                            !RULE(kept_version_is_not_doubted, is_in_history(item.entry));
-    if (RULE(doubted_entry_is_listed, is_doubted)) list_if_loser(item.entry);
+    const bool is_unverified = ledger_.unverified_dots.contains({entries.actor, seq_of(item)}) &&
+                               !RULE(kept_version_counts_as_verified, is_in_history(item.entry));
+    if (RULE(unverified_entry_is_listed, is_unverified)) list_if_loser(item.entry);
   }
   if (reading.suspects.empty()) {
     for (const LogItem& item : differences(entries)) reading.suspects.insert(seq_in_log(item));

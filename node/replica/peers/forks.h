@@ -18,7 +18,7 @@ namespace syncline::core {
 //
 // There is no such proof if the forgotten entries have all been overwritten. The peer then lacks
 // entries of ours although it claims their dots. Those are written again, by the same actor. If the
-// overwriting version beats ours, DoubtedDots has the Ledger list ours as a conflict.
+// overwriting version beats ours, UnverifiedDots has the Ledger list ours as a conflict.
 class Forks {
  public:
   Forks(Env& env, Ledger& ledger, const Peers& peers, Requests& requests);

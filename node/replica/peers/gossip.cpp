@@ -85,7 +85,7 @@ bool Gossip::on(Peer& peer, Hello& hello) {
   refusals_.erase(peer.node);
   peers.mark_greeted(peer);
   peer.ready = hello.ready;
-  peer.standing = hello.standing;
+  peer.role = hello.role;
   peer.actor = hello.actor;
   peer.catch_up_goal = hello.vector;
   peer.push.from_seq = ledger_.log.pushed_seq();
@@ -99,7 +99,7 @@ bool Gossip::on(Peer& peer, Hello& hello) {
 
 // A member that is just starting may not know this node yet. That must not stop an ephemeral one.
 void Gossip::on_refusal(const NodeId& member, std::string why, bool mutual) {
-  if (peers.greeted(member) || ((mutual || env_.options.ephemeral) && announcer.fit)) return;
+  if (peers.greeted(member) || ((mutual || env_.options.ephemeral) && announcer.caught_up)) return;
   std::erase_if(refusals_, [&](const auto& refusal) {
     return !std::ranges::binary_search(ledger_.members.ids(), refusal.first);
   });
@@ -128,7 +128,7 @@ void Gossip::on(Peer& peer, Announce& announce) {
   ++peer.announces;
   peers.set_ready(peer, announce.ready);
   peer.behind = announce.behind;
-  peer.standing = announce.standing;
+  peer.role = announce.role;
   peer.actor = announce.actor;
   receiver.learn(peer, announce.vector);
   sender.on_acknowledged(peer);
@@ -162,7 +162,7 @@ void Gossip::tick() {
   if (env_.now.mono_ms >= announcer.next_tick_ms() && is_in_agreement()) problems.clear("");
   announcer.tick();
   receiver.tick();
-  disposer.tick(announcer.standing.fully_synced);
+  disposer.tick(announcer.role.fully_synced);
   roll_calls.tick();
 }
 
@@ -213,7 +213,7 @@ std::vector<PeerView> Gossip::views() const {
   const VersionVector& own = env_.index.vector();
   for (const auto& [node, peer] : peers)
     views.push_back({node, peer.name, peer.greeted, peer.ready, surplus(own, peer.vector),
-                     surplus(peer.vector, own), peer.standing});
+                     surplus(peer.vector, own), peer.role});
   return views;
 }
 

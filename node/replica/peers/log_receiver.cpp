@@ -148,7 +148,7 @@ void LogReceiver::take_entries(Peer& peer, Entries& entries) {
 
 // See LogSender::send_ahead(). Takes only new paths, and leaves the version vector as it is.
 void LogReceiver::take_ahead(Peer& peer, Entries& entries) {
-  if (announcer_.standing.fully_synced || !clock_.admit(peer, entries)) return;
+  if (announcer_.role.fully_synced || !clock_.admit(peer, entries)) return;
   for (Entries::Item& item : entries.items) {
     const auto* record = std::get_if<Record>(&item.entry);
     if (record && record->folder != kClusterFolder && record->content.kind != Kind::deleted &&

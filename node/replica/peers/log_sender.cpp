@@ -77,7 +77,7 @@ void LogSender::send_latest_ahead(Peer& peer) {
 
 void LogSender::broadcast(Entries entries) {
   for (auto& [node, peer] : peers_) {
-    if (!peer.greeted || peer.standing.fully_synced) continue;
+    if (!peer.greeted || peer.role.fully_synced) continue;
     for (const Entries::Item& item : entries.items) send_ahead(peer, item);
   }
   const auto takes_pushes = [](const Peer& peer) { return peer.greeted && peer.push.on; };
@@ -119,7 +119,7 @@ void LogSender::slide_window() {
   std::uint64_t held_by_all = ledger_.log.last_seq();
   for (const auto& [node, peer] : peers_) {
     const bool has_stalled = env_.now.mono_ms >= peer.push.progress_ms + kMaxWindowStallMs;
-    if (peer.standing.takes_visitors && peer.push.on && !has_stalled)
+    if (peer.role.takes_visitors && peer.push.on && !has_stalled)
       held_by_all = std::min(held_by_all, peer.vector.get(env_.options.actor));
   }
   window_.release(held_by_all);
@@ -192,7 +192,7 @@ void LogSender::answer(Peer& peer, const Need::Item& need) {
     peer.push.from_seq = need.after;
   }
   env_.send(peer.node, Lane::small, reply);
-  if (took_pushes && !peer.push.on && !peer.standing.fully_synced) send_latest_ahead(peer);
+  if (took_pushes && !peer.push.on && !peer.role.fully_synced) send_latest_ahead(peer);
 }
 
 }  // namespace syncline::core

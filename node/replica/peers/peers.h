@@ -29,7 +29,7 @@ struct Peer {
   bool greeted = false;  // its Hello has arrived
   bool ready = false;
   bool behind = false;  // see Announce
-  Standing standing{};
+  NodeRole role{};
   std::uint32_t rtt_ms = kRttUnknown;
   ActorId actor{};
   VersionVector vector{};       // what the peer holds
@@ -51,8 +51,8 @@ struct Peer {
     std::uint64_t own_seq = 0;     // of our actor; told or pushed
     std::uint64_t announces = 0;   // sent on this link
     ActorId actor{};
-    bool fit = false, behind = false;
-    Standing standing{};
+    bool caught_up = false, behind = false;
+    NodeRole role{};
     bool is_neighbour = false;  // hears at once of what third nodes write
     std::uint64_t announce_ms = kNever, digest_ms = 0, digest_deadline_ms = 0;
     std::size_t unacknowledged_bytes = 0;  // received since our last announcement
@@ -118,7 +118,7 @@ class Peers {
 
   // True if this node can fill from a peer, and be fully synced afterwards.
   bool has_source() const {
-    return any([](const Peer& peer) { return peer.standing.is_source(); });
+    return any([](const Peer& peer) { return peer.role.is_source(); });
   }
 
   // Another member counts as linked once it has greeted.

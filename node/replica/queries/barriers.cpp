@@ -62,7 +62,7 @@ void Barriers::tell_upload(const Visit& visit) {
 }
 
 bool Barriers::pass_staying_client(const Visit& visit) {
-  if (!gossip_.announcer.standing.takes_visitors || !clients_.tracking(visit.client)) return false;
+  if (!gossip_.announcer.role.takes_visitors || !clients_.tracking(visit.client)) return false;
   if (!uploads_elsewhere(visit.client).empty()) return false;
   if (gossip_.peers.any([&](const Peer& peer) { return must_ask(visit.client, peer); }))
     return false;
@@ -145,11 +145,11 @@ void Barriers::on_reply(std::uint64_t id, const Peer& peer, const PositionReply&
   if (reply.coverage == Coverage::partial)
     barrier.breach = peer.name + " has not read all of its changes yet";
   const std::uint64_t client = barrier.visit.client;
-  const Sighting& sighting = reply.sighting;
-  if (sighting.kind == Sighting::Kind::seen)
-    clients_.note(client, Visit::Kind::read, peer.node, sighting.age_ms);
-  if (sighting.kind != Sighting::Kind::not_seen)
-    barrier.raise_role(sighting.role);
+  const LastSeen& last_seen = reply.last_seen;
+  if (last_seen.kind == LastSeen::Kind::seen)
+    clients_.note(client, Visit::Kind::read, peer.node, last_seen.age_ms);
+  if (last_seen.kind != LastSeen::Kind::not_seen)
+    barrier.raise_role(last_seen.role);
   else if (!took_upload(client, peer.node))
     clients_.forget(client, peer.node);
   for (const Upload& upload : reply.uploads) on_upload_heard(id, barrier, upload);
@@ -171,7 +171,7 @@ void Barriers::on_link_down(const NodeId& node) {
   debts_.erase(node);
   for (auto& [id, barrier] : barriers_) {
     if (barrier.peers.erase(node) > 0)
-      barrier.doubt = "the link to " + name_of(node) + " has ended";
+      barrier.unverified_reason = "the link to " + name_of(node) + " has ended";
   }
 }
 
@@ -179,7 +179,7 @@ void Barriers::on_link_down(const NodeId& node) {
 void Barriers::check_own_state(Barrier& barrier) const {
   using State = Readiness::State;
   const Readiness& readiness = health_.readiness();
-  const bool is_synced = gossip_.announcer.standing.fully_synced;
+  const bool is_synced = gossip_.announcer.role.fully_synced;
   const bool is_in_touch = readiness.takes_readers() || readiness.state == State::drained ||
                            (readiness.state == State::catching_up && is_synced);
   if (is_in_touch || !members_.may_be_latecomer()) return;
@@ -199,8 +199,8 @@ bool Barriers::may_be_lost(const Barrier& barrier, const Upload& upload) const {
   };
   if (upload.server == env_.options.self) return is_before(env_.since_power_loss_ms());
   const auto asked = barrier.peers.find(upload.server);
-  if (asked == barrier.peers.end() || !asked->second.vouches) return others_.is_in_doubt(upload);
-  return is_before(asked->second.since_power_loss_ms) && others_.was_in_doubt(upload);
+  if (asked == barrier.peers.end() || !asked->second.vouches) return others_.is_unverified(upload);
+  return is_before(asked->second.since_power_loss_ms) && others_.was_unverified(upload);
 }
 
 // Appending the next chunk here would make the file short, and nobody would notice.
@@ -249,7 +249,7 @@ std::optional<NodeId> Barriers::advance_peers(Barrier& barrier) {
       asked.is_awaited = false;
     } else if (!has_chunk && env_.now.mono_ms >= awaited_until_ms(barrier, node)) {
       asked.is_awaited = false;
-      barrier.doubt = describe(node, asked);
+      barrier.unverified_reason = describe(node, asked);
     } else {
       awaited = node;
     }
@@ -303,7 +303,7 @@ std::optional<BarrierResult> Barriers::advance(Barrier& barrier) {
   if (disk.first.kind == Obstacle::Kind::awaited) return wait(barrier, describe_disk);
   if (disk.first.kind == Obstacle::Kind::overdue)
     return BarrierResult{BarrierOutcome::stale, describe_disk()};
-  const std::string& reason = barrier.breach.empty() ? barrier.doubt : barrier.breach;
+  const std::string& reason = barrier.breach.empty() ? barrier.unverified_reason : barrier.breach;
   return BarrierResult{reason.empty() ? BarrierOutcome::current : BarrierOutcome::stale, reason};
 }
 

@@ -59,7 +59,7 @@ class Barriers {
     std::optional<ClientRole> role{};
     std::map<NodeId, Asked> peers{};
     std::optional<ChangeTicket> upto{};  // set once the logs are here
-    std::string doubt{};                 // why the request may miss a change
+    std::string unverified_reason{};     // why the request may miss a change
     std::string breach{};                // the same, and an uploader is refused for it
     std::string delay{};                 // as in BarrierResult
     bool is_conclusive = true;           // false: the client's next barrier must ask the same

@@ -67,7 +67,7 @@ bool CatchUp::is_on_disk() {
 bool CatchUp::advance() {
   if (upto_) return is_on_disk();
   for (const auto& [node, peer] : gossip_.peers) {
-    if (!peer.greeted || peer.standing.archive) continue;
+    if (!peer.greeted || peer.role.archive) continue;
     Asked& asked = peers_[node];
     if (!asked.position && !asked.request.is_open() && env_.now.mono_ms >= asked.again_ms)
       ask(node, asked);

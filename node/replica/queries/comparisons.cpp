@@ -63,14 +63,16 @@ void Comparisons::tick() {
   if (!is_done(own_)) add(own_, sum_up(next_query(own_)));
 }
 
-Likeness Comparisons::likeness(const NodeId& node) const {
+ComparisonResult Comparisons::comparison_result(const NodeId& node) const {
   const auto found = peers_.find(node);
-  if (found == peers_.end()) return Likeness::unknown;
+  if (found == peers_.end()) return ComparisonResult::unknown;
   const Tally& theirs = found->second;
-  if (theirs.request.is_open() || !is_done(own_)) return Likeness::comparing;
-  if (!is_done(theirs)) return Likeness::changing;
-  if (theirs.sum == own_.sum) return theirs.lacks_files ? Likeness::changing : Likeness::same;
-  return theirs.is_steady && own_.is_steady ? Likeness::diverged : Likeness::changing;
+  if (theirs.request.is_open() || !is_done(own_)) return ComparisonResult::comparing;
+  if (!is_done(theirs)) return ComparisonResult::changing;
+  if (theirs.sum == own_.sum)
+    return theirs.lacks_files ? ComparisonResult::changing : ComparisonResult::same;
+  return theirs.is_steady && own_.is_steady ? ComparisonResult::diverged
+                                            : ComparisonResult::changing;
 }
 
 }  // namespace syncline::core

@@ -18,7 +18,7 @@ class Comparisons {
 
   // Replaces the comparison that may be running. The caller has a deadline of its own.
   void start();
-  Likeness likeness(const NodeId& node) const;
+  ComparisonResult comparison_result(const NodeId& node) const;
 
   // Returns this node's answer.
   TreeSum sum_up(const TreeQuery& query) const;

@@ -19,7 +19,7 @@ Status Drain::start(bool for_good) {
   const auto is_self = [&](const NodeId& member) { return member == env_.options.self; };
   if (std::ranges::all_of(ledger_.members.ids(), is_self))
     return fail(Error::Code::refused, "this is the only server: no other one has its files");
-  bool& leaving = gossip_.announcer.standing.leaving;
+  bool& leaving = gossip_.announcer.role.leaving;
   leaving |= for_good;
   if (!leaving || !env_.options.ephemeral) env_.save(kDrainKey, "1");
   phase_ = std::clamp(phase_, Phase::spreading, Phase::leaving);
@@ -29,7 +29,7 @@ Status Drain::start(bool for_good) {
 
 void Drain::resume() {
   env_.save(kDrainKey, "0");
-  gossip_.announcer.standing.leaving = false;
+  gossip_.announcer.role.leaving = false;
   phase_ = Phase::off;
   round_ = Round::none;
   confirmed_.clear();
@@ -102,14 +102,14 @@ void Drain::on_link_down(const NodeId& peer) {
 
 // A node that goes for good confirms nothing. Otherwise two could each rely on the other.
 bool Drain::answer_requests() {
-  const Standing& own = gossip_.announcer.standing;
+  const NodeRole& own = gossip_.announcer.role;
   check_requests_ms_ = env_.now.mono_ms + kCheckRequestsMs;
   if (own.leaving || !ledger_.members.departure().empty()) return false;
   bool has_fully_synced_copy = false;
   std::erase_if(requests_, [&](const auto& entry) {
     if (!has_everything(entry.second)) return false;
     env_.send(entry.first, Lane::control, Settled{entry.second.message.id});
-    has_fully_synced_copy |= gossip_.peers.find(entry.first)->standing.is_source();
+    has_fully_synced_copy |= gossip_.peers.find(entry.first)->role.is_source();
     return true;
   });
   return has_fully_synced_copy && !own.fully_synced;
@@ -118,7 +118,7 @@ bool Drain::answer_requests() {
 bool Drain::tick() {
   const bool became_fully_synced = env_.now.mono_ms >= check_requests_ms_ && answer_requests();
   // What was written after the last answer would go with this node.
-  if (phase_ == Phase::drained && gossip_.announcer.standing.leaving &&
+  if (phase_ == Phase::drained && gossip_.announcer.role.leaving &&
       (ledger_.log.last_seq() > asked_seq_ ||
        any_tree(trees_, std::mem_fn(&Tree::is_publishing))) &&
       ledger_.members.departure().empty()) {
@@ -165,7 +165,7 @@ std::uint64_t Drain::next_tick_ms() const {
 }
 
 DrainView Drain::view() const {
-  DrainView view{.phase = phase_, .for_good = gossip_.announcer.standing.leaving};
+  DrainView view{.phase = phase_, .for_good = gossip_.announcer.role.leaving};
   for (const NodeId& member : ledger_.members.ids()) {
     if (member == env_.options.self) continue;
     (confirmed_.contains(member)     ? view.have

@@ -13,7 +13,7 @@ Result<std::uint64_t> Finds::start(const PathKey& key, std::vector<NodeId> membe
   if (finds_.size() >= kMaxFinds)
     return fail(Error::Code::full, "too many missing files are looked for at once");
   // Nobody uploads to an archive. Only a node that is behind can learn something there.
-  if (gossip_.announcer.standing.fully_synced)
+  if (gossip_.announcer.role.fully_synced)
     std::erase_if(members, [this](const NodeId& member) {
       const Peer* peer = gossip_.peers.greeted(member);
       return members_.is_archive(member) && (!peer || gossip_.peers.has_caught_up_with(*peer));
@@ -73,7 +73,7 @@ void Finds::advance(Find& find, bool index_is_current) {
   if (find.awaits_close_until_ms) return;
   // Nodes that are still empty cannot know that a path does not exist.
   const bool has_asked_fully_synced =
-      gossip_.announcer.standing.fully_synced || gossip_.peers.has_source();
+      gossip_.announcer.role.fully_synced || gossip_.peers.has_source();
   finish(find, find.silent.empty() && has_asked_fully_synced ? State::nowhere : State::unavailable);
 }
 
@@ -130,7 +130,7 @@ void Finds::on_answer(Find& find, const NodeId& node, const Result<LookupAnswer>
   const bool peer_has_it = answer.what == LookupAnswer::What::live && node != env_.options.self;
   const Peer* peer = gossip_.peers.greeted(node);
   const bool may_be_open =
-      result && answer.what == LookupAnswer::What::unsure && peer && !peer->standing.halted;
+      result && answer.what == LookupAnswer::What::unsure && peer && !peer->role.halted;
   if (RULE(find_awaits_close, may_be_open))
     find.awaits_close_until_ms = env_.now.mono_ms + to_ms(kOpenFileWait);
   if (answer.what == LookupAnswer::What::unsure || (peer_has_it && gossip_.clock.refuses(writer))) {

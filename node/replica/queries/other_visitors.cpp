@@ -29,20 +29,21 @@ bool OtherVisitors::is_handed_over(const Upload& upload) const {
 // somebody to ask.
 bool OtherVisitors::matters(const Upload& upload) const {
   if (!is_handed_over(upload)) return true;
-  return upload.age_ms < to_ms(kUploadInDoubt) && gossip_.peers.greeted(upload.server);
+  return upload.age_ms < to_ms(kUploadUnverifiedFor) && gossip_.peers.greeted(upload.server);
 }
 
 bool OtherVisitors::is_too_late(const Upload& upload, std::uint64_t vouched_ms) const {
-  return vouched_ms == 0 || vouched_ms + upload.age_ms < env_.now.mono_ms + to_ms(kUploadInDoubt);
+  return vouched_ms == 0 ||
+         vouched_ms + upload.age_ms < env_.now.mono_ms + to_ms(kUploadUnverifiedFor);
 }
 
-bool OtherVisitors::is_in_doubt(const Upload& upload) const {
+bool OtherVisitors::is_unverified(const Upload& upload) const {
   if (is_handed_over(upload)) return false;
   const auto server = servers_.find(upload.server);
   return server == servers_.end() || is_too_late(upload, server->second.vouched_ms);
 }
 
-bool OtherVisitors::was_in_doubt(const Upload& upload) const {
+bool OtherVisitors::was_unverified(const Upload& upload) const {
   return !is_handed_over(upload) && is_too_late(upload, servers_.at(upload.server).lost_ms);
 }
 
@@ -53,24 +54,24 @@ void OtherVisitors::on_own_first_visitor() {
   for (const auto& [node, peer] : gossip_.peers) {
     Server& server = servers_[node];
     server.link = last_link_;
-    server.knows_of_our_visitors = peer.standing.archive;
+    server.knows_of_our_visitors = peer.role.archive;
   }
 }
 
 void OtherVisitors::on_greeted(const Peer& peer) {
   Server& server = servers_[peer.node];
   server.link = ++last_link_;
-  server.has_visitors = peer.standing.takes_visitors;
+  server.has_visitors = peer.role.takes_visitors;
   server.drained_at.reset();
   server.withdrawn_ms = env_.now.mono_ms;
 }
 
-void OtherVisitors::on_announce(const Peer& peer, const Standing& before) {
+void OtherVisitors::on_announce(const Peer& peer, const NodeRole& before) {
   Server& server = servers_.at(peer.node);
   if (peer.ready) server.drained_at.reset();
   if (!before.halted) server.vouched_ms = env_.now.mono_ms;
   if (before.takes_visitors) server.withdrawn_ms = env_.now.mono_ms;
-  if (!peer.standing.takes_visitors) return;
+  if (!peer.role.takes_visitors) return;
   server.has_visitors = true;
   withdrawals_.erase(peer.node);
 }
@@ -95,14 +96,14 @@ void OtherVisitors::on_link_down(const NodeId& node) {
   });
   Server& server = servers_.at(node);
   server.knows_of_our_visitors = true;  // the next Hello tells it
-  if (!peer->standing.halted) server.vouched_ms = now_ms;
+  if (!peer->role.halted) server.vouched_ms = now_ms;
   for (auto& [id, tree] : trees_) {
     if (tree.changes().has_unapplied_from(node, ChangeSize::large, env_.last_change))
       server.vouched_ms = 0;
   }
   if (server.drained_at &&
-      !RULE(unheard_drain_leaves_doubt, !env_.index.vector().covers(*server.drained_at)))
-    server.vouched_ms = now_ms + to_ms(kUploadInDoubt);
+      !RULE(unheard_drain_is_unverified, !env_.index.vector().covers(*server.drained_at)))
+    server.vouched_ms = now_ms + to_ms(kUploadUnverifiedFor);
   server.lost_ms = server.vouched_ms;
 }
 
@@ -130,8 +131,8 @@ void OtherVisitors::tick() {
       continue;
     }
     Server& server = servers_.at(peer.node);
-    server.has_visitors = peer.standing.takes_visitors;
-    if (!peer.standing.halted) server.handed_over_ms = server.withdrawn_ms;
+    server.has_visitors = peer.role.takes_visitors;
+    if (!peer.role.halted) server.handed_over_ms = server.withdrawn_ms;
     env_.send(peer.node, Lane::control, Settled{at->second.message.id});
     at = withdrawals_.erase(at);
   }

@@ -10,7 +10,7 @@ namespace syncline::core {
 
 // An upload is taken to be written and published this long after its barrier. If its server is lost
 // sooner, the chunk may be lost with it.
-inline constexpr std::chrono::seconds kUploadInDoubt{30};
+inline constexpr std::chrono::seconds kUploadUnverifiedFor{30};
 
 // Knows which other servers take visitors, and what became of the uploads on those that went.
 // Answers their Withdrawals; OwnVisitors is the other side.
@@ -32,16 +32,17 @@ class OtherVisitors {
   // False if the upload's server has handed it over. Nobody waits for it then.
   bool matters(const Upload& upload) const;
   // True if the upload's server was lost or has halted before it could publish the upload. Only
-  // that server's own reply can end the doubt.
-  bool is_in_doubt(const Upload& upload) const;
-  // Like is_in_doubt(), as of the end of the server's last link. For a server that has lost power.
-  bool was_in_doubt(const Upload& upload) const;
+  // that server's own reply can verify the upload.
+  bool is_unverified(const Upload& upload) const;
+  // Like is_unverified(), as of the end of the server's last link. For a server that has lost
+  // power.
+  bool was_unverified(const Upload& upload) const;
 
   // Call when this node begins to take visitors. The peers have not been reporting visits to it.
   void on_own_first_visitor();
   void on_greeted(const Peer& peer);
-  // Call after the peer's Announce was taken. `before` is its standing until then.
-  void on_announce(const Peer& peer, const Standing& before);
+  // Call after the peer's Announce was taken. `before` is its role until then.
+  void on_announce(const Peer& peer, const NodeRole& before);
   void on_reply(const Peer& peer) { servers_.at(peer.node).knows_of_our_visitors = true; }
   // Call when the peer asks whether this node has all of its files.
   void on_settle(const Peer& peer);

@@ -18,12 +18,12 @@ OwnVisitors::OwnVisitors(Env& env, Gossip& gossip, RecentClients& clients, Other
                          Positions& positions)
     : env_(env), gossip_(gossip), others_(others), positions_(positions) {
   if (env.load(kTakesVisitorsKey).empty()) return;
-  gossip.announcer.standing.takes_visitors = true;
-  clients.doubt_earlier_run();
+  gossip.announcer.role.takes_visitors = true;
+  clients.mark_earlier_run_unknown();
 }
 
 void OwnVisitors::announce(bool takes_visitors) {
-  if (std::exchange(gossip_.announcer.standing.takes_visitors, takes_visitors) == takes_visitors)
+  if (std::exchange(gossip_.announcer.role.takes_visitors, takes_visitors) == takes_visitors)
     return;
   env_.save(kTakesVisitorsKey, takes_visitors ? "1" : "");
   if (takes_visitors) others_.on_own_first_visitor();
@@ -32,7 +32,7 @@ void OwnVisitors::announce(bool takes_visitors) {
   }
 }
 
-// A visitor that comes too late for a stop is not handed over, so its upload stays in doubt.
+// A visitor that comes too late for a stop is not handed over, so its upload stays unverified.
 void OwnVisitors::on_visit(Visit::Kind kind) {
   if (stopping_since_ms_ && phase_ != Phase::open) return;
   visited_ms_ = env_.now.mono_ms;
@@ -63,7 +63,7 @@ void OwnVisitors::stay_for_next_chunk() {
 void OwnVisitors::prepare_stop(bool has_balancer) {
   if (stopping_since_ms_) return;
   stopping_since_ms_ = env_.now.mono_ms;
-  if (gossip_.announcer.standing.takes_visitors) return;
+  if (gossip_.announcer.role.takes_visitors) return;
   // A drain has handed the visitors over only if a barrier had reported them.
   has_unseen_visitors_ = has_balancer && phase_ == Phase::open;
   if (!has_unseen_visitors_) return flush();
@@ -96,7 +96,7 @@ std::vector<NodeId> OwnVisitors::awaited() const {
   if (gossip_.clock.is_disputed()) return nodes;  // no peer takes this node's records
   const bool is_final = phase_ == Phase::withdrawn && uploads_end_ms_ == kNever;
   for (const auto& [node, peer] : gossip_.peers) {
-    if (!peer.greeted || (!peer.ready && !peer.standing.takes_visitors)) continue;
+    if (!peer.greeted || (!peer.ready && !peer.role.takes_visitors)) continue;
     const auto asked = withdrawals_.find(node);
     if (!is_final || (asked != withdrawals_.end() && asked->second.is_open()))
       nodes.push_back(node);
@@ -116,7 +116,7 @@ void OwnVisitors::tick(bool is_drained) {
 
 std::uint64_t OwnVisitors::next_tick_ms() const {
   if (!unready_since_ms_) return kNever;
-  if (!gossip_.announcer.standing.takes_visitors) {
+  if (!gossip_.announcer.role.takes_visitors) {
     if (!stopping_since_ms_) return kNever;
     return phase_ == Phase::open ? *unready_since_ms_ + to_ms(kLastVisitor) : uploads_end_ms_;
   }

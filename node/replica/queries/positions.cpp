@@ -8,18 +8,19 @@ constexpr std::size_t kMaxPositionQueries = 4 * limits::barriers;
 constexpr std::uint64_t kRoundCheckMs = 50;  // changes become overdue without an event
 
 void Positions::on_query(const Peer& peer, const PositionQuery& query) {
-  Query open{peer.node, query.id, query.client, clients_.sighting(query.client)};
+  Query open{peer.node, query.id, query.client, clients_.last_seen(query.client)};
   clients_.note(query.client, query.kind, peer.node);
-  Sighting& sighting = open.sighting;
-  if (sighting.kind == Sighting::Kind::not_seen) {
+  LastSeen& last_seen = open.last_seen;
+  if (last_seen.kind == LastSeen::Kind::not_seen) {
     if (!query.uploaded_there) return reply(open, {}, Coverage::complete);
-    sighting.kind = Sighting::Kind::unknown;
+    last_seen.kind = LastSeen::Kind::unknown;
   }
-  const bool took_upload = query.uploaded_there || sighting.role == ClientRole::uploader;
+  const bool took_upload = query.uploaded_there || last_seen.role == ClientRole::uploader;
   // An uploader's small POST may have been a chunk, too.
-  const bool took_chunk = query.role == ClientRole::uploader && sighting.role == ClientRole::writer;
-  if (took_upload || took_chunk) sighting.role = ClientRole::uploader;
-  enqueue({.role = sighting.role, .needs_scan = took_upload}, open);
+  const bool took_chunk =
+      query.role == ClientRole::uploader && last_seen.role == ClientRole::writer;
+  if (took_upload || took_chunk) last_seen.role = ClientRole::uploader;
+  enqueue({.role = last_seen.role, .needs_scan = took_upload}, open);
 }
 
 // The wait of an upload's writer names a path, and must not last as long as a first scan.
@@ -103,13 +104,14 @@ Dot Positions::position_for(const Scope& scope) const {
 }
 
 void Positions::reply(const Query& query, const Dot& position, Coverage coverage) {
-  PositionReply reply{query.id, position, coverage, {}, env_.since_power_loss_ms(), query.sighting};
+  PositionReply reply{query.id,       position, coverage, {}, env_.since_power_loss_ms(),
+                      query.last_seen};
   if (query.client) reply.uploads = clients_.uploads_of(*query.client);
   // The asker may never have met a server that has gone, and would take its uploads for lost.
   std::erase_if(reply.uploads, [this](const PositionReply::Upload& upload) {
     if (upload.server == env_.options.self) return false;
     const bool has_gone = !gossip_.peers.greeted(upload.server);
-    return !others_.matters(upload) || (has_gone && !others_.is_in_doubt(upload));
+    return !others_.matters(upload) || (has_gone && !others_.is_unverified(upload));
   });
   if (query.peer == env_.options.self) return gossip_.requests.on_answer(query.peer, reply);
   env_.send(query.peer, Lane::control, reply);

@@ -53,7 +53,7 @@ class Positions {
     NodeId peer;
     std::uint64_t id = 0;
     std::optional<std::uint64_t> client{};  // of a barrier
-    Sighting sighting{};
+    LastSeen last_seen{};
   };
   // The queries of one step and one scope. They share a flush of each folder.
   struct Round {

@@ -62,8 +62,8 @@ void Probes::inspect(Open& open) {
   const PathEntry entry = folder.get(probe.path);
   if (shows(entry, probe, env_.index.vector()))
     open.shown = probe.durable ? durability_.request() : 0;
-  else if (folder.problems.is_unholdable(probe.path) && origin_of(*entry.live).hlc >= probe.hlc)
-    open.never = open.unholdable = true;
+  else if (folder.problems.is_unsupported(probe.path) && origin_of(*entry.live).hlc >= probe.hlc)
+    open.never = open.unsupported = true;
   else
     open.never = entry.held != Held::no || folder.policy.ignores(probe.path, Kind::file) ||
                  (folder.policy.send_only() && !folder.ledger.members.is_own(probe.dot));
@@ -83,7 +83,7 @@ void Probes::check_all() {
     const bool answered =
         never || (open.shown && (!probe.durable || durability_.is_durable(*open.shown)));
     if (answered)
-      env_.send(entry.first.first, Lane::control, ProbeAnswer{probe.id, never, open.unholdable});
+      env_.send(entry.first.first, Lane::control, ProbeAnswer{probe.id, never, open.unsupported});
     const bool over = answered || env_.now.mono_ms > open.expires_ms;
     if (over) set_urgent(probe, false);
     return over;

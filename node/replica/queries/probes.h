@@ -32,7 +32,7 @@ class Probes {
     Probe probe;
     std::uint64_t expires_ms = 0;
     std::optional<Durability::Ticket> shown{};
-    bool never = false, unholdable = false;
+    bool never = false, unsupported = false;
     bool awaits_dot = false;  // the version vector lacked the probed dot at the last inspect()
   };
   void inspect(Open& open);

@@ -4,7 +4,7 @@
 
 namespace syncline::core {
 
-constexpr std::chrono::seconds kUploadNoticePause{1};  // an upload is in doubt for much longer
+constexpr std::chrono::seconds kUploadNoticePause{1};  // an upload is unverified for much longer
 
 const RecentClients::Client& RecentClients::find(std::uint64_t client) const {
   static const Client unknown;
@@ -92,15 +92,15 @@ std::vector<RecentClients::Upload> RecentClients::uploads_of(std::uint64_t clien
   return uploads;
 }
 
-Sighting RecentClients::sighting(std::uint64_t client) const {
+LastSeen RecentClients::last_seen(std::uint64_t client) const {
   const std::uint64_t now_ms = env_.now.mono_ms;
   if (const Roles* roles = find(client, env_.options.self))
-    return {Sighting::Kind::seen, role(*roles),
+    return {LastSeen::Kind::seen, role(*roles),
             now_ms + to_ms(kVisitLifetime) - roles->reader_until_ms};
   const bool may_have_forgotten =
       now_ms < lacks_visits_until_ms_ ||
       (lacks_earlier_run_ && now_ms < env_.started_ms + to_ms(kVisitLifetime));
-  return {may_have_forgotten ? Sighting::Kind::unknown : Sighting::Kind::not_seen};
+  return {may_have_forgotten ? LastSeen::Kind::unknown : LastSeen::Kind::not_seen};
 }
 
 }  // namespace syncline::core

@@ -51,9 +51,9 @@ class RecentClients {
   // Returns the client's latest upload on each server, within kVisitLifetime.
   std::vector<Upload> uploads_of(std::uint64_t client) const;
   // Returns what this server knows of the client's requests to it.
-  Sighting sighting(std::uint64_t client) const;
+  LastSeen last_seen(std::uint64_t client) const;
   // Call if an earlier run has ended while this server took visitors.
-  void doubt_earlier_run() { lacks_earlier_run_ = true; }
+  void mark_earlier_run_unknown() { lacks_earlier_run_ = true; }
 
  private:
   // The client has each role on this server until then.

@@ -6,11 +6,11 @@ namespace syncline::core {
 constexpr std::chrono::milliseconds kSparePeerDelay{250};
 constexpr std::chrono::milliseconds kCatchUpCheck{50};
 
-static bool stays(const Peer& peer) { return peer.greeted && !peer.standing.leaving; }
+static bool stays(const Peer& peer) { return peer.greeted && !peer.role.leaving; }
 
 // True if this node's own copy may be gone in a moment.
 bool Waits::needs_second_copy() const {
-  return env_.options.ephemeral || gossip_.announcer.standing.leaving;
+  return env_.options.ephemeral || gossip_.announcer.role.leaving;
 }
 
 std::string Waits::find_refusal(const FolderScope& folder, const std::string& path) const {
@@ -60,7 +60,7 @@ Result<std::uint64_t> Waits::start(const PathKey& key, const WaitGoal& goal) {
 void Waits::advance_without_path(Wait& wait) {
   using State = Readiness::State;
   const State state = health_.readiness().state;
-  const bool is_in_touch = gossip_.announcer.standing.fully_synced && state != State::starting &&
+  const bool is_in_touch = gossip_.announcer.role.fully_synced && state != State::starting &&
                            state != State::cut_off && state != State::stopped;
   wait.done = is_in_touch && wait.catch_up->advance();
   wait.have.clear();
@@ -142,7 +142,7 @@ void Waits::count(Wait& wait) {
     return !wait.absent.contains(member) || (peers.greeted(member) && !wait.never.contains(member));
   };
   // Nobody has chosen to do without the path there, so readers of such a member will miss it.
-  const bool is_missed = for_all && !wait.unholdable.empty();
+  const bool is_missed = for_all && !wait.unsupported.empty();
   const auto keeps_it = [&](const Peer& p) { return stays(p) && wait.have.contains(p.node); };
   const auto may_keep_it = [&](const Peer& p) { return stays(p) && !wait.never.contains(p.node); };
   const bool is_reached = are_enough(has_it) && (!needs_second_copy() || peers.any(keeps_it));
@@ -181,7 +181,7 @@ void Waits::on_answer(Wait& wait, const NodeId& peer, const Result<ProbeAnswer>&
   }
   std::set<NodeId>& group = answer->never ? wait.never : wait.have;
   group.insert(peer);
-  if (answer->unholdable) wait.unholdable.insert(peer);
+  if (answer->unsupported) wait.unsupported.insert(peer);
   advance(wait);
 }
 
@@ -189,7 +189,7 @@ void Waits::ask_again(const NodeId& peer) {
   for (auto& [id, wait] : waits_) {
     if (wait.over || wait.probe.dot.seq == 0 || wait.have.contains(peer)) continue;
     wait.never.erase(peer);
-    wait.unholdable.erase(peer);
+    wait.unsupported.erase(peer);
     if (!wait.requests[peer].is_open()) ask(wait, peer);
   }
 }
@@ -210,7 +210,8 @@ WaitView Waits::view(std::uint64_t id) const {
   const auto it = waits_.find(id);
   if (it == waits_.end()) return {};
   const Wait& wait = it->second;
-  WaitView view{wait.over, wait.done, {}, {}, {}, {wait.unholdable.begin(), wait.unholdable.end()}};
+  WaitView view{wait.over, wait.done, {},
+                {},        {},        {wait.unsupported.begin(), wait.unsupported.end()}};
   view.is_missing = wait.is_missing;
   for (const NodeId& member : everybody()) {
     if (wait.probe.path.empty() && members_.is_archive(member)) continue;

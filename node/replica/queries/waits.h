@@ -36,7 +36,7 @@ class Waits {
     Probe probe;  // its dot is zero until the path's version is known
     WaitGoal goal;
     std::set<NodeId> have{}, never{}, absent{};
-    std::set<NodeId> unholdable{};  // some of `never`
+    std::set<NodeId> unsupported{};  // some of `never`
     Durability::Ticket own_sync = 0;
     std::map<NodeId, Request> requests{};
     std::uint64_t started_ms = 0;

@@ -8,8 +8,8 @@ namespace syncline::core {
 
 static PathReason reason_of_stuck(const Problems& problems, const std::string& path) {
   if (problems.lacks_space(path)) return PathReason::disk_full;
-  if (problems.is_unholdable(path)) return PathReason::cannot_hold;
-  return problems.is_sourceless(path) ? PathReason::no_source : PathReason::stuck;
+  if (problems.is_unsupported(path)) return PathReason::cannot_hold;
+  return problems.is_unavailable(path) ? PathReason::no_source : PathReason::stuck;
 }
 
 PathView Tree::explain_task(const Task& task) const {

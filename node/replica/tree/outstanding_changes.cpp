@@ -59,7 +59,7 @@ bool OutstandingChanges::is_hopeless(const std::string& path, const Version& ver
     return peers_.greeted(folder_.ledger.members.node_of(version.origin.dot.actor)) != nullptr;
   };
   if (!folder_.problems.is_stuck(path)) return failures > 0 && !has_writer();
-  return failures >= version.hope_below || !folder_.problems.is_sourceless(path) || !has_writer();
+  return failures >= version.hope_below || !folder_.problems.is_unavailable(path) || !has_writer();
 }
 
 void OutstandingChanges::give_up(const std::string& path, const Version& version) {

@@ -125,7 +125,7 @@ void Tree::on(const KeptFound& event) {
 void Tree::on_new_source() {
   contents_.fetcher.on_link_up();
   contents_.kept.search_again();
-  folder_.problems.doubt_denials();
+  folder_.problems.expire_denials();
   applier_.retries.expedite_all();
 }
 
@@ -203,7 +203,7 @@ void Tree::expedite(const std::string& path, bool skip_backoff) {
 }
 
 void Tree::search_again() {
-  for (const std::string& path : folder_.problems.doubt_denials()) applier_.retries.expedite(path);
+  for (const std::string& path : folder_.problems.expire_denials()) applier_.retries.expedite(path);
   contents_.kept.search_again();
 }
 

@@ -230,7 +230,7 @@ Message example() {
       OfferAnswer{8, OfferAnswer::What::declined}, TreeQuery{8, 1, "a"}, TreeSum{8, {}, "b", {}, 3},
       PositionQuery{9, UINT64_MAX, Visit::Kind::upload, ClientRole::writer, true},
       PositionReply{9, r.dot, Coverage::none, {{NodeId{}, 5}}, 0}, PositionReply{9},
-      PositionReply{.sighting = {Sighting::Kind::seen, ClientRole::writer, 9}},
+      PositionReply{.last_seen = {LastSeen::Kind::seen, ClientRole::writer, 9}},
       UploadNotice{UINT64_MAX}, Withdrawal{9, r.dot}, ChangesQuery{9, 1, "a/b"}, ChangesQuery{9},
       RollCall{9, 1, {{"a/b", r.dot}}}, RollAnswer{9, true, {0, 7}},
       HistoryQuery{8, 1, "a", true, {3, 4}, "b"},

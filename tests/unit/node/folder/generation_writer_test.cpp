@@ -126,12 +126,12 @@ TEST_F(GenerationWriterTest, ALateWorkerDatesNoMarkerBack) {
   EXPECT_EQ(origin_after_a_kill(), TreeOrigin::known);
 }
 
-TEST_F(GenerationWriterTest, NoJobEndsTheDoubtAboutAnOlderMarker) {
+TEST_F(GenerationWriterTest, NoJobVerifiesAnOlderMarker) {
   const auto origin = [&] { return tree_origin(*index_, *disk_, context_.options).value(); };
   ASSERT_TRUE(date_marker(*disk_, {}, generation_ns() - to_ns(kRsyncTime)));
-  EXPECT_EQ(origin(), TreeOrigin::in_doubt);
+  EXPECT_EQ(origin(), TreeOrigin::unverified);
   ASSERT_TRUE(disk_->remove_file(".syncline/folder"));
-  EXPECT_EQ(origin(), TreeOrigin::in_doubt);
+  EXPECT_EQ(origin(), TreeOrigin::unverified);
   ASSERT_TRUE(settle_origin(*index_, *disk_, context_.options, WhoIsRight::cluster));
   EXPECT_EQ(origin(), TreeOrigin::old_copy);
 }

@@ -58,13 +58,13 @@ class ReadRunnerTest : public ::testing::Test {
       {}, scheduler_, *index_, *kv_, [this](Event event) { told_.push_back(std::move(event)); }};
   FolderCondition condition_;
   DiskState known_;
-  std::vector<bool> doubts_;  // whether each was news
+  std::vector<bool> unverified_;  // whether each was news
   bool are_events_waiting_ = false;
   EventForwarder events_{context_};
   ReadRunner runner_{context_,
                      condition_,
                      events_.removals(),
-                     {[this](bool is_news) { doubts_.push_back(is_news); }, [](auto) {}, [] {},
+                     {[this](bool is_news) { unverified_.push_back(is_news); }, [](auto) {}, [] {},
                       [this] { return !are_events_waiting_; }}};
 };
 
@@ -80,9 +80,9 @@ TEST_F(ReadRunnerTest, ACloseIsAWriteOnlyAfterAWriteCallOrWithOtherBytes) {
 
 TEST_F(ReadRunnerTest, AChmodCostsNoReadUnlessTheWatcherMayHaveMissedAWrite) {
   disk_->app_write("f", "other");
-  condition_.doubted.add("elsewhere");
+  condition_.unverified.add("elsewhere");
   EXPECT_EQ(read_after_chmod().read_bytes, 0U);
-  condition_.doubted.add("");
+  condition_.unverified.add("");
   EXPECT_EQ(read_after_chmod().disk.content.hash, key_.hash("other"));
 }
 
@@ -109,14 +109,15 @@ TEST_F(ReadRunnerTest, ARenamedFileIsReportedWithItsOldPathAndHashedIfItWasWritt
 
 TEST_F(ReadRunnerTest, WithoutTheMarkerOnlyThePresentScanReportsAnAbsence) {
   disk_->app_remove("f");
-  EXPECT_FALSE(read({.path = "f"}).doubted);
-  condition_.doubts_absences = true;
+  EXPECT_FALSE(read({.path = "f"}).unverified);
+  condition_.absences_unverified = true;
   const std::uint64_t cancelled = condition_.scan_generation++;
-  EXPECT_TRUE(read({.path = "f"}, false).doubted);
-  EXPECT_TRUE(read({.path = "f"}, true).doubted);
-  EXPECT_TRUE(read({.path = "f", .scan_generation = cancelled}, false).doubted);
-  EXPECT_FALSE(read({.path = "f", .scan_generation = condition_.scan_generation}, false).doubted);
-  EXPECT_EQ(doubts_, (std::vector{false, true, false})) << "only the watcher's report is news";
+  EXPECT_TRUE(read({.path = "f"}, false).unverified);
+  EXPECT_TRUE(read({.path = "f"}, true).unverified);
+  EXPECT_TRUE(read({.path = "f", .scan_generation = cancelled}, false).unverified);
+  EXPECT_FALSE(
+      read({.path = "f", .scan_generation = condition_.scan_generation}, false).unverified);
+  EXPECT_EQ(unverified_, (std::vector{false, true, false})) << "only the watcher's report is news";
 }
 
 TEST_F(ReadRunnerTest, TheEventOfANewFileGetsItsSize) {

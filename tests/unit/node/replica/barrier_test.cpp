@@ -150,14 +150,14 @@ TEST_F(BarrierTest, TheRefusalEndsAlthoughTheClientKeepsTrying) {
   EXPECT_EQ(ask(1, {kAnn, Kind::upload}), Outcome::current);
 }
 
-TEST_F(BarrierTest, AnUploadLongBeforeTheLossIsNotInDoubt) {
+TEST_F(BarrierTest, AnUploadLongBeforeTheLossCountsAsVerified) {
   ASSERT_EQ(ask(0, {kAnn, Kind::upload}), Outcome::current);
   pass_time(31);
   lose(0);
   EXPECT_EQ(ask(1, {kAnn, Kind::upload}), Outcome::current);
 }
 
-TEST_F(BarrierTest, ADrainedServerLeavesNoDoubt) {
+TEST_F(BarrierTest, ADrainedServerLeavesNothingUnverified) {
   ASSERT_EQ(ask(0, {kAnn, Kind::upload}), Outcome::current);
   drain(0);
   pass_time(5);

@@ -35,7 +35,7 @@ class ComingAndGoing : public Ready {
     farm_.run();
   }
   void leave(std::size_t n) { ASSERT_TRUE(replica(n).drain(farm_.now(), true)); }
-  bool is_fully_synced(std::size_t n) { return replica(n).standing().fully_synced; }
+  bool is_fully_synced(std::size_t n) { return replica(n).role().fully_synced; }
   // Node 2 writes a file and is cut off, after its record has spread and before its bytes have.
   void lose_film_with_writer() {
     start();

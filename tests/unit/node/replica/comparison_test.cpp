@@ -12,31 +12,31 @@ class ComparisonTest : public ::testing::Test {
     for (const char* path : {"a", "b", "c"}) farm_.upload(0, path, path);
     farm_.run();
   }
-  Likeness compare() {
+  ComparisonResult compare() {
     Replica& replica = *farm_.machines[0].replica;
     replica.start_comparison(farm_.now());
-    EXPECT_EQ(replica.likeness(ReplicaFarm::node(1)), Likeness::comparing);
+    EXPECT_EQ(replica.comparison_result(ReplicaFarm::node(1)), ComparisonResult::comparing);
     for (int i = 0; i < 3; ++i) farm_.advance(1);
-    return replica.likeness(ReplicaFarm::node(1));
+    return replica.comparison_result(ReplicaFarm::node(1));
   }
 
   ReplicaFarm farm_{2, true};
 };
 
 TEST_F(ComparisonTest, EqualPositionsHideNoMissingFile) {
-  EXPECT_EQ(compare(), Likeness::same);
+  EXPECT_EQ(compare(), ComparisonResult::same);
   farm_.machines[1].index->erase(1, "b");
   ASSERT_EQ(farm_.machines[0].index->vector(), farm_.machines[1].index->vector());
-  EXPECT_EQ(compare(), Likeness::diverged);
+  EXPECT_EQ(compare(), ComparisonResult::diverged);
 }
 
 TEST_F(ComparisonTest, AChangeOnItsWayIsNoDivergence) {
   farm_.held = [](const ReplicaFarm::Packet& packet) { return packet.is<Entries>(); };
   farm_.upload(1, "d", "new");
-  EXPECT_EQ(compare(), Likeness::changing);
+  EXPECT_EQ(compare(), ComparisonResult::changing);
   farm_.held = nullptr;
   farm_.run();
-  EXPECT_EQ(compare(), Likeness::same);
+  EXPECT_EQ(compare(), ComparisonResult::same);
 }
 
 }  // namespace

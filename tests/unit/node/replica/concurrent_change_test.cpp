@@ -201,7 +201,7 @@ TEST_F(ConcurrentChangeTest, AnOrphanedWriteBeatsARemovalThatAScanHasFound) {
 }
 
 // Node 0 is reverted with its memory and uses a dot again. Its chmod takes that dot out of its log,
-// and the acknowledgement of node 2 ends all doubt.
+// and the acknowledgement of node 2 verifies the rest.
 TEST_F(ConcurrentChangeTest, AForgottenUploadIsListedEvenIfItsTwinHasLeftTheLog) {
   ReplicaFarm::Machine& m = farm_.machines[0];
   std::optional<ReplicaOptions> memory;

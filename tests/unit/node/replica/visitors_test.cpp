@@ -124,7 +124,7 @@ TEST_F(WithdrawalTest, ADrainedServerIsAskedOnlyIfItGetsVisitorsAgain) {
   EXPECT_EQ(ask(1, {kBob, Kind::upload}), std::nullopt);
 }
 
-TEST_F(WithdrawalTest, AStopWaitsForTheBalancerAndItsFilesAndLeavesNoDoubt) {
+TEST_F(WithdrawalTest, AStopWaitsForTheBalancerAndItsFilesAndLeavesNothingUnverified) {
   visit(0, {kAnn, Kind::upload});
   prepare_stop(0);
   EXPECT_FALSE(of(0).takes_readers());

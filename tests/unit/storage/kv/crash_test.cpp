@@ -77,7 +77,7 @@ TEST(KvLmdb, ALossOfPowerIsToldUntilABatchIsAppliedUponIt) {
       << "the mark was not durable yet";
 }
 
-TEST(KvLmdb, AStartThatFailsAfterALossOfPowerLeavesTheIndexInDoubt) {
+TEST(KvLmdb, AStartThatFailsAfterALossOfPowerLeavesTheIndexUnverified) {
   TempDirectory temp;
   auto kv = must_open(options_for(temp / "index"));
   ASSERT_TRUE(Index::open(*kv));

@@ -193,7 +193,7 @@ TEST(Import, an_option_is_taken_over_only_if_syncline_does_the_same) {
 }
 
 void expect_no_commands(const ImportResult& result, const std::string& why) {
-  EXPECT_THAT(result.doubts, ::testing::Contains(HasSubstr(why)));
+  EXPECT_THAT(result.ambiguities, ::testing::Contains(HasSubstr(why)));
   EXPECT_THAT(import_commands(result), ElementsAre()) << why;
 }
 
@@ -242,7 +242,7 @@ TEST(Import, a_module_that_is_not_understood_gets_a_reason_and_no_command) {
   expect_no_commands(import_rsync("&merge /etc/more\n[m]\npath = /m\n", "f", {}), "&merge");
   expect_no_commands(client("rsync -a --exclude=x h::m /m", "[m]\npath = /m\ninclude = y\n"),
                      "one place");
-  EXPECT_THAT(client("rsync -a h::m /m", "[m]\npath = /m\n[other]\ncharset = latin1\n").doubts,
+  EXPECT_THAT(client("rsync -a h::m /m", "[m]\npath = /m\n[other]\ncharset = latin1\n").ambiguities,
               ElementsAre());
 }
 

@@ -11,10 +11,10 @@ inline constexpr std::size_t kMaxComparedRuns = 8;
 //
 // A machine that was reverted with its memory uses dots a second time, and may never get a proof of
 // that (see Forks). It only sees that a peer greets with dots that nobody has acknowledged. A lost
-// acknowledgement looks the same, so these dots are merely in doubt.
-class DoubtedDots {
+// acknowledgement looks the same, so these dots are merely unverified.
+class UnverifiedDots {
  public:
-  explicit DoubtedDots(Env& env) : env_(env) {
+  explicit UnverifiedDots(Env& env) : env_(env) {
     const Bytes saved = env.load(kName);
     Reader in(saved);
     acknowledged_ = read_vector(in, kMaxComparedRuns);

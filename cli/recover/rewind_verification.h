@@ -2,14 +2,15 @@
 #include "cli/command.h"
 #include "protocol/control/control.h"
 
-// Finds what a finished rewind cannot vouch for, and adds it to the doubts of its reply.
+// Finds what a finished rewind cannot vouch for, and adds it to the unverified paths of its reply.
 
 namespace syncline {
 
 // Adds the files whose past no server knows. `request` has led to `reply`. Blocks.
-Status doubt_unknown_past(const Context& context, const RewindRequest& request, RewindReply& reply);
+Status report_unknown_past(const Context& context, const RewindRequest& request,
+                           RewindReply& reply);
 // Waits until the other servers have followed the rewind, or get no further. Then adds what they
 // report.
-Status doubt_servers(const Context& context, RewindReply& reply);
+Status report_unverified_servers(const Context& context, RewindReply& reply);
 
 }  // namespace syncline

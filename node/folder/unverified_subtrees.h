@@ -9,7 +9,7 @@ namespace syncline {
 
 // The subtrees in which a scan is about to search for writes that the watcher has missed. A stat
 // alone would hide such a write from that scan. One thread.
-class DoubtedSubtrees {
+class UnverifiedSubtrees {
  public:
   // "" is the whole folder. Too many subtrees become that, too.
   void add(const std::string& subtree) {

@@ -1,4 +1,4 @@
-#include "cli/recover/rewind_doubts.h"
+#include "cli/recover/rewind_verification.h"
 
 #include <fmt/format.h>
 
@@ -21,31 +21,32 @@ using SteadyClock = std::chrono::steady_clock;
 // Servers report about once a second. They report a stuck path after some seconds.
 constexpr std::chrono::milliseconds kReportAge{1200}, kStatusEvery{100}, kFollowTimeout{15'000};
 
-void add_doubt(RewindReply& reply, std::string path, std::string why) {
-  ++reply.doubted;
-  if (reply.doubts.size() < limits::history_listed)
-    reply.doubts.push_back({std::move(path), std::move(why)});
+void add_unverified(RewindReply& reply, std::string path, std::string why) {
+  ++reply.unverified;
+  if (reply.unverified_paths.size() < limits::history_listed)
+    reply.unverified_paths.push_back({std::move(path), std::move(why)});
 }
 
 // A problem without a folder's name may be that of the only folder.
 bool concerns(const ProblemStatus& problem, const RewindReply& reply) {
-  if (!traits_of(problem.kind).casts_doubt_on_rewind) return false;
+  if (!traits_of(problem.kind).leaves_rewind_unverified) return false;
   if (problem.path.empty()) return problem.folder == reply.folder;
   return (problem.folder.empty() || problem.folder == reply.folder) &&
          (is_at_or_below(problem.path, reply.path) || is_at_or_below(reply.path, problem.path));
 }
 
 // `count` includes the problems that are not listed.
-void doubt_problems(const std::string& server, const std::vector<ProblemStatus>& problems,
-                    std::uint64_t count, RewindReply& reply) {
+void report_problems(const std::string& server, const std::vector<ProblemStatus>& problems,
+                     std::uint64_t count, RewindReply& reply) {
   for (const ProblemStatus& problem : problems) {
     if (concerns(problem, reply))
-      add_doubt(reply, problem.path.empty() ? reply.folder : problem.path,
-                fmt::format("on {}: {}", server, problem.problem));
+      add_unverified(reply, problem.path.empty() ? reply.folder : problem.path,
+                     fmt::format("on {}: {}", server, problem.problem));
   }
   if (problems.size() >= PeerStatus::kMaxProblems && count > problems.size())
-    add_doubt(reply, reply.folder,
-              fmt::format("on {}: {}", server, counted(count - problems.size(), "more problem")));
+    add_unverified(
+        reply, reply.folder,
+        fmt::format("on {}: {}", server, counted(count - problems.size(), "more problem")));
 }
 
 // Notes how far each peer has come. On a busy site, all may never lack nothing at the same time.
@@ -76,8 +77,8 @@ class Followers {
 
 }  // namespace
 
-Status doubt_unknown_past(const Context& context, const RewindRequest& request,
-                          RewindReply& reply) {
+Status report_unknown_past(const Context& context, const RewindRequest& request,
+                           RewindReply& reply) {
   const bool is_reject = request.action == RewindRequest::Action::reject;
   const auto found = follow_rewind(context, {.action = RewindRequest::Action::check,
                                              .folder = is_reject ? reply.folder : request.folder,
@@ -85,12 +86,13 @@ Status doubt_unknown_past(const Context& context, const RewindRequest& request,
                                              .to = is_reject ? reply.since : request.to,
                                              .dry_run = true});
   if (!found) return tl::unexpected(found.error());
-  for (const RewindReply::Line& line : found->doubts) add_doubt(reply, line.path, line.what);
-  reply.doubted += found->doubted - found->doubts.size();
+  for (const RewindReply::Line& line : found->unverified_paths)
+    add_unverified(reply, line.path, line.what);
+  reply.unverified += found->unverified - found->unverified_paths.size();
   return {};
 }
 
-Status doubt_servers(const Context& context, RewindReply& reply) {
+Status report_unverified_servers(const Context& context, RewindReply& reply) {
   const auto members = ask(context.home, MembersRequest{});
   if (!members) return tl::unexpected(members.error());
   const bool is_out = std::ranges::any_of(members->members, [](const MemberStatus& member) {
@@ -104,14 +106,14 @@ Status doubt_servers(const Context& context, RewindReply& reply) {
     status = ask(context.home, StatusRequest{});
   }
   if (!status) return tl::unexpected(status.error());
-  doubt_problems(status->node, status->problems, status->totals.problems, reply);
+  report_problems(status->node, status->problems, status->totals.problems, reply);
   if (is_out) return {};  // an evicted archive has only its own folder to put back
   for (const PeerStatus& peer : status->peers) {
     if (!followers.has_followed(peer))
-      add_doubt(reply, reply.folder,
-                fmt::format("{} has not followed: {}", peer.name,
-                            peer.reason.empty() ? "it still lacks changes" : peer.reason));
-    doubt_problems(peer.name, peer.problems, peer.problem_count, reply);
+      add_unverified(reply, reply.folder,
+                     fmt::format("{} has not followed: {}", peer.name,
+                                 peer.reason.empty() ? "it still lacks changes" : peer.reason));
+    report_problems(peer.name, peer.problems, peer.problem_count, reply);
   }
   return {};
 }
