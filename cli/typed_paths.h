@@ -18,7 +18,7 @@ class TypedPaths {
       : home_(context.home), folder_(std::move(folder)) {}
 
   // Makes `path` absolute if it begins in a folder, or leads into one. Leaves any other path to the
-  // node: see node/daemon/command_paths.h. Fails if the node does not answer.
+  // node: see node/daemon/folders/command_paths.h. Fails if the node does not answer.
   Status resolve(std::string& path);
   // The same for a path or a pattern. '*.jpg' matches at any depth below the current directory.
   Status resolve_pattern(std::string& pattern);

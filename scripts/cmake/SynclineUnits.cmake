@@ -58,6 +58,8 @@ function(syncline_unity TARGET)
     get_filename_component(source ${source} ABSOLUTE)
     get_filename_component(folder ${source} DIRECTORY)
     file(RELATIVE_PATH folder ${CMAKE_SOURCE_DIR} ${folder})
+    # The daemon's subfolders share their units, because each unit parses nearly every header.
+    string(REGEX REPLACE "^node/daemon/.*" "node/daemon" folder "${folder}")
     list(APPEND folders ${folder})
     list(APPEND files_of_${folder} ${source})
   endforeach()

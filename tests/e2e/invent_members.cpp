@@ -2,7 +2,7 @@
 // node, as an attacker on that server could. The node spreads them at its next start.
 #include <sodium.h>
 
-#include "node/daemon/replica_driver.h"
+#include "node/daemon/drivers/replica_driver.h"
 
 int main(int argc, char** argv) {
   using namespace syncline;

@@ -39,12 +39,16 @@ MAY_INCLUDE = {
 # The parts of node/replica, lowest first. A part may include only the parts before it.
 REPLICA_PARTS = ["api", "base", "ledger", "peers", "contents", "observer", "applier", "tree",
                  "history", "health", "queries", "dispatcher.h", "replica.h"]
+# The same for node/daemon.
+DAEMON_PARTS = ["drivers", "cluster", "folders", "monitoring", "commands", "traffic"]
+PARTS = {("node", "replica"): REPLICA_PARTS, ("node", "daemon"): DAEMON_PARTS}
 
 
-def points_up_in_replica(file, included):
-    if not file.parts[:2] == included.parts[:2] == ("node", "replica") or len(file.parts) == 3:
+def points_up(file, included):
+    parts = PARTS.get(file.parts[:2])
+    if not parts or file.parts[:2] != included.parts[:2] or len(file.parts) == 3:
         return False
-    return included.parts[2] in REPLICA_PARTS[REPLICA_PARTS.index(file.parts[2]) + 1:]
+    return included.parts[2] in parts[parts.index(file.parts[2]) + 1:]
 
 
 def layer_of(file):
@@ -63,7 +67,7 @@ def violations(file):
             continue
         included = pathlib.Path(found[1])
         allowed = layer_of(included) in (layer, "protocol", "storage/posix", "storage/win32", *MAY_INCLUDE[layer])
-        if not allowed or points_up_in_replica(file, included):
+        if not allowed or points_up(file, included):
             yield f"{file}:{number}: {file.parent} may not include {included}"
 
 

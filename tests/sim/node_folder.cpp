@@ -1,4 +1,4 @@
-// Simulates `syncline folder remove` and a later `folder add` (node/daemon/folders.cpp).
+// Simulates `syncline folder remove` and a later `folder add` (node/daemon/folders/folders.cpp).
 #include <fmt/format.h>
 
 #include "tests/sim/node.h"

@@ -1,0 +1,36 @@
+#pragma once
+#include <functional>
+
+#include "node/daemon/drivers/member_driver.h"
+#include "node/daemon/folders/unset_owners.h"
+#include "protocol/control/explain.h"
+
+namespace syncline {
+
+// Finds out why a path is as it is on this server. The replica knows only what reads have reported,
+// so this also asks the disk. It reads no file, and changes nothing.
+class PathInspector {
+ public:
+  PathInspector(WorkScheduler& scheduler, ReplicaDriver& driver, const Members& members,
+                const Folders& folders, const UnsetOwners& owners)
+      : scheduler_(scheduler),
+        driver_(driver),
+        members_(members),
+        folders_(folders),
+        owners_(owners) {}
+
+  // Calls `done` exactly once, at once or when a worker has asked the disk. `path` is canonical.
+  void inspect(FolderId folder, const std::string& path, std::function<void(PathDiagnostic)> done);
+
+ private:
+  PathDiagnostic ask_replica(FolderId folder, const std::string& path, Kind on_disk) const;
+
+  WorkScheduler& scheduler_;
+  ReplicaDriver& driver_;
+  const Members& members_;
+  const Folders& folders_;
+  const UnsetOwners& owners_;
+  std::size_t running_ = 0;  // tasks on workers
+};
+
+}  // namespace syncline

@@ -1,0 +1,64 @@
+#pragma once
+#include "node/daemon/drivers/member_driver.h"
+#include "node/daemon/drivers/pending_replies.h"
+#include "node/daemon/folders/folders.h"
+#include "node/folder/verify_file.h"
+#include "node/replica/api/path_key.h"
+
+namespace syncline {
+
+// Carries out `syncline verify`: rereads every file at low priority and compares it with the index.
+// Then compares the index with those of the other members.
+class Verifier {
+ public:
+  Verifier(const Home& home, Loop& loop, WorkScheduler& scheduler, ReplicaDriver& driver,
+           const Members& members, const Folders& folders)
+      : hash_key_(home.cluster.hash_key),
+        scheduler_(scheduler),
+        driver_(driver),
+        members_(members),
+        folders_(folders),
+        clients_(loop, [this] { poll(); }) {}
+
+  // Starts or joins the one run. Answers when it ends, or at the timeout with the progress so far.
+  void verify(const VerifyRequest& request, ControlAnswer answer);
+  void poll();  // call every turn
+
+ private:
+  enum class Phase : std::uint8_t { reading, repairing, comparing };
+  struct Run {
+    VerifyReply reply;
+    std::deque<FolderId> folders;     // still to read, the current one first
+    std::string cursor;               // the last path taken from the current folder
+    std::vector<Conflict> conflicts;  // losing versions still to read
+    bool files_read = false;
+    std::size_t reading = 0;  // jobs on the workers
+    std::set<PathKey> repairing;
+    std::multiset<std::pair<FolderId, Hash128>> repairing_kept;
+    Phase phase = Phase::reading;
+    Clock::time_point deadline = Clock::time_point::max();  // of the phase
+    std::string error;
+  };
+  void read_more();
+  void read_batch(FolderId id, const std::shared_ptr<OpenFolder>& folder);
+  template <class Read, class Take>
+  void on_worker(std::string strand, Read read, Take take);
+  void take_file(const PathKey& key, const DiskState& known, const Observation& seen);
+  void take_kept(const Record& loser, bool intact);
+  void list(std::vector<std::string>& paths, const PathKey& key) const;
+  bool is_repaired();
+  bool is_compared() const;
+  void begin(Phase phase);
+  void compare_with_peers(VerifyReply& reply) const;
+
+  const HashKey hash_key_;
+  WorkScheduler& scheduler_;
+  ReplicaDriver& driver_;
+  const Members& members_;
+  const Folders& folders_;
+  PendingReplies clients_;
+  Run run_;  // the latest
+  std::uint64_t runs_ = 0;
+};
+
+}  // namespace syncline

@@ -1,0 +1,98 @@
+#include "node/daemon/folders/command_paths.h"
+
+#include <fmt/format.h>
+
+#include <filesystem>
+
+#include "protocol/control/native_path.h"
+#include "storage/index/history_table.h"
+
+namespace syncline {
+
+std::string literal_pattern(const std::string& path) {
+  if (path.find_first_of("*?[\r\n") == std::string::npos) return '/' + path;  // '\' is literal then
+  std::string pattern = "/";
+  for (const char c : path) {
+    if (std::string_view("*?[\\").find(c) != std::string_view::npos) pattern += '\\';
+    pattern += c == '\r' || c == '\n' ? '?' : c;
+  }
+  return pattern;
+}
+
+bool CommandPaths::is_known(const Folders::Location& place) const {
+  const FolderId id = place.folder->id();
+  return place.path.empty() || driver_.index().get(id, place.path) ||
+         !HistoryTable(driver_.index(), id).list(place.path, true, "", 1).empty();
+}
+
+Result<Folders::Location> CommandPaths::locate_absolute(const std::string& name,
+                                                        const std::string& path) const {
+  const auto inside = folders_.locate(name, path);
+  if (inside) return inside;
+  for (const auto& f : folders_.all()) {
+    std::error_code error;
+    if (!f->home.removing && (name.empty() || f->home.name == name) &&
+        std::filesystem::equivalent(path, f->path(), error))
+      return Folders::Location{f.get(), ""};
+  }
+  return inside;
+}
+
+Result<Folders::Location> CommandPaths::locate_relative(const std::string& name,
+                                                        const std::string& path) const {
+  if (path != "." && path != "./") return folders_.locate(name, path);
+  return folders_.named(name).map([](LocalFolder* f) { return Folders::Location{f, ""}; });
+}
+
+Result<Folders::Location> CommandPaths::locate(const std::string& name,
+                                               const std::string& given) const {
+  if (is_absolute_path(given)) return locate_absolute(name, given);
+  const std::string path = with_slashes(given), first = path.substr(0, path.find('/'));
+  const auto relative = locate_relative(name, path);
+  if (!relative || !folders_.id_of(first) || (!name.empty() && first != name)) return relative;
+  const auto named = locate_relative(first, '.' + path.substr(first.size()));
+  if (!is_known({relative->folder, first})) return named;
+  // The folder holds a directory with a folder's name. --folder has said which one is meant.
+  if (!name.empty() || !named || !is_known(*named)) return relative;
+  if (!is_known(*relative)) return named;
+  return fail(Error::Code::invalid,
+              fmt::format("{} has two meanings; write {} or {}", shell_word(path),
+                          shell_word(named->folder->path() + '/' + named->path),
+                          shell_word(relative->folder->path() + '/' + relative->path)));
+}
+
+Result<Folders::Location> CommandPaths::locate_entry(const std::string& name,
+                                                     const std::string& path) const {
+  const auto place = locate(name, path);
+  if (place && place->path.empty())
+    return fail(Error::Code::invalid,
+                path + " is the folder itself; name a path inside it, or see: syncline status");
+  return place;
+}
+
+std::string CommandPaths::scope_of(const std::string& name, const std::string& pattern) const {
+  const auto place = locate(name, pattern);
+  return place && is_known(*place) ? place->path : "";
+}
+
+Result<Folders::Location> CommandPaths::locate_pattern(const std::string& name,
+                                                       const std::string& pattern) const {
+  auto place = locate(name, pattern);
+  if (!place) {  // "/*.jpg" is no absolute path, but an anchored pattern
+    if (place.error().code == Error::Code::invalid) return place;
+    return folders_.named(name).map([&](LocalFolder* f) { return Folders::Location{f, pattern}; });
+  }
+  std::string& path = place->path;
+  const std::string slash = pattern.ends_with('/') ? "/" : "";
+  if (path.empty())
+    path = "*";
+  else if (is_known(*place))
+    path = literal_pattern(path);
+  else if (path + slash == with_slashes(pattern))
+    path = pattern;
+  else
+    path = '/' + path + slash;
+  return place;
+}
+
+}  // namespace syncline

@@ -1,0 +1,426 @@
+#include "node/daemon/folders/folders.h"
+
+#include <fmt/ranges.h>
+#include <spdlog/spdlog.h>
+
+#include "node/daemon/folders/command_paths.h"
+#include "node/folder/failed_sync.h"
+#include "node/folder/tree_origin.h"
+#include "node/home/folder_owner.h"
+#include "node/home/home_folders.h"
+#include "protocol/control/native_path.h"
+#include "protocol/control/text.h"
+#include "protocol/limits.h"
+#include "protocol/subtree.h"
+#include "storage/folder/history_files.h"
+#include "storage/folder/marker.h"
+
+namespace syncline {
+
+void Folders::load() {
+  driver_.index().add_listener(disk_changes_);
+  driver_.index().add_listener(*this);
+  for (const HomeFolder& folder : home_.folders) open_folder(folder);
+}
+
+void Folders::on_entry(FolderId id, std::string_view, const PathEntry& was, const PathEntry& is) {
+  if (FolderRunner* changed = runner(id)) changed->restores().on_entry(was, is);
+}
+
+void Folders::poll() {
+  for (const auto& f : folders_) {
+    if (f->runner) f->runner->on_events_taken();
+  }
+  continue_removal();
+}
+
+bool Folders::is_reading(const LocalFolder& folder) const {
+  const core::PathTable* table = driver_.replica().path_table(folder.id());
+  return folder.runner && (folder.runner->scanning() || (table && table->is_reading()));
+}
+
+void Folders::stop() {
+  // A slow backup may have copied the marker long after the files.
+  for (const auto& f : folders_) skip_to_next_second(driver_.index(), f->id());
+  (void)driver_.index().commit();
+  for (const auto& f : folders_) {
+    if (!f->runner) continue;
+    f->runner->remember_tree();
+    f->runner->restores().save();
+  }
+  (void)driver_.index().commit();
+  for (const auto& f : folders_) f->runner.reset();
+}
+
+Status Folders::sync_for_last_time() {
+  return slots_->sync([this](FolderId id, const Error& why) {
+    record_failed_sync(driver_.index(), id, *slots_->get(id)->fs, why);
+    (void)driver_.index().commit();  // the caller reports the first error
+  });
+}
+
+LocalFolder* Folders::find(FolderId id) const {
+  const auto it = std::ranges::find_if(folders_, [id](const auto& f) { return f->id() == id; });
+  return it == folders_.end() ? nullptr : it->get();
+}
+
+FolderRunner* Folders::runner(FolderId id) const {
+  const LocalFolder* f = find(id);
+  return f ? f->runner.get() : nullptr;
+}
+
+std::string Folders::name_of(FolderId id) const {
+  const LocalFolder* f = find(id);
+  return f ? f->home.name : "";
+}
+
+std::optional<FolderId> Folders::id_of(const std::string& name) const {
+  const std::lock_guard lock(names_mutex_);
+  return names_.contains(name) ? std::optional(names_.at(name)) : std::nullopt;
+}
+
+Result<LocalFolder*> Folders::named(const std::string& name) const {
+  if (const auto id = id_of(name)) return find(*id);
+  return fail(Error::Code::not_found,
+              "this server has no folder named " + name + "; see: syncline folder list");
+}
+
+Result<LocalFolder*> Folders::named_or_only(const std::string& name) const {
+  std::vector<std::string> names;
+  for (const auto& f : folders_)
+    if (!f->home.removing) names.push_back(f->home.name);
+  if (!name.empty() || names.size() == 1) return named(name);
+  return fail(Error::Code::invalid,
+              fmt::format("this server has several folders; name the one you mean: {}",
+                          fmt::join(names, ", ")));
+}
+
+// Keeps the last component, which may be a synced symlink.
+static std::string without_symlinks_above(const std::string& path) {
+  const std::size_t slash = path.rfind('/');
+  return real_path(path.substr(0, slash)) + path.substr(slash);
+}
+
+Result<Folders::Location> Folders::locate(const std::string& name, const std::string& given) const {
+  const auto found = named(name);
+  if (!found) return tl::unexpected(found.error());
+  Location place{*found, with_slashes(given)};
+  std::string& path = place.path;
+  while (path.ends_with('/')) path.pop_back();
+  if (is_absolute_path(path)) {
+    // Either path may lead through a symlink, so the second attempt resolves both.
+    bool resolves = false;
+    const auto root_of = [&](const LocalFolder& f) {
+      return resolves ? real_path(f.path()) : f.path();
+    };
+    const auto holds = [&](const auto& f) {
+      return !f->home.removing && is_below(path, root_of(*f));
+    };
+    auto it = std::ranges::find_if(folders_, holds);
+    if (it == folders_.end()) {
+      resolves = true;
+      path = without_symlinks_above(path);
+      it = std::ranges::find_if(folders_, holds);
+    }
+    if (name.empty() && it != folders_.end()) place.folder = it->get();
+    const std::string root = root_of(*place.folder);
+    if (!is_below(path, root))
+      return fail(Error::Code::not_found,
+                  given + " is not inside " +
+                      (name.empty() && folders_.size() > 1 ? "a folder of this server" : root));
+    path.erase(0, root.size() + 1);
+  }
+  while (path.starts_with("./")) path.erase(0, 2);
+  if (!is_canonical_path(path) || path == kRootPath || is_own_path(path))
+    return fail(Error::Code::invalid, given + " is not a valid path inside the folder");
+  return place;
+}
+
+std::vector<ClusterFolder> Folders::cluster_folders() const {
+  std::vector<ClusterFolder> out;
+  for (const auto& [path, value] : driver_.replica().values("folders")) {
+    auto known = decode_folder(value);
+    if (known && folder_path(known->id) == path && out.size() < limits::folders)
+      out.push_back(*std::move(known));
+  }
+  return out;
+}
+
+Status Folders::save() const {
+  std::vector<HomeFolder> list;
+  for (const auto& f : folders_) list.push_back(f->home);
+  return save_folder_states(home_.path, list);
+}
+
+// Creates the folder's runner without starting it.
+LocalFolder& Folders::open_folder(HomeFolder home) {
+  LocalFolder& f = *folders_.emplace_back(std::make_unique<LocalFolder>());
+  f.home = std::move(home);
+  if (f.home.removing) return f;
+  {
+    const std::lock_guard lock(names_mutex_);
+    names_[f.home.name] = f.id();
+    names_.try_emplace("", f.id());
+  }
+  FolderRunner::Options options;
+  options.id = f.id();
+  options.name = f.home.name;
+  options.path = f.path();
+  options.store_in_home = fmt::format("{}/work/{:08x}", real_path(home_.path), f.id());
+  options.identity = {home_.cluster.cluster, f.id()};
+  options.key = &hash_key_;
+  options.strict = f.home.settings.durability == DurabilityMode::strict;
+  options.paused = f.home.paused;
+  options.attributes = f.home.settings.attributes;
+  options.missing_percent = static_cast<std::uint32_t>(home_.config.mass_delete_percent);
+  options.rescan = std::chrono::seconds(home_.config.rescan_seconds);
+  options.check_path = [path = f.path()] { return check_writable_directory(path); };
+  options.is_disposable = [this, id = f.id()] { return driver_.replica().is_disposable(id); };
+  options.is_held_up = [this] { return driver_.stalled(); };
+  options.scan_backlog = [this, id = f.id()] {
+    const core::PathTable* table = driver_.replica().path_table(id);
+    return table ? table->scan_backlog() : 0;
+  };
+  options.shown = [this, id = f.id()](const std::string& path) {
+    return driver_.replica().shown(id, path);
+  };
+  options.is_busy = [this, id = f.id()] { return driver_.replica().is_busy(id); };
+  options.forget_disk = [this, id = f.id()](const std::string& after) {
+    return driver_.replica().forget_disk(id, after);
+  };
+  slots_->put(f.id(), options.slot);
+  const auto tell = [this, id = f.id()](Event e) {
+    if (std::holds_alternative<DiskOpened>(e)) loop_.post([this, id] { prepare_history(id); });
+    driver_.post(std::move(e));
+  };
+  f.runner = std::make_unique<FolderRunner>(std::move(options), loop_, executor_, driver_.index(),
+                                            driver_.kv(), tell);
+  return f;
+}
+
+void Folders::prepare_history(FolderId id) {
+  const auto open = slots_->get(id);
+  LocalFolder* f = find(id);
+  if (!open || !f) return;
+  executor_.run("", Priority::bulk, [open] { open->folder->history().make_reserve(); });
+  f->lost_store.on_opened(driver_.index(), id, f->path(), *open);
+  driver_.post(Tick{});  // commits
+}
+
+Result<HomeFolder> Folders::validate(const FolderAddRequest& request) const {
+  std::vector<HomeFolder> others;
+  for (const auto& f : folders_) others.push_back(f->home);
+  const auto path = usable_folder(request.path, home_.path, others);
+  if (!path) return tl::unexpected(path.error());
+  HomeFolder add;
+  add.name = request.name.empty() ? path->substr(path->rfind('/') + 1) : request.name;
+  if (!valid_folder_name(add.name))
+    return fail(Error::Code::invalid, "\"" + printable(add.name) + "\" is not a valid folder name");
+  const auto same = std::ranges::find(others, add.name, &HomeFolder::name);
+  if (same != others.end() && same->removing)
+    return fail(Error::Code::busy, add.name + " is still being removed; try again");
+  if (same != others.end())
+    return fail(Error::Code::exists, same->settings.path + " is already named " + add.name +
+                                         "; choose another name with --name");
+  add.id = folder_id_of(add.name);
+  const auto taken = std::ranges::find(others, add.id, &HomeFolder::id);
+  if (taken != others.end())
+    return fail(Error::Code::refused,
+                add.name + " has the same id as " + taken->name + "; use --name");
+  if (others.size() >= limits::folders)
+    return fail(Error::Code::full, "too many folders; make room with: syncline folder remove NAME");
+  const auto settings = read_folder_settings(home_.path, add.name);
+  if (!settings) return tl::unexpected(settings.error());
+  const auto mode = request.mode.empty() ? settings->mode : mode_named(request.mode);
+  const auto durability =
+      request.durability.empty() ? settings->durability : durability_named(request.durability);
+  if (!mode || !durability)
+    return fail(Error::Code::invalid, "no such mode or durability; see config.toml");
+  add.settings = *settings;
+  add.settings.path = lasting_path(request.path);
+  add.settings.durability = *durability;
+  add.settings.mode = *mode;
+  return add;
+}
+
+Result<ControlReply> Folders::add(const FolderAddRequest& request,
+                                  const std::function<void()>& before_start) {
+  auto add = validate(request);
+  if (!add) return tl::unexpected(add.error());
+  if (const Status good = check_writable_directory(add->settings.path); !good)
+    return tl::unexpected(good.error());
+  auto files = open_file_system(add->settings.path);
+  if (!files) return tl::unexpected(files.error());
+  if (const Status marked = create_marker(**files, {home_.cluster.cluster, add->id}); !marked)
+    return fail(marked.error().code,
+                fmt::format("folder {}: {}", add->settings.path, marked.error().message));
+  // After a power loss the index may still hold entries from before an earlier removal.
+  for (std::string at = driver_.replica().forget_disk(add->id, ""); !at.empty();)
+    at = driver_.replica().forget_disk(add->id, at);
+  // A crash may have left the name in the list of removals.
+  const Status saved =
+      save().and_then([&] { return write_folder_settings(home_.path, add->name, add->settings); });
+  if (!saved) return tl::unexpected(saved.error());
+  LocalFolder& f = open_folder(*std::move(add));
+  ClusterFolder known{f.id(), f.home.name, read_folder_owner(f.path())};
+  for (const ClusterFolder& other : cluster_folders())
+    if (other.id == f.id()) known = other;
+  adopt_folder_owner(home_.path, f.home, known.owner);
+  FolderReply reply{f.home.name, f.path(),
+                    !driver_.replica().values("folders").contains(folder_path(f.id())),
+                    folder_owner_warning(home_.path, f.home)};
+  // An existing record stays as it is: it may have fields of a later release.
+  if (reply.founded)
+    driver_.replica().put_value(folder_path(f.id()), encode_folder(known), current_time());
+  driver_.replica().add_folder(f.id(), f.home.settings, current_time());
+  before_start();
+  f.runner->start();
+  spdlog::info("added folder {} at {}", f.home.name, f.path());
+  driver_.post(Tick{});
+  return reply;
+}
+
+// Saves the flag, so that a pause survives a restart.
+Result<LocalFolder*> Folders::set_paused(const std::string& name, bool paused) {
+  const auto f = named_or_only(name);
+  if (!f) return f;
+  const bool before = std::exchange((*f)->home.paused, paused);
+  if (const Status saved = save(); !saved) {
+    (*f)->home.paused = before;
+    return tl::unexpected(saved.error());
+  }
+  return f;
+}
+
+Result<ControlReply> Folders::pause(const FolderPauseRequest& request) {
+  const auto f = set_paused(request.name, true);
+  if (!f) return tl::unexpected(f.error());
+  (*f)->runner->pause();
+  return FolderReply{(*f)->home.name, (*f)->path(), false};
+}
+
+// Fails if the folder would stop again at once.
+static Status prepare_resume(Index& index, const FolderRunner& runner,
+                             const FolderResumeRequest& request) {
+  const FolderOptions& options = runner.options();
+  const auto fs = open_file_system(options.path);
+  if (!fs) return fail(Error::Code::refused, fs.error().message + ": mount it or put it back");
+  const auto settle = [&](WhoIsRight who) {
+    // The application may have replaced the folder by a symlink to any directory.
+    return options.check_path().and_then([&] { return settle_origin(index, **fs, options, who); });
+  };
+  if (request.refill) return settle(WhoIsRight::cluster);
+  const auto origin = runner.stopped().empty() ? Result<TreeOrigin>(TreeOrigin::known)
+                                               : tree_origin(index, **fs, options);
+  if (!origin && origin.error().code == Error::Code::not_found)
+    return fail(Error::Code::refused,
+                "its marker is missing and the index does not recognise its files: mount its file "
+                "system; or, if this is a new disk or a backup, add --refill");
+  if (!origin) return tl::unexpected(origin.error());
+  if (request.accept_deletions &&
+      (origin == TreeOrigin::unverified || origin == TreeOrigin::copied))
+    return settle(WhoIsRight::folder);
+  if (origin == TreeOrigin::unverified) return fail(Error::Code::refused, origin_question(options));
+  // Setting the marker's time shows whether the folder can be written.
+  const std::lock_guard lock(*options.marker_mutex);
+  const auto marker = read_marker(**fs, options.identity);
+  return marker ? date_marker(**fs, options.identity, marker->fingerprint.mtime_ns) : Status{};
+}
+
+Result<ControlReply> Folders::resume(const FolderResumeRequest& request) {
+  const auto f = named_or_only(request.name);
+  if (!f) return tl::unexpected(f.error());
+  FolderRunner& runner = *(*f)->runner;
+  if (runner.stopped().empty()) {
+    (*f)->lost_store.give_up(driver_.index());
+    runner.restores().dismiss();
+  }
+  const Status prepared = prepare_resume(driver_.index(), runner, request);
+  const auto refusal = [&](const Error& why) {
+    return fail(Error::Code::refused,
+                fmt::format("folder {} stays stopped: {}", printable((*f)->path()), why.message));
+  };
+  // A restore that has left the marker alone would count as news if only the pause had ended.
+  if (request.refill) {
+    if (!prepared) return refusal(prepared.error());
+    runner.pause();
+    const Status durable = driver_.index().commit().and_then(
+        [this](std::uint64_t) { return driver_.kv().flush_wait(); });
+    if (!durable) return refusal(durable.error());
+  }
+  if (const auto saved = set_paused(request.name, false); !saved)
+    return tl::unexpected(saved.error());
+  runner.resume(request.accept_deletions && prepared);
+  if (!prepared) return refusal(prepared.error());
+  constexpr const char* kRefilling =
+      "Missing files now come from the other servers. Follow it with: syncline status --watch";
+  return FolderReply{(*f)->home.name, (*f)->path(), false, request.refill ? kRefilling : ""};
+}
+
+void Folders::remove(const FolderRemoveRequest& request, ControlAnswer answer) {
+  const auto found = named(request.name);
+  if (!found) return answer(tl::unexpected(found.error()));
+  LocalFolder& f = **found;
+  if (&f == folders_.front().get())
+    return answer(fail(Error::Code::refused,
+                       "the first folder cannot be removed; use `syncline folder pause " +
+                           shell_word(f.home.name) + "` or `syncline cluster leave`"));
+  f.home.removing = true;
+  if (const Status saved = save(); !saved) {
+    f.home.removing = false;
+    return answer(tl::unexpected(saved.error()));
+  }
+  {
+    const std::lock_guard lock(names_mutex_);
+    names_.erase(f.home.name);
+  }
+  f.runner->pause();
+  driver_.replica().remove_folder(f.id(), current_time());
+  f.removal_answer = std::move(answer);
+  driver_.post(Tick{});
+}
+
+void Folders::continue_removal() {
+  const auto leaving =
+      std::ranges::find_if(folders_, [](const auto& f) { return f->home.removing; });
+  if (leaving == folders_.end()) return;
+  LocalFolder& f = **leaving;
+  if (f.runner && (driver_.replica().is_busy(f.id()) || !f.runner->closed())) return;
+  if (f.runner) {
+    f.runner.reset();
+    slots_->erase(f.id());
+    const Status removed = open_file_system(f.path()).and_then([&](const auto& files) {
+      return remove_marker(*files, {home_.cluster.cluster, f.id()});
+    });
+    if (!removed)
+      spdlog::warn("folder {}: its marker was not removed: {}", f.home.name,
+                   removed.error().message);
+  }
+  f.removal_cursor = driver_.replica().forget_disk(f.id(), f.removal_cursor);
+  driver_.post(Tick{});  // commits
+  if (!f.removal_cursor.empty()) return;
+  spdlog::info("folder {}: {} is not synced any more", f.home.name, f.path());
+  // After a failure folders.json still lists the removal, and the next start repeats it.
+  const FolderReply reply{f.home.name, f.path(), false};
+  const ControlAnswer answer = std::move(f.removal_answer);
+  folders_.erase(leaving);
+  const Status saved =
+      write_folder_settings(home_.path, reply.name, {}).and_then([this] { return save(); });
+  if (!saved) spdlog::error("{}", saved.error().message);
+  if (answer) answer(saved.map([&] { return ControlReply(reply); }));
+}
+
+Result<ControlReply> Folders::revert(const RevertRequest& request) {
+  Result<Location> place;
+  if (request.path.empty())
+    place = named_or_only(request.folder).map([](LocalFolder* f) { return Location{f, ""}; });
+  else
+    place = CommandPaths(driver_, *this).locate(request.folder, request.path);
+  if (!place) return tl::unexpected(place.error());
+  const auto reverted = driver_.replica().revert(place->folder->id(), place->path, current_time());
+  if (!reverted) return tl::unexpected(reverted.error());
+  driver_.post(Tick{});
+  return RevertReply{*reverted};
+}
+
+}  // namespace syncline

@@ -1,0 +1,36 @@
+#include "node/daemon/folders/more_folders.h"
+
+#include <filesystem>
+#include <sstream>
+
+#include "protocol/control/native_path.h"
+#include "protocol/control/text.h"
+
+namespace syncline {
+
+static Status add_if_missing(Folders& folders, const std::string& path,
+                             const std::function<void()>& before_start) {
+  if (!is_absolute_path(path))
+    return fail(Error::Code::invalid, printable(path) + " is not an absolute path");
+  std::error_code error;
+  const auto is_same = [&](const auto& f) {
+    return f->path() == path || std::filesystem::equivalent(f->path(), path, error);
+  };
+  if (std::ranges::any_of(folders.all(), is_same)) return {};
+  std::filesystem::create_directory(path, error);  // add() reports a failure
+  FolderAddRequest request;
+  request.path = path;
+  const auto added = folders.add(request, before_start);
+  return added ? Status{} : tl::unexpected(added.error());
+}
+
+Status add_more_folders(Folders& folders, const std::function<void()>& before_start) {
+  std::istringstream list(process_variable("SYNCLINE_MORE_FOLDERS"));
+  for (std::string path; std::getline(list >> std::ws, path, ',');) {
+    if (const Status added = add_if_missing(folders, path, before_start); !added)
+      return fail(added.error().code, "SYNCLINE_MORE_FOLDERS: " + added.error().message);
+  }
+  return {};
+}
+
+}  // namespace syncline

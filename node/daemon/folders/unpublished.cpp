@@ -1,0 +1,81 @@
+#include "node/daemon/folders/unpublished.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "protocol/control/plural.h"
+#include "protocol/control/text.h"
+
+namespace syncline {
+namespace {
+
+constexpr std::size_t kUnpublishedNamed = 8;
+
+std::vector<std::string> open_files_of(const LocalFolder& folder, const ReplicaDriver& driver) {
+  std::vector<std::string> paths;
+  for (LongWait& wait : driver.replica().long_waits(folder.id(), current_time().mono_ms, 0)) {
+    if (wait.is_open) paths.push_back(std::move(wait.path));
+  }
+  return paths;
+}
+
+// mkfs makes lost+found for root alone, and no site writes there.
+bool is_still_unread(FileSystem& disk, const std::string& path) {
+  if (path == "lost+found") return false;
+  const auto stat = disk.stat(path);
+  if (!stat) return stat.error().code != Error::Code::not_found;
+  if (stat->type == FileType::directory) return !disk.list(path);
+  return stat->type != FileType::other;
+}
+
+// Returns "PATH (WHY)" for each.
+std::vector<std::string> unpublished_in(const LocalFolder& folder, const ReplicaDriver& driver,
+                                        Promise promise) {
+  std::vector<std::string> found;
+  const auto add = [&](const std::string& path, std::string_view why) {
+    found.push_back(fmt::format(
+        "{} ({})", printable(folder.path() + "/" + driver.replica().shown(folder.id(), path)),
+        why));
+  };
+  const FolderRunner& runner = *folder.runner;
+  const auto open = runner.open();
+  if (!open || !runner.stopped().empty()) {
+    if (!runner.paused() || promise == Promise::hand_over) add("", "the folder is not synced now");
+    return found;
+  }
+  for (const std::string& path : driver.replica().unread_paths(folder.id())) {
+    if (is_still_unread(*open->fs, path)) add(path, "cannot be read or synced");
+  }
+  if (promise == Promise::drain) return found;
+  for (const std::string& path : open_files_of(folder, driver)) add(path, "open for writing");
+  for (const std::string& path : runner.elsewhere()) add(path, "on another file system");
+  if (driver.index().counts(folder.id()).unpublished > 0)
+    add("", "has changes that it does not send");
+  return found;
+}
+
+}  // namespace
+
+bool has_open_files(const Folders& folders, const ReplicaDriver& driver) {
+  return std::ranges::any_of(folders.all(), [&](const auto& folder) {
+    return folder->runner && !open_files_of(*folder, driver).empty();
+  });
+}
+
+Status check_published(const Folders& folders, const ReplicaDriver& driver, Promise promise) {
+  std::vector<std::string> paths;
+  for (const auto& folder : folders.all()) {
+    if (folder->runner && !folder->home.removing)
+      std::ranges::move(unpublished_in(*folder, driver, promise), std::back_inserter(paths));
+  }
+  if (paths.empty()) return {};
+  const std::size_t count = paths.size();
+  if (count > kUnpublishedNamed) {
+    paths.resize(kUnpublishedNamed);
+    paths.emplace_back("and more");
+  }
+  return fail(Error::Code::refused, fmt::format("no other server has {}: {}",
+                                                counted(count, "path"), fmt::join(paths, ", ")));
+}
+
+}  // namespace syncline

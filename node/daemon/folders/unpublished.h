@@ -1,0 +1,23 @@
+#pragma once
+#include "node/daemon/folders/folders.h"
+
+// Finds what is on this disk but in no log. Another member can confirm only the logs, so its answer
+// to a drain says nothing about these paths. Loop thread.
+namespace syncline {
+
+// What a caller promises about the files of this server. Each promise includes the ones above it.
+enum class Promise : std::uint8_t {
+  drain,     // the disk stays: only paths that cannot be read or synced count
+  leave,     // also open files, mounts, and the changes in a receive-only folder
+  hand_over  // also paused folders: nobody is there to decide that they may be lost
+};
+
+// True while a read has found a file open for writing, and waits for its close.
+bool has_open_files(const Folders& folders, const ReplicaDriver& driver);
+
+// Fails with Error::refused if some paths would break the promise. The message counts them and
+// names the first few. Ignored paths, devices, sockets and FIFOs do not count. Blocks for one stat
+// of each path that has had a problem.
+Status check_published(const Folders& folders, const ReplicaDriver& driver, Promise promise);
+
+}  // namespace syncline

@@ -1,0 +1,86 @@
+#include "node/daemon/monitoring/alarms.h"
+
+#include <fmt/ranges.h>
+#include <spdlog/spdlog.h>
+
+#include "node/daemon/folders/command_paths.h"
+#include "protocol/control/plural.h"
+#include "protocol/control/text.h"
+
+namespace syncline {
+
+static AlarmStatus alarm_status(const MassChange& alarm, const Members& members) {
+  return {members.name_of(alarm.writer),
+          {alarm.period.first_ms},
+          alarm.files,
+          alarm.bytes,
+          std::ranges::count(alarm.held_on, members.all().front().node) > 0,
+          alarm.over_quota,
+          members.names_of(alarm.held_on)};
+}
+
+void add_history(FolderStatus& status, const HistorySummary& summary, const Members& members) {
+  status.history = {{summary.since_ms.value_or(0)},
+                    summary.versions,
+                    summary.bytes,
+                    {summary.short_lived_since_ms}};
+  for (const MassChange& alarm : summary.alarms)
+    status.alarms.push_back(alarm_status(alarm, members));
+}
+
+std::string alarm_text(const AlarmStatus& alarm, const std::string& folder,
+                       const std::string& directory) {
+  std::string text = fmt::format("mass change: {} has deleted or rewritten {} since {}", alarm.node,
+                                 counted(alarm.files, "file"), iso8601(alarm.since));
+  if (alarm.over_quota) text += "; keeping the old versions has put the history over its quota";
+  if (!alarm.held_on.empty())
+    text += fmt::format("; its changes are held on {}", fmt::join(alarm.held_on, ", "));
+  text += fmt::format("; run `syncline rewind {} --to {}` to undo that", shell_word(folder),
+                      iso8601(alarm.since));
+  if (!alarm.over_quota && alarm.held_on.empty())
+    return text + ". If it was intended, do nothing: the alarm ends in a day";
+  text += ", or `syncline approve` to accept it";
+  constexpr std::size_t kLongestName = 200;  // an application chooses it, and status has a limit
+  if (directory.empty() || directory.size() > kLongestName) return text;
+  return text + fmt::format(
+                    ". Most old versions are from {}/: if that has only backups, logs or caches, "
+                    "add the line `{}/` to .synclineignore before you approve",
+                    printable(directory), printable(literal_pattern(directory)));
+}
+
+// All servers that have a folder list the same alarms.
+void drop_repeated_alarms(StatusReply& status) {
+  std::vector<ProblemStatus> told;
+  const auto is_alarm = [](const ProblemStatus& p) { return p.kind == ProblemKind::mass_change; };
+  const auto is_repeated = [&](const ProblemStatus& p) {
+    return is_alarm(p) && std::ranges::count(told, p.folder, &ProblemStatus::folder) > 0;
+  };
+  std::ranges::copy_if(status.problems, std::back_inserter(told), is_alarm);
+  for (PeerStatus& peer : status.peers) {
+    const std::uint64_t dropped = std::erase_if(peer.problems, is_repeated);
+    peer.problem_count -= std::min(peer.problem_count, dropped);
+    std::ranges::copy_if(peer.problems, std::back_inserter(told), is_alarm);
+  }
+}
+
+void Alarms::poll() {
+  const auto known = std::exchange(open_, {});
+  for (const auto& folder : folders_.all()) {
+    const HistorySummary summary = driver_.replica().history_summary(folder->id());
+    for (const MassChange& change : summary.alarms) {
+      // A warning is told again when it begins to need a decision.
+      const Key key{folder->id(), change.writer};
+      const unsigned level = change.held_on.empty() ? change.over_quota : 2;
+      const auto told = known.find(key);
+      open_[key] = std::max(level, told == known.end() ? 0 : told->second);
+      if (told != known.end() && told->second >= level) continue;
+      const AlarmStatus alarm = alarm_status(change, members_);
+      const std::string text = alarm_text(alarm, folder->home.name, summary.main_directory);
+      spdlog::warn("folder {}: {}", folder->home.name, text);
+      events_.raise(
+          {.type = "mass_change", .folder = folder->home.name, .server = alarm.node, .text = text});
+    }
+  }
+}
+
+}  // namespace syncline

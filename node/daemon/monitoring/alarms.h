@@ -1,0 +1,35 @@
+#pragma once
+#include <set>
+
+#include "node/daemon/monitoring/event_log.h"
+
+namespace syncline {
+
+// Fills in a folder's `history` and `alarms`.
+void add_history(FolderStatus& status, const HistorySummary& summary, const Members& members);
+// Returns one line: what has happened, and what to type. `directory` is
+// HistorySummary::main_directory.
+std::string alarm_text(const AlarmStatus& alarm, const std::string& folder,
+                       const std::string& directory);
+// Every server reports every alarm. Leaves one problem for each in the status.
+void drop_repeated_alarms(StatusReply& status);
+
+// Announces each mass change once per run of the node.
+class Alarms {
+ public:
+  Alarms(const ReplicaDriver& driver, const Members& members, const Folders& folders,
+         EventLog& events)
+      : driver_(driver), members_(members), folders_(folders), events_(events) {}
+
+  void poll();  // call every turn
+
+ private:
+  const ReplicaDriver& driver_;
+  const Members& members_;
+  const Folders& folders_;
+  EventLog& events_;
+  using Key = std::pair<FolderId, NodeId>;
+  std::map<Key, unsigned> open_;  // how grave each alarm has been
+};
+
+}  // namespace syncline

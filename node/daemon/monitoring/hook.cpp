@@ -1,0 +1,127 @@
+#include "node/daemon/monitoring/hook.h"
+
+#include <spdlog/spdlog.h>
+
+#include "node/home/old_names.h"
+#include "protocol/control/hook_log.h"
+
+namespace syncline {
+
+constexpr unsigned kMaxHookTimeouts = 3;
+constexpr std::chrono::seconds kMinHookPause{1}, kMaxHookPause{60};
+
+Hook::Hook(Lane lane, const HookConfig& config, Loop& loop, ReplicaDriver& driver,
+           const Folders& folders, const EventLog& events)
+    : lane_(lane),
+      cursor_key_(lane == Lane::files ? "hook" : "alarm hook"),
+      config_(config),
+      loop_(loop),
+      driver_(driver),
+      folders_(folders),
+      events_(events),
+      alarm_(loop.alarm([this] {
+        pausing_ = false;
+        if (child_) {
+          timed_out_ = true;
+          child_->kill();
+        }
+      })) {}
+
+void Hook::open() {
+  if (config_.command.empty()) return driver_.index().drop_meta(cursor_key_);
+  const auto saved = driver_.index().meta(cursor_key_);
+  read_upto_ = saved ? Reader(*saved).u64() : events_.cursor() - 1;  // before "started"
+  save(read_upto_);
+}
+
+void Hook::save(std::uint64_t cursor) {
+  Writer w;
+  w.u64(saved_ = cursor);
+  driver_.index().put_meta(cursor_key_, w.data());
+  driver_.post(Tick{});
+}
+
+// A hook that asks for an event by its old name is also called with that name.
+static std::string_view type_for(const HookConfig& hook, const NodeEvent& event) {
+  const std::string_view old = old_name(event.type);
+  return std::ranges::count(hook.events, old) > 0 ? old : current_name(event.type);
+}
+
+bool Hook::wants(const NodeEvent& event) const {
+  if (event.type == "lost") return true;
+  const bool is_alarm = event.path.empty() && event.type != "started";
+  return is_alarm == (lane_ == Lane::alarms) &&
+         (config_.events.empty() ||
+          std::ranges::count(config_.events, type_for(config_, event)) > 0);
+}
+
+void Hook::poll() {
+  if (config_.command.empty() || child_ || pausing_) return;
+  if (queue_.empty()) {
+    EventsReply page = events_.read(read_upto_);
+    if (page.events.empty()) return;
+    if (page.events.front().type == "lost")
+      spdlog::warn("the hook is so far behind that it has missed events");
+    read_upto_ = page.cursor;
+    for (NodeEvent& event : page.events)
+      if (wants(event)) queue_.push_back(std::move(event));
+    // Unwanted events are cheaper to read again after a restart than to commit one by one.
+    if (queue_.empty() && read_upto_ - saved_ >= limits::events_listed) save(read_upto_);
+    if (queue_.empty()) return;
+  }
+  call(queue_.front());
+}
+
+// Strangers choose the names. In the environment, a name cannot be taken for an option.
+void Hook::call(const NodeEvent& event) {
+  ChildProcess::Options options{config_.command, {}, config_.user};
+  const auto set = [&](const char* name, const auto& value) {
+    options.environment.push_back(fmt::format("SYNCLINE_{}={}", name, value));
+  };
+  const auto folder = folders_.named(event.folder);
+  set("EVENT", type_for(config_, event));
+  set("CURSOR", event.cursor);
+  set("TIME", iso8601(event.time));
+  set("FOLDER", event.folder);
+  set("PATH", event.path);
+  set("SIZE", event.size);
+  set("FILE", folder && !event.path.empty() ? (*folder)->path() + "/" + event.path : "");
+  set("SERVER", event.server);
+  set("TEXT", printable(event.text));
+  timed_out_ = false;
+  auto child = ChildProcess::start(loop_, std::move(options),
+                                   [this](Status s, std::string errors) { on_ended(s, errors); });
+  if (!child) return on_ended(tl::unexpected(child.error()));
+  child_ = std::move(*child);
+  alarm_.set(Clock::now() + std::chrono::seconds(config_.timeout_seconds));
+}
+
+// The program's `errors` may hold secrets. They go to the log only: everybody can read the status.
+void Hook::on_ended(const Status& outcome, const std::string& errors) {
+  child_.reset();
+  const NodeEvent& event = queue_.front();
+  const bool gives_up =
+      !outcome && timed_out_ && !event.path.empty() && ++timeouts_ == kMaxHookTimeouts;
+  if (gives_up) {
+    given_up_ = fmt::format("the hook kept timing out, so event {} was skipped", event.cursor);
+    spdlog::warn("{}: {} {}", given_up_, event.type, event.path);
+  }
+  if (outcome || gives_up) {
+    save(queue_.size() == 1 ? read_upto_ : event.cursor);
+    queue_.pop_front();
+    problem_.clear();
+    pause_ = {};
+    timeouts_ = 0;
+    return;
+  }
+  const std::string problem =
+      fmt::format("the hook fails at event {}, and later events wait: {}", event.cursor,
+                  timed_out_ ? "it took longer than timeout_seconds" : outcome.error().message);
+  if (std::exchange(problem_, problem) != problem)
+    spdlog::warn("{}{}{}", problem, errors.empty() ? "" : kHookOutputField, errors);
+  pause_ = std::clamp(2 * pause_, kMinHookPause, kMaxHookPause);
+  pausing_ = true;
+  alarm_.set(Clock::now() + pause_);
+}
+
+}  // namespace syncline

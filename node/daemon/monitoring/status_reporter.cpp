@@ -1,0 +1,319 @@
+#include "node/daemon/monitoring/status_reporter.h"
+
+#include <fmt/format.h>
+
+#include "node/daemon/monitoring/alarms.h"
+#include "node/home/folder_owner.h"
+#include "protocol/hidden_name.h"
+#include "protocol/limits.h"
+
+namespace syncline {
+
+constexpr std::chrono::seconds kLongWait{60};  // most uploads take less
+
+static std::uint64_t seconds_since(Clock::time_point time) {
+  return static_cast<std::uint64_t>((Clock::now() - time) / std::chrono::seconds(1));
+}
+
+// Returns what a one-way folder holds back, or "". A mass-change alarm tells what it holds.
+static std::string held_text(const FolderStatus& f) {
+  if (f.unpublished > 0)
+    return fmt::format(
+        "receive-only, and differs from the other servers in paths that were changed here: {}; "
+        "see `syncline folder list` and `syncline folder revert` on this server",
+        f.unpublished);
+  if (f.unapplied == 0 || f.mode != mode_name(FolderMode::send_only)) return "";
+  return fmt::format(
+      "send-only, and differs from the other servers in paths that were changed there: {}; see "
+      "`syncline folder list` on this server",
+      f.unapplied);
+}
+
+static std::string restore_text(const std::string& folder, WallTime undo) {
+  return fmt::format(
+      "an older marker has appeared, so a backup may have been restored here, and all servers have "
+      "followed it; to undo that, run `syncline rewind {0} --to {1} --remove-new`, which first "
+      "lists "
+      "what it would change; if it was intended, run `syncline folder resume {0}`",
+      shell_word(folder), iso8601(undo));
+}
+
+StatusReply StatusReporter::report(const ReadyReply& ready, std::string http,
+                                   const std::vector<NodeProblem>& problems, bool thorough) {
+  StatusReply s;
+  s.node = home_.config.name;
+  s.id = home_.identity.node;
+  s.cluster = home_.cluster.cluster;
+  s.version = SYNCLINE_VERSION;
+  s.ready = ready.ready;
+  s.state = ready.state;
+  s.reason = ready.reason;
+  s.healthy = ready.healthy;
+  s.unhealthy = ready.unhealthy;
+  s.listen = links_.transport().local_address();
+  s.http = std::move(http);
+  s.now = WallTime{current_time().wall_ms};
+  s.uptime_seconds = seconds_since(started_);
+  for (const auto& f : folders_.all()) {
+    if (!f->runner) continue;
+    s.folders.push_back(folder_status(*f, thorough));
+    for (const FolderBehind& behind : ready.folders)
+      if (behind.name == f->home.name) s.folders.back().behind_seconds = behind.seconds;
+  }
+  for (const ClusterFolder& f : folders_.cluster_folders())
+    if (!folders_.id_of(f.name) && is_offered(f.id)) s.elsewhere.push_back(f.name);
+  for (const FolderStatus& f : s.folders) {
+    s.totals.files += f.files;
+    s.totals.bytes += f.bytes;
+    s.totals.conflicts += f.conflicts;
+    s.totals.pending += f.pending;
+    if (f.state == FolderState::stopped)
+      s.problems.push_back({f.name, "", f.reason, s.now, ProblemKind::folder_stopped});
+    if (f.state == FolderState::paused)
+      s.problems.push_back({f.name, "", "paused: " + f.reason, s.now, ProblemKind::folder_paused});
+    for (const AlarmStatus& alarm : f.alarms) {
+      const auto history = driver_.replica().history_summary(folders_.id_of(f.name).value_or(0));
+      s.problems.push_back({f.name, "", alarm_text(alarm, f.name, history.main_directory),
+                            alarm.since, ProblemKind::mass_change});
+    }
+    if (std::string held = held_text(f); !held.empty())
+      s.problems.push_back({f.name, "", std::move(held), s.now, ProblemKind::one_way});
+  }
+  s.progress = activity_.progress();
+  activity_.add_to(s);
+  add_peers(s);
+  drop_repeated_alarms(s);
+  add_transfers(s);
+  add_problems(s, problems, thorough);
+  hide_names(s.problems);
+  for (PeerStatus& peer : s.peers) hide_names(peer.problems);
+  s.summary = summary_of(s);
+  return s;
+}
+
+// Also applies to the peers' problems, because a peer may not have the folder marked as disposable.
+void StatusReporter::hide_names(std::vector<ProblemStatus>& problems) const {
+  for (ProblemStatus& each : problems) {
+    if (each.path.empty() || each.path == kIgnoreFile) continue;
+    const FolderId folder = folders_.id_of(each.folder).value_or(folder_id_of(each.folder));
+    if (driver_.replica().is_disposable(folder))
+      each.problem = without_name(each.problem, std::exchange(each.path, kHiddenName));
+  }
+}
+
+// A folder's record outlasts its removal. A peer that has not reported yet may have the folder.
+bool StatusReporter::is_offered(FolderId folder) const {
+  return std::ranges::any_of(members_.peers(), [&](const NodeId& peer) {
+    const Report* report = links_.report_of(peer);
+    return !report || std::ranges::count(report->folders, folder) > 0;
+  });
+}
+
+FolderStatus StatusReporter::folder_status(const LocalFolder& local, bool thorough) const {
+  FolderStatus f;
+  const FolderId id = local.id();
+  f.name = local.home.name;
+  f.path = local.path();
+  const IndexCounts c = driver_.index().counts(id);
+  f.files = c.files;
+  f.bytes = c.bytes;
+  f.directories = c.directories;
+  f.pending = c.pending;
+  f.conflicts = c.open_conflicts;
+  f.mode = mode_name(local.home.settings.mode);
+  f.disposable = driver_.replica().is_disposable(id);
+  f.rules = local.runner->rules();
+  add_history(f, driver_.replica().history_summary(id), members_);
+  f.unpublished = c.unpublished;
+  f.unapplied = c.unapplied;
+  if (thorough) {
+    for (HeldView& held : driver_.replica().held(id, limits::status_held))
+      f.held.push_back({std::move(held.path), held.held == Held::unpublished});
+  }
+  const std::string stopped = driver_.replica().folder_stopped(id);
+  const auto is = [&f](FolderState state, std::string reason) {
+    f.state = state;
+    f.reason = std::move(reason);
+  };
+  if (!driver_.problem().empty())
+    is(FolderState::stopped, driver_.problem());
+  else if (!stopped.empty())
+    is(local.runner->paused() ? FolderState::paused : FolderState::stopped, stopped);
+  else if (local.runner->scanning())
+    is(FolderState::scanning, "comparing the folder with the index");
+  else if (c.pending > 0)
+    is(FolderState::catching_up, fmt::format("files on their way: {}", c.pending));
+  return f;
+}
+
+static bool is_fully_synced_copy(const NodeRole& role) { return role.is_source() && !role.leaving; }
+
+void StatusReporter::add_peers(StatusReply& s) const {
+  const auto views = driver_.replica().peers();
+  s.ephemeral = home_.config.ephemeral;
+  s.archive = home_.config.archive;
+  s.fully_synced = is_fully_synced_copy(driver_.replica().role());
+  s.fully_synced_copies = s.fully_synced;
+  s.persistent_copies = s.fully_synced && !s.ephemeral;
+  for (const Member& m : members_.all()) {
+    if (m.node == home_.identity.node && !m.addresses.empty()) s.address = m.addresses.front();
+    if (m.node == home_.identity.node || m.state != MemberState::joined) continue;
+    PeerStatus p;
+    p.name = m.name;
+    p.id = m.node;
+    const LinkStats stats = links_.transport().stats(m.node);
+    const auto dialed = links_.addresses_of(m);
+    p.address = stats.address.empty() && !dialed.empty() ? dialed[0] : stats.address;
+    p.rtt_us = stats.rtt_us;
+    p.sent_bytes = stats.sent_bytes;
+    p.received_bytes = stats.received_bytes;
+    s.totals.sent_bytes += stats.sent_bytes;
+    s.totals.received_bytes += stats.received_bytes;
+    if (members_.is_absent(m.node) && !members_.has_stopped(m.node)) s.absent.push_back(m.name);
+    if (members_.is_absent(m.node)) continue;
+    p.since_seconds = seconds_since(links_.changed_at(m.node));
+    const auto view = std::ranges::find(views, m.node, &PeerView::node);
+    if (view != views.end()) {
+      p.linked = view->linked;
+      p.ready = view->ready;
+      p.behind = view->behind;
+    }
+    p.ephemeral = m.ephemeral;
+    p.archive = traits_of(m).archive;
+    p.fully_synced = p.linked && is_fully_synced_copy(view->role);
+    s.fully_synced_copies += p.fully_synced;
+    s.persistent_copies += p.fully_synced && !p.ephemeral;
+    describe(p);
+    s.peers.push_back(std::move(p));
+  }
+}
+
+// Adds the peer's own account. The replica hears sooner than a report whether a peer is ready.
+void StatusReporter::describe(PeerStatus& p) const {
+  const Report* report = links_.report_of(p.id);
+  if (report) {
+    p.version = report->version;
+    p.pending = report->pending;
+  }
+  if (!p.linked) {
+    p.behind = driver_.replica().behind_of_absent(p.id);
+    p.state = "down";
+    p.reason = "no link to it";
+    if (const std::string why = links_.failure(p.id); !why.empty()) p.reason += ": " + why;
+    return;
+  }
+  p.state = p.ready ? "ready" : "not ready";
+  if (!report) return;
+  if (report->state != "ready") {
+    p.state = report->state;
+    p.reason = report->reason;
+  }
+  p.ready = p.ready && (p.state == "ready" || p.state == "draining");
+  p.now = links_.clock_of(p.id);
+  p.progress = report->progress;
+  p.disk = report->disk;
+  p.problem_count = report->problem_count;
+  p.problems = report->problems;
+}
+
+// A transfer advances in steps of megabytes. So the rate is an average over about half a minute.
+void StatusReporter::Rate::update(std::uint64_t now_done) {
+  constexpr double kMinSeconds = 0.5, kWindowSeconds = 30;
+  const double elapsed = std::chrono::duration<double>(Clock::now() - at).count();
+  if (elapsed < (now_done == done ? kWindowSeconds : kMinSeconds)) return;
+  const double weight = std::clamp(kWindowSeconds - elapsed, 0.0, seconds);
+  const auto bytes = static_cast<double>(now_done - std::min(now_done, done));
+  seconds = weight + elapsed;
+  bytes_s = static_cast<std::uint64_t>((static_cast<double>(bytes_s) * weight + bytes) / seconds);
+  done = now_done;
+  at = Clock::now();
+}
+
+void StatusReporter::add_transfers(StatusReply& s) {
+  std::map<PathKey, Rate> rates;
+  for (const TransferView& t : driver_.replica().transfers()) {
+    const PathKey key{t.folder, t.path};
+    Rate rate = rates_.contains(key) ? rates_[key] : Rate{t.done};
+    rate.update(t.done);
+    rates[key] = rate;
+    if (rate.bytes_s > 0 && t.done < t.size)
+      s.progress.seconds_left =
+          std::max(s.progress.seconds_left, 1 + (t.size - t.done) / rate.bytes_s);
+    if (s.transfers.size() < limits::status_transfers) {
+      s.transfers.push_back({folders_.name_of(t.folder), driver_.replica().shown(t.folder, t.path),
+                             t.size, t.done, rate.bytes_s,
+                             t.peer.is_zero() ? "" : members_.name_of(t.peer)});
+    }
+  }
+  rates_ = std::move(rates);
+}
+
+void StatusReporter::add_folder_problems(StatusReply& s, LocalFolder& folder, bool thorough) {
+  FolderRunner& runner = *folder.runner;
+  const std::string name = folders_.all().size() > 1 ? folder.home.name : "";
+  const auto add = [&](ProblemKind kind, std::string path, std::string text) {
+    if (!text.empty()) s.problems.push_back({name, std::move(path), std::move(text), s.now, kind});
+  };
+  add(runner.is_at_watch_limit() ? ProblemKind::watch_limit : ProblemKind::unwatched, "",
+      runner.watch_problem());
+  if (const auto open = runner.open())
+    add(ProblemKind::lost_history, "", folder.lost_store.problem(driver_.index(), *open));
+  if (const auto undo_ms = runner.restores().undo_ms(s.now.ms))
+    add(ProblemKind::restored_backup, "", restore_text(folder.home.name, {*undo_ms}));
+  add(ProblemKind::ignore_rules, std::string(kIgnoreFile), runner.ignore_problem());
+  const auto [warning, is_first] = owner_warnings_.try_emplace(folder.id());
+  if (thorough || is_first || !warning->second.empty())
+    warning->second = folder_owner_warning(home_.path, folder.home);
+  add(ProblemKind::folder_owner, "", warning->second);
+  if (auto closed = owners_.closed_directories(folder.id()))
+    add(ProblemKind::unknown_owner, std::move(closed->path), std::move(closed->text));
+  const std::uint64_t now_ms = current_time().mono_ms;
+  for (LongWait& wait : driver_.replica().long_waits(folder.id(), now_ms, to_ms(kLongWait))) {
+    add(ProblemKind::unread_file, std::move(wait.path),
+        wait.is_open
+            ? "it has been open for writing for over a minute, and is synced when it is closed"
+            : "it changed over a minute ago, and this server is too busy to read it");
+    s.problems.back().since = {(s.now.ms / 1000 - (now_ms - wait.since_ms) / 1000) * 1000};
+  }
+  for (const std::string& path : runner.elsewhere())
+    add(ProblemKind::other_mount, path, "it is on another file system: nothing in it is synced");
+}
+
+// The worst come first, because every reader cuts the list somewhere.
+void StatusReporter::add_problems(StatusReply& s, const std::vector<NodeProblem>& others,
+                                  bool thorough) {
+  for (const auto& f : folders_.all())
+    if (f->runner) add_folder_problems(s, *f, thorough);
+  for (const auto& group : {member_problems(), others}) {
+    for (const auto& [kind, text] : group)
+      if (!text.empty()) s.problems.push_back({"", "", text, s.now, kind});
+  }
+  for (const ProblemView& p : driver_.replica().problems())
+    s.problems.push_back({folders_.name_of(p.folder), p.path, p.text, {p.since_wall_ms}, p.kind});
+  std::ranges::stable_sort(s.problems, std::greater{},
+                           [](const ProblemStatus& p) { return traits_of(p.kind).severity; });
+  s.totals.problems = s.problems.size();
+  s.problems.resize(std::min(s.problems.size(), limits::status_problems));
+}
+
+// Reports persistent nodes that share a name, nodes that share keys, and a second cluster.
+std::vector<NodeProblem> StatusReporter::member_problems() const {
+  std::vector<NodeProblem> out;
+  for (const std::string& text : members_.replacements())
+    out.push_back({ProblemKind::membership, text});
+  out.push_back({ProblemKind::membership, members_.rivalry()});
+  if (members_.is_flooded())
+    out.push_back({ProblemKind::flooded_trust,
+                   "a server has flooded the list of revocations, so new ones may not hold: "
+                   "restore what you need, and create a new cluster"});
+  for (const Member& m : members_.all()) {
+    if (m.state != MemberState::joined) continue;
+    if (const std::string at = links_.transport().stats(m.node).second_address; !at.empty())
+      out.push_back({ProblemKind::cloned_server,
+                     "two servers run with " + m.name + "'s keys, one of them at " + at +
+                         ": stop the copy, remove its home and join it again"});
+  }
+  return out;
+}
+
+}  // namespace syncline

@@ -1,0 +1,205 @@
+#include "node/daemon/traffic/availability.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+namespace syncline {
+
+// HAProxy keeps an agent's "drain" until it reads "ready". But "ready" also overrides a state that
+// an administrator has set by hand, so we send it only for a while.
+constexpr std::chrono::seconds kSayReady{60};
+// A balancer that checks less often would not notice a stop in time anyway.
+constexpr std::chrono::seconds kLongestCheckInterval{15};
+constexpr std::uint64_t kResumeTimeoutMs = 2'000;
+
+static NodeState state_of(Readiness::State state) {
+  switch (state) {
+    case Readiness::State::ready:
+      return NodeState::ready;
+    case Readiness::State::draining:
+      return NodeState::draining;
+    case Readiness::State::drained:
+      return NodeState::drained;
+    case Readiness::State::starting:
+      return NodeState::starting;
+    case Readiness::State::catching_up:
+      return NodeState::catching_up;
+    case Readiness::State::cut_off:
+      return NodeState::cut_off;
+    case Readiness::State::paused:
+      return NodeState::paused;
+    case Readiness::State::stopped:
+      break;
+  }
+  return NodeState::stopped;
+}
+
+Availability::Availability(Loop& loop, ReplicaDriver& driver, MemberDriver& members,
+                           const Folders& folders, const Links& links)
+    : driver_(driver),
+      members_(members),
+      folders_(folders),
+      links_(links),
+      drains_(loop, [this] { poll(); }),
+      resumes_(loop, [this] { poll(); }),
+      leaves_(loop, [this] { poll(); }) {}
+
+// Returns a problem that needs an administrator, or an empty string.
+std::string Availability::unhealthy() const {
+  if (!driver_.problem().empty()) return driver_.problem();
+  if (members_.gives_way()) return members_.rivalry();
+  for (const auto& f : folders_.all()) {
+    if (!f->runner || f->runner->paused()) continue;
+    const std::string stopped = driver_.replica().folder_stopped(f->id());
+    if (stopped.empty()) continue;
+    return (folders_.all().size() == 1 ? "" : f->home.name + ": ") + "stopped: " + stopped;
+  }
+  return "";
+}
+
+ReadyReply Availability::ready() const {
+  const Readiness& r = driver_.replica().readiness();
+  ReadyReply reply;
+  reply.unhealthy = unhealthy();
+  if (reply.unhealthy.empty() && r.state == Readiness::State::stopped) reply.unhealthy = r.reason;
+  reply.healthy = reply.unhealthy.empty();
+  reply.ready = reply.healthy && r.takes_readers();
+  reply.state = reply.healthy ? state_of(r.state) : NodeState::stopped;
+  reply.reason = reply.healthy ? r.reason : reply.unhealthy;
+  reply.missing = r.missing;
+  for (const FolderLag& f : r.folders)
+    reply.folders.push_back({folders_.name_of(f.folder), f.changes, f.behind_ms / 1000});
+  return reply;
+}
+
+bool Availability::has_balancer() const {
+  return Clock::now() < balancer_seen_at_.load() + kLongestCheckInterval;
+}
+
+std::string Availability::agent_line() {
+  const ReadyReply reply = ready();
+  if (reply.ready) {
+    note_balancer();
+    if (!ready_since_) ready_since_ = Clock::now();
+    return Clock::now() < *ready_since_ + kSayReady ? "up ready 100%" : "up 100%";
+  }
+  if (reply.state == NodeState::drained) return "up drain";
+  return fmt::format("down # {}: {}", state_name(reply.state), printable(reply.reason));
+}
+
+void Availability::drain(const DrainRequest& request, ControlAnswer answer) {
+  if (const Status s = driver_.replica().drain(current_time()); !s)
+    return answer(tl::unexpected(s.error()));
+  drains_.add(std::move(answer), request.timeout_ms);
+  driver_.post(Tick{});
+}
+
+void Availability::resume(ControlAnswer answer) {
+  driver_.replica().resume(current_time());
+  ready_since_.reset();
+  resumes_.add(std::move(answer), kResumeTimeoutMs);
+  driver_.post(Tick{});
+}
+
+void Availability::leave(const LeaveRequest& request, ControlAnswer answer) {
+  if (members_.is_gone())
+    return answer(fail(Error::Code::refused,
+                       "this server is no longer in the cluster; run the command on another one"));
+  if (const Status s = driver_.replica().drain(current_time(), true); !s)
+    return answer(tl::unexpected(s.error()));
+  leaves_.add(std::move(answer), request.timeout_ms);
+  driver_.post(Tick{});
+}
+
+void Availability::bootstrap(ControlAnswer answer) {
+  members_.handle(Bootstrap{});
+  resumes_.add(std::move(answer), kResumeTimeoutMs);
+}
+
+// A file that was open during the flush may have been closed since. Its version begins a new round.
+bool Availability::is_drained() const {
+  const DrainView view = driver_.replica().drain_view();
+  const auto is_reading = [this](const auto& f) { return folders_.is_reading(*f); };
+  return view.phase == DrainView::Phase::drained && !view.keeps_history &&
+         !(view.for_good && std::ranges::any_of(folders_.all(), is_reading));
+}
+
+Status Availability::check_promise(Promise promise) const {
+  return check_published(folders_, driver_, promise).map_error([](Error error) {
+    error.message +=
+        "; fix, move or ignore them (see `syncline status`) and try again; this server is out of "
+        "service until `syncline resume`";
+    return error;
+  });
+}
+
+Result<ControlReply> Availability::drain_reply(bool done, bool gone) const {
+  const DrainView view = driver_.replica().drain_view();
+  using Phase = DrainView::Phase;
+  if (view.phase == Phase::off && !gone)
+    return fail(Error::Code::refused, "cancelled by `syncline resume`");
+  const NodeState state = view.phase == Phase::spreading ? NodeState::draining : NodeState::drained;
+  return DrainReply{.done = done,
+                    .state = gone ? NodeState::stopped : state,
+                    .have = members_.names_of(view.have),
+                    .lacking = members_.names_of(view.lacking),
+                    .absent = members_.names_of(view.absent)};
+}
+
+// A drain needs one member with all folders. Returns what the linked members lack, or "" if such a
+// member may exist.
+std::string Availability::missing_folders() const {
+  constexpr std::size_t kMaxNamed = 8;
+  const DrainView view = driver_.replica().drain_view();
+  if (!view.have.empty()) return "";
+  std::vector<std::string> lacks;
+  for (const NodeId& peer : members_.peers()) {
+    const Report* report = links_.report_of(peer);
+    if (!report && std::ranges::count(view.absent, peer) > 0) continue;
+    if (!report) return "";
+    const auto missing = std::ranges::find_if(folders_.all(), [&](const auto& f) {
+      return !f->home.paused && !f->home.removing && !std::ranges::count(report->folders, f->id());
+    });
+    if (missing == folders_.all().end()) return "";
+    if (lacks.size() < kMaxNamed)
+      lacks.push_back(members_.name_of(peer) + " lacks the folder " + (*missing)->home.name);
+  }
+  return fmt::format("{}", fmt::join(lacks, ", "));
+}
+
+void Availability::refuse_drain(const std::string& why) {
+  if (driver_.replica().drain_view().phase == DrainView::Phase::spreading)
+    driver_.replica().resume(current_time());
+  driver_.post(Tick{});
+  const auto refusal = [&]() -> Result<ControlReply> {
+    return fail(Error::Code::refused,
+                "no other server can take over: " + why +
+                    "; run `syncline folder add` there, or `syncline folder pause` here to go "
+                    "without that folder");
+  };
+  drains_.answer(true, refusal);
+  leaves_.answer(true, refusal);
+}
+
+// A leaving node drains first, then publishes its departure, then waits for a peer to receive it.
+void Availability::poll() {
+  resumes_.answer(driver_.replica().readiness().takes_readers(), [this] { return ready(); });
+  members_.handle(Tick{});
+  const bool left = members_.is_departure_known(), gone = members_.is_gone();
+  if (drains_.empty() && leaves_.empty()) return;
+  if (const std::string why = missing_folders(); !why.empty() && !gone) return refuse_drain(why);
+  const bool resumed = driver_.replica().drain_view().phase == DrainView::Phase::off;
+  const bool drained = is_drained();
+  const bool may_leave = drained && !gone && !leaves_.empty() && !has_open_files(folders_, driver_);
+  const bool must_stay = may_leave && !check_promise(Promise::leave);
+  if (may_leave && !must_stay) members_.handle(Leave{});
+  const auto reply = [&](Promise promise, bool done, bool is_gone) {
+    const Status kept = drained && !gone ? check_promise(promise) : Status();
+    return kept.and_then([&] { return drain_reply(done, is_gone); });
+  };
+  drains_.answer(drained || resumed, [&] { return reply(Promise::drain, drained, false); });
+  leaves_.answer(left || must_stay || (resumed && !gone),
+                 [&] { return reply(Promise::leave, left, gone); });
+}
+
+}  // namespace syncline
