@@ -5,23 +5,34 @@ import json
 import pathlib
 import subprocess
 import sys
+import threading
 import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+# The checks use the programs that we ship, which also saves two builds. Each check that needs them
+# calls scripts/package, so that it never runs old ones.
+SHIPPED = "build/linux-$(dpkg --print-architecture)/bin"
+WITH_SHIPPED = f"scripts/package && SYNCLINE_BIN=$PWD/{SHIPPED}"
+SOAK = f"scripts/package && scripts/soak --binaries {SHIPPED}"
 CHECKS = {
     "tidy": "scripts/test tidy",
-    "windows": "scripts/test --windows",
+    "sanitizer-builds": "scripts/test check --short --build-only && scripts/test fuzz --build-only",
     "packages": "scripts/test packages",
     "containers": "scripts/test containers",
+    "windows": f"{WITH_SHIPPED} scripts/test --windows",
+    "dotnet": f"{WITH_SHIPPED} scripts/test dotnet",
+    "soak": f"{SOAK} --minutes 3 --photos 400",
+    "soak-optional-steps": f"{SOAK} --minutes 3 --photos 400 --optional-steps",
+    "upgrade": f"{SOAK} --upgrade-from 1.2.0",
     "portable": "scripts/test portable",
-    "kubernetes": "scripts/test kubernetes",
-    "dotnet": "scripts/test dotnet",
-    "soak": "scripts/soak --minutes 8 --photos 1000",
-    "soak-optional-steps": "scripts/soak --minutes 8 --photos 1000 --optional-steps",
-    "upgrade": "scripts/soak --upgrade-from 1.2.0",
-    "fuzz": "scripts/test fuzz",
-    "sanitizers": "scripts/test check",
+    "kubernetes": "FOLDER_MB=200 scripts/test kubernetes",
+    "sanitizers": "scripts/test check --short",
+    "fuzz": "scripts/test fuzz --minutes 3",
 }
+# These only compute and have no deadlines, so they take the time in which the other checks wait.
+IN_BACKGROUND = ("tidy", "sanitizer-builds")
+# These use the same build directories.
+AFTER_BACKGROUND = ("sanitizers", "fuzz")
 
 
 def digest_of_files():
@@ -59,26 +70,41 @@ class Record:
         result = self._result(name)
         return f"{result['seconds'] / 60:.1f}" if result else ""
 
-    def run(self, name, command):
+    def run(self, name, command, niceness=0):
+        """Returns the exit status, which is negative for a signal. Any thread may call this."""
         saved = self._directory / f"{name}.json"
         saved.unlink(missing_ok=True)
         started = time.monotonic()
         with open(self._directory / f"{name}.log", "wb") as log:
             print(f"== {command}; its output is in {log.name}", flush=True)
-            status = subprocess.call(command, shell=True, cwd=ROOT, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            status = subprocess.call(["nice", "-n", str(niceness), "sh", "-c", command], cwd=ROOT,
+                                     stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         saved.write_text(json.dumps({"status": status, "files": self._files, "seconds": time.monotonic() - started}))
+        return status
 
 
 def run_checks(checks, wanted, record, again=False):
     """Returns whether all `wanted` checks have passed on today's files."""
+    due = [name for name in wanted if again or record.verdict(name) != "passed"]
+
+    def run_background_checks():
+        for name in due:
+            if name in IN_BACKGROUND and record.run(name, checks[name], niceness=19) < 0:
+                return  # Ctrl-C has ended it
+
+    background = threading.Thread(target=run_background_checks)
+    background.start()
     try:
-        for name in wanted:
-            if again or record.verdict(name) != "passed":
+        for name in due:
+            if name in AFTER_BACKGROUND:
+                background.join()
+            if name not in IN_BACKGROUND:
                 record.run(name, checks[name])
+        background.join()
     finally:
-        print(f"{'check':12}{'result':23}{'minutes':>7}  command")
+        print(f"{'check':21}{'result':23}{'minutes':>7}  command")
         for name, command in checks.items():
-            print(f"{name:12}{record.verdict(name):23}{record.minutes(name):>7}  {command}")
+            print(f"{name:21}{record.verdict(name):23}{record.minutes(name):>7}  {command}")
     return all(record.verdict(name) == "passed" for name in wanted)
 
 

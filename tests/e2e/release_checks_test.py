@@ -23,6 +23,19 @@ class ReleaseChecks(unittest.TestCase):
         self.assertEqual((True, ""), run("first"))
         self.assertEqual((True, "ab"), run("edited"))
 
+    def test_the_background_runs_beside_other_checks_and_ends_before_the_sanitizers(self):
+        directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+        def after(name):
+            return f"timeout 30 sh -c 'until test -e {directory}/{name}; do sleep .01; done'"
+
+        checks = {"sanitizer-builds": f"{after('soak.json')} && seq 3000000 | cksum",
+                  "soak": after("sanitizer-builds.log"),
+                  "sanitizers": f"test -e {directory}/sanitizer-builds.json"}
+        self.assertTrue(release.run_checks(checks, checks, release.Record(directory, "files")))
+        failing = {"tidy": "false"}
+        self.assertFalse(release.run_checks(failing, failing, release.Record(directory, "files")))
+
 
 if __name__ == "__main__":
     e2e_case.main()
