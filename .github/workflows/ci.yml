@@ -1,0 +1,108 @@
+# Tests every push. For a version tag, such as v1.3.0, it also builds the packages and attaches them
+# to a draft of a release. The steps only call our scripts, so that each can be repeated by hand.
+name: CI
+
+on:
+  push:
+  pull_request:
+
+permissions:
+  contents: read
+
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    container:
+      image: debian:12
+      # The tests make namespaces, mounts and loop devices, and need a /tmp that is no overlay.
+      options: --privileged --init
+      volumes:
+        - /dev:/dev
+        - tmp:/tmp
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - run: .ci/run
+
+  build-for-windows:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    container: debian:12
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - run: scripts/test --windows --build-only
+      - uses: actions/upload-artifact@v6
+        with:
+          name: windows-programs
+          path: build/windows/bin/*.exe
+          if-no-files-found: error
+          retention-days: 7
+
+  test-on-windows:
+    needs: build-for-windows
+    runs-on: windows-2022
+    timeout-minutes: 30
+    env:
+      # Git must leave the line ends of our scripts alone.
+      GIT_CONFIG_COUNT: 1
+      GIT_CONFIG_KEY_0: core.autocrlf
+      GIT_CONFIG_VALUE_0: "false"
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v7
+        with:
+          name: windows-programs
+          path: build/windows/bin
+      - run: scripts/test on-windows
+
+  package:
+    if: startsWith(github.ref, 'refs/tags/v')
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    container: debian:12 # programs that are built there run with glibc 2.34
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - run: scripts/package
+      - run: scripts/package --arch arm64
+      - run: scripts/package --image
+      - run: scripts/package --windows
+      - run: scripts/package --collect "$GITHUB_REF_NAME"
+      - uses: actions/upload-artifact@v6
+        with:
+          name: downloads
+          path: build/downloads
+          if-no-files-found: error
+          retention-days: 7
+
+  # Only this job may write, and it runs nothing that was built. It does not wait for Windows,
+  # because a failure there should not withhold the Linux packages.
+  release:
+    needs: [test, package]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v7
+        with:
+          name: downloads
+          path: build/downloads
+      - run: scripts/package --publish "$GITHUB_REF_NAME"
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
