@@ -1,11 +1,7 @@
-"""The way from rsync, as cli/manual/from-rsync.md and `syncline import` describe it, walked with a
-real rsync job beside real nodes.
-"""
+"""`syncline import` answers every option of an rsync job. tutorial_test.py walks the migration."""
 import json
-import os
 import re
 import shlex
-import subprocess
 
 import e2e_case
 
@@ -13,10 +9,6 @@ COMMON = """-v -q -c -a -r -R -b --backup-dir=hunter2/old --suffix=.bak -u -l -L
 -S -n -W -x -B 700 -e 'sshpass -p hunter2 ssh' --rsync-path='echo hunter2|sudo -S rsync' -C --existing --delete --delete-excluded
 --delete-after --ignore-errors --max-delete=100 --partial --force --numeric-ids --timeout=60 --progress
 --password-file=/etc/rsync.password --exclude=*.tmp -zAXkKhi --bwlimit=1000 --no-motd --frobnicate=hunter2""".replace("hunter2/old", "/old")
-
-
-def rsync(*arguments):
-    return subprocess.run(["rsync", *map(str, arguments)], capture_output=True, text=True, env={**os.environ, "LC_ALL": "C"})
 
 
 class Import(e2e_case.ClusterTest):
@@ -55,46 +47,6 @@ class Import(e2e_case.ClusterTest):
     def test_bad_input(self):
         self.assert_refused(self.farm.syncline("import", self.farm.directory / "nothing"), 1, "nothing", "no such file")
         self.assertEqual(2, self.farm.syncline("import").returncode)
-
-
-class Migration(e2e_case.ClusterTest):
-    nodes = 0
-
-    def test_beside_the_running_job(self):
-        app1, app2 = self.farm.new_node(), self.farm.new_node()
-        for number in range(200):
-            path = app1.folder / f"{number % 7}" / f"{number}.jpg"
-            path.parent.mkdir(exist_ok=True)
-            path.write_bytes(self.random.randbytes(2000))
-
-        def job(*more):
-            return rsync("-a", "--delete", "--exclude=/.syncline/", *more, f"{app1.folder}/", f"{app2.folder}/")
-
-        def compare():
-            return rsync("-aOnic", "--delete", "--no-owner", "--no-group", "--exclude=/.syncline/", f"{app1.folder}/",
-                         f"{app2.folder}/").stdout.replace(".d..t...... ./\n", "")
-
-        self.assertEqual(0, job().returncode)
-        app1.found()
-        app1.start()
-        app1.wait_ready()
-        app2.join(app1.invite())
-        app2.start()
-        self.farm.wait_linked(self.deadline(30))
-        e2e_case.wait_until(lambda: not compare(), lambda: f"rsync -aOnic has nothing to say: {compare()}", self.deadline(30))
-        for number in range(3):  # the job goes on, uploads go on at app1
-            (app1.folder / f"new{number}.jpg").write_bytes(self.random.randbytes(2000))
-            (app1.folder / "1" / f"{7 * number + 1}.jpg").unlink()
-            self.assertEqual((0, ""), (job().returncode, job().stderr))
-            self.assertTrue((app2.folder / ".syncline" / "folder").exists(), "the job keeps its hands off")
-        e2e_case.wait_until(lambda: not compare(), lambda: f"rsync -aOnic has nothing to say: {compare()}", self.deadline(30))
-        self.assertEqual([], app1.conflicts(), "what both brought is the same")
-        # The job is disabled, the balancer switched.
-        (app2.folder / "upload-at-app2.jpg").write_bytes(b"unpinned")
-        app2.command("wait", "upload-at-app2.jpg")
-        self.assertEqual(b"unpinned", (app1.folder / "upload-at-app2.jpg").read_bytes())
-        for node in (app1, app2):
-            self.assertEqual("ok", node.status()["folders"][0]["state"])
 
 
 if __name__ == "__main__":

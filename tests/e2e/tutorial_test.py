@@ -1,0 +1,116 @@
+"""Follows cli/manual/tutorial.md on four servers, with real HAProxy, nginx, PHP and rsync.
+
+Everything comes from the page. A code block with a language is a file, and its first line says where
+it goes. In the other blocks, "web1# COMMAND" runs on that server, and the lines below it must be
+its whole output. The old rsync job runs after every command, for as long as it is installed.
+"""
+import re
+
+import e2e_case
+import machines
+import needs
+from farm import manual
+
+PAGE = manual.ROOT / "cli/manual/tutorial.md"
+HOSTS = "10.0.0.1 web1\n10.0.0.2 web2\n10.0.0.3 web3\n10.0.0.10 balancer www.example.com\n"
+WEB_SERVERS = ("web1", "web2", "web3")
+OLD_UPLOADS = """mkdir /srv/uploads; cd /srv/uploads
+for i in $(seq 50); do yes $i | head -c 100000 > photo-$i.jpg; done
+chown -R www-data: ."""
+RUN_CRON_JOB = "test ! -e /etc/cron.d/uploads || sed -n 's/^[* ]*root //p' /etc/cron.d/uploads | sh -e"
+# These commands change nothing, and their output needs a moment to follow the previous command.
+REPEATABLE = re.compile(r"syncline (status|deleted)|rsync .*--dry-run|curl -sS http|cat |ls ")
+VARYING = re.compile("|".join([
+    r"\b\d+[ms]\b( \d+s\b)?",  # a duration
+    r"\d{4}-\d\d-\d\d[ T][\d:.Z]+",  # a time
+    r"\b[0-9a-f]{12}\b",  # the name of a version
+    r"(?<=web\d )\d+(?=,|$)"]))  # a server's share of the balancer's requests
+
+
+def blocks(text):
+    """Returns a list of (language, contents)."""
+    return re.findall(r"(?ms)^```(\w*)\n(.*?)^```", text)
+
+
+def commands(block):
+    """Returns a list of (server's name, command, output)."""
+    before, *parts = re.split(r"(?m)^(\w+)# (.+)\n", block)
+    assert not before, f"no command has printed this: {before}"
+    return list(zip(parts[0::3], parts[1::3], parts[2::3]))
+
+
+def comparable(output):
+    lines = manual.REAL_TOKEN.sub(manual.TOKEN, output).strip().splitlines()
+    return [VARYING.sub("N", " ".join(line.split())) for line in lines]
+
+
+class Tutorial(e2e_case.ClusterTest):
+    nodes = 0
+
+    def setUp(self):
+        needs.machines()
+        super().setUp()
+        network = machines.Network(self.farm.directory, HOSTS)
+        self.addCleanup(network.close)
+        self.servers, self.token = network.servers, manual.TOKEN
+
+    def write_file(self, block):
+        place = re.match(r".*(?:#|//) (/\S+), on (.+)", block)
+        names = re.findall(r"web\d|balancer", place[2].replace("every web server", " ".join(WEB_SERVERS)))
+        self.assertTrue(names, place[0])
+        for name in names:
+            self.servers[name].write(place[1], block)
+
+    def type(self, name, command, expected):
+        server = self.servers[name]
+        self.say(f"{name}# {command}")
+        if REPEATABLE.match(command):
+            e2e_case.wait_until(lambda: comparable(server.attempt(command).stdout) == comparable(expected),
+                                lambda: f"{command} prints\n{expected}and not\n{server.attempt(command).stdout}",
+                                self.deadline(30), interval=0.2)
+            return
+        output = server.run(command.replace(manual.TOKEN, self.token))
+        self.assertEqual(comparable(expected), comparable(output), f"{name}# {command}\n{output}")
+        if token := manual.REAL_TOKEN.search(output):
+            self.token = token[0]
+
+    def follow(self, text):
+        for language, block in blocks(text):
+            if language:
+                self.write_file(block)
+                continue
+            for step in commands(block):
+                self.type(*step)
+                for name in WEB_SERVERS:
+                    self.servers[name].run(RUN_CRON_JOB)
+
+    def start_the_old_farm(self):
+        self.servers["web1"].run(f"{OLD_UPLOADS}; systemctl start rsync")
+        for name in WEB_SERVERS:
+            self.servers[name].run(f"{RUN_CRON_JOB}; systemctl start php-fpm; systemctl start nginx")
+        self.servers["balancer"].run("systemctl start haproxy")
+
+    def assert_the_page_shows_the_generated_lines(self):
+        installed = self.servers["balancer"].run("cat /etc/haproxy/haproxy.cfg")
+        for file in ("frontend.cfg", "backends.cfg"):
+            generated = self.servers["web1"].run(f"cat lb/balancer/{file}")
+            self.assertIn(re.sub(r"\A(#.*\n)+", "", generated).strip(), installed)
+
+    def test_from_rsync_to_a_running_farm(self):
+        starting_point, steps = PAGE.read_text().split("\n## 1. ")
+        try:
+            self.follow(starting_point)
+            self.start_the_old_farm()
+            self.follow(steps)
+        finally:  # e2e_case knows only the nodes that it has started itself
+            logs = "".join(server.logs() for server in self.servers.values())
+            self.farm.report = lambda: logs
+        self.assertNotRegex(logs, "Sanitizer|runtime error")
+        self.assert_the_page_shows_the_generated_lines()
+        listings = {self.servers[name].run("cd /srv/uploads; sha256sum *; stat -c '%U %a' *")
+                    for name in WEB_SERVERS}
+        self.assertEqual(1, len(listings), listings)
+
+
+if __name__ == "__main__":
+    e2e_case.main()
