@@ -19,12 +19,9 @@ for i in $(seq 50); do yes $i | head -c 100000 > photo-$i.jpg; done
 chown -R www-data: ."""
 RUN_CRON_JOB = "test ! -e /etc/cron.d/uploads || sed -n 's/^[* ]*root //p' /etc/cron.d/uploads | sh -e"
 # These commands change nothing, and their output needs a moment to follow the previous command.
-REPEATABLE = re.compile(r"syncline (status|deleted)|rsync .*--dry-run|curl -sS http|cat |ls ")
-VARYING = re.compile("|".join([
-    r"\b\d+[ms]\b( \d+s\b)?",  # a duration
-    r"\d{4}-\d\d-\d\d[ T][\d:.Z]+",  # a time
-    r"\b[0-9a-f]{12}\b",  # the name of a version
-    r"(?<=web\d )\d+(?=,|$)"]))  # a server's share of the balancer's requests
+REPEATABLE = re.compile(r"syncline status|rsync .*--dry-run|curl -sS http|cat |ls ")
+# What differs from run to run: durations, and each server's share of the balancer's requests.
+VARYING = re.compile(r"\b\d+[ms]\b( \d+s\b)?|(?<=web\d )\d+(?=,|$)")
 
 
 def blocks(text):
@@ -56,7 +53,7 @@ class Tutorial(e2e_case.ClusterTest):
 
     def write_file(self, block):
         place = re.match(r".*(?:#|//) (/\S+), on (.+)", block)
-        names = re.findall(r"web\d|balancer", place[2].replace("every web server", " ".join(WEB_SERVERS)))
+        names = WEB_SERVERS if place[2] == "every web server" else re.findall(r"web\d|balancer", place[2])
         self.assertTrue(names, place[0])
         for name in names:
             self.servers[name].write(place[1], block)
