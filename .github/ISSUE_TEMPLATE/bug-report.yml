@@ -3,7 +3,7 @@ description: Syncline does something wrong, or the manual misled you.
 body:
   - type: markdown
     attributes:
-      value: Please do not report a vulnerability here. SECURITY.md says how to report one privately.
+      value: Please do not report a vulnerability here. SECURITY.md says where to report it.
   - type: textarea
     id: what-happened
     attributes:
@@ -16,9 +16,9 @@ body:
     attributes:
       label: Output of `syncline doctor --report`
       description: >-
-        Run it as root on the affected server. It contains no keys and no file contents, but it names
-        servers, addresses and paths, so read it before you post it. If Syncline does not run at all,
-        paste the error and the output of `syncline version`.
+        Run it as root on the affected server. It contains no keys and no file contents, but it
+        names servers, addresses and paths, so read it before you post it. If Syncline does not run
+        at all, paste the error and the output of `syncline version`.
       render: text
     validations:
       required: true
@@ -26,7 +26,7 @@ body:
     id: setup
     attributes:
       label: Your setup
-      description: Name the number of servers, the load balancer, the web server and the application.
+      description: How many servers, and which load balancer, web server and application?
   - type: textarea
     id: log
     attributes:

@@ -2,8 +2,8 @@
 
 Each server has its own network, host name and processes, and its own /etc, /srv, /run, /var/lib,
 /var/log and /var/www. All other files, and so the programs, are those of this machine. The script
-machines.sh sets a server up, and stands in for `systemctl` and `apt`. tests/package has servers with
-the real ones, but those need minutes and a Debian mirror.
+machines.sh sets a server up, and stands in for `systemctl` and `apt`. tests/package has servers
+with the real ones, but those need minutes and a Debian mirror.
 """
 import os
 import pathlib
@@ -71,8 +71,9 @@ class Network(Namespaces):
         self.servers = {}
         for address, name, *_ in map(str.split, hosts.splitlines()):
             server = self.servers[name] = Server(name, directory / name)
-            subprocess.run(["ip", "link", "add", name, "netns", str(self.pid), "type", "veth", "peer",
-                            "name", "eth0", "netns", str(server.pid)], env=_ENVIRONMENT, check=True)
+            subprocess.run(["ip", "link", "add", name, "netns", str(self.pid), "type", "veth",
+                            "peer", "name", "eth0", "netns", str(server.pid)],
+                           env=_ENVIRONMENT, check=True)
             self.run(f"ip link set {name} master switch up")
             server.run(f"ip address add {address}/24 dev eth0; ip link set eth0 up")
             server.write("/etc/hosts", f"127.0.0.1 localhost\n{hosts}")

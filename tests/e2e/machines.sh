@@ -51,7 +51,8 @@ start() {
     [nginx]="nginx -g 'daemon off;'"
     [haproxy]="haproxy -W -db -f /etc/haproxy/haproxy.cfg"
     [rsync]="rsync --daemon --no-detach"
-    [php-fpm]="setpriv --reuid=www-data --regid=www-data --clear-groups php-cgi -n -b /run/php/php-fpm.sock"
+    [php-fpm]="setpriv --reuid=www-data --regid=www-data --clear-groups \
+      php-cgi -n -b /run/php/php-fpm.sock"
   )
   is_active "$1" && return
   setsid sh -c "exec ${command_of[$1]}" </dev/null >>"/var/log/$1.log" 2>&1 &

@@ -1,8 +1,8 @@
 """Follows cli/manual/tutorial.md on four servers, with real HAProxy, nginx, PHP and rsync.
 
-Everything comes from the page. A code block with a language is a file, and its first line says where
-it goes. In the other blocks, "web1# COMMAND" runs on that server, and the lines below it must be
-its whole output. The old rsync job runs after every command, for as long as it is installed.
+Everything comes from the page. A code block with a language is a file, and its first line says
+where it goes. In the other blocks, "web1# COMMAND" runs on that server, and the lines below it must
+be its whole output. The old rsync job runs after every command, for as long as it is installed.
 """
 import re
 
@@ -17,7 +17,7 @@ WEB_SERVERS = ("web1", "web2", "web3")
 OLD_UPLOADS = """mkdir /srv/uploads; cd /srv/uploads
 for i in $(seq 50); do yes $i | head -c 100000 > photo-$i.jpg; done
 chown -R www-data: ."""
-RUN_CRON_JOB = "test ! -e /etc/cron.d/uploads || sed -n 's/^[* ]*root //p' /etc/cron.d/uploads | sh -e"
+RUN_CRON_JOB = "cat /etc/cron.d/uploads 2>/dev/null | sed -n 's/^[* ]*root //p' | sh -e"
 # These commands change nothing, and their output needs a moment to follow the previous command.
 REPEATABLE = re.compile(r"syncline status|rsync .*--dry-run|curl -sS http|cat |ls ")
 # What differs from run to run: durations, and each server's share of the balancer's requests.
@@ -53,7 +53,8 @@ class Tutorial(e2e_case.ClusterTest):
 
     def write_file(self, block):
         place = re.match(r".*(?:#|//) (/\S+), on (.+)", block)
-        names = WEB_SERVERS if place[2] == "every web server" else re.findall(r"web\d|balancer", place[2])
+        is_for_all = place[2] == "every web server"
+        names = WEB_SERVERS if is_for_all else re.findall(r"web\d|balancer", place[2])
         self.assertTrue(names, place[0])
         for name in names:
             self.servers[name].write(place[1], block)
@@ -62,9 +63,10 @@ class Tutorial(e2e_case.ClusterTest):
         server = self.servers[name]
         self.say(f"{name}# {command}")
         if REPEATABLE.match(command):
-            e2e_case.wait_until(lambda: comparable(server.attempt(command).stdout) == comparable(expected),
-                                lambda: f"{command} prints\n{expected}and not\n{server.attempt(command).stdout}",
-                                self.deadline(30), interval=0.2)
+            e2e_case.wait_until(
+                lambda: comparable(server.attempt(command).stdout) == comparable(expected),
+                lambda: f"{command} prints\n{expected}and not\n{server.attempt(command).stdout}",
+                self.deadline(30), interval=0.2)
             return
         output = server.run(command.replace(manual.TOKEN, self.token))
         self.assertEqual(comparable(expected), comparable(output), f"{name}# {command}\n{output}")
@@ -84,7 +86,8 @@ class Tutorial(e2e_case.ClusterTest):
     def start_the_old_farm(self):
         self.servers["web1"].run(f"{OLD_UPLOADS}; systemctl start rsync")
         for name in WEB_SERVERS:
-            self.servers[name].run(f"{RUN_CRON_JOB}; systemctl start php-fpm; systemctl start nginx")
+            self.servers[name].run(RUN_CRON_JOB)
+            self.servers[name].run("systemctl start php-fpm; systemctl start nginx")
         self.servers["balancer"].run("systemctl start haproxy")
 
     def assert_the_page_shows_the_generated_lines(self):
