@@ -88,7 +88,7 @@ class Archive(bad_days_test.BadDay):
             self.type(node, "rm -r /var/lib/syncline /srv/uploads")
         archive.command("config", "unset", "acls")
         self.until(lambda: archive.command("config", "get", "acls") == "true\n", "it is set back")
-        self.assertIn("-> to get the files back", archive.cli("doctor").stdout)
+        self.assertIn("-> to recover the files", archive.cli("doctor").stdout)
         self.follow(steps("Get the files back from the archive alone"))
         self.assert_contents(self.expected, archive)
         self.words["--archive"] = " ".join(["--archive", *archive._addresses()])

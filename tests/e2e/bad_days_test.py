@@ -2,6 +2,7 @@
 import datetime
 import os
 import pathlib
+import re
 import subprocess
 import unittest.mock
 
@@ -48,7 +49,7 @@ class BadDay(e2e_case.ClusterTest):
     def type(self, node, command):
         """Runs a command of the page with this node's paths, and stands in for systemd."""
         if command.startswith("journalctl"):
-            return node.log.read_text()
+            return self.as_on_the_page(node.log.read_text())
         if command == "systemctl stop synclined":
             node.stop()
             return ""
@@ -69,7 +70,16 @@ class BadDay(e2e_case.ClusterTest):
             self.words[manual.TOKEN] = token[0]
         if joins and "--dry-run" not in command:
             node.start()
-        return done.stdout
+        return self.as_on_the_page(done.stdout)
+
+    def as_on_the_page(self, output):
+        """Gives the nodes in the output the paths and addresses that they have in the manual."""
+        for node in self.farm.nodes:
+            output = output.replace(str(node.folder), "/srv/uploads")
+            output = output.replace(str(node.home), "/var/lib/syncline")
+            its_row = rf"(?m)^({node.name} .*)127\.0\.0\.1"
+            output = re.sub(its_row, rf"\g<1>10.0.0.{node.number}", output)
+        return output
 
     def follow(self, page_steps):
         for name, command, lines in page_steps:
@@ -143,7 +153,7 @@ class Disks(BadDay):
         self.type(web3, "mv /srv/uploads /srv/uploads.dead && mkdir -m 755 /srv/uploads")
         self.write(web1, "meanwhile.jpg", b"new")
         e2e_case.wait_until(lambda: not web3.ready(), "web3 notices the empty mount point", self.deadline(20))
-        self.assert_refused(web3.cli("folder", "resume"), 1, "--refill")
+        self.assert_refused(web3.cli("folder", "resume"), 1, "--restored")
         self.follow(steps("A disk has died"))
         web3.wait_ready(self.deadline(30))
         self.assert_contents(self.expected, web3)

@@ -1,7 +1,7 @@
 """Reads the commands of the README and the manual, so that tests can follow them literally.
 
 In a code block, "web1# COMMAND" runs on that server, and "each# COMMAND" on every web server. The
-lines below a command are parts of its output.
+lines below a command are parts of its output, and a line "..." stands for omitted lines.
 """
 import pathlib
 import re
@@ -9,6 +9,9 @@ import re
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 TOKEN = "syncline-AeppP7sH..."  # stands for the token that an earlier command has printed
 REAL_TOKEN = re.compile(r"syncline-[\w-]{100,}")
+_VARYING = re.compile(r"""\d{4}-?\d\d-?\d\d[ T][\d:.]{5,}\dZ?  # a date with its time
+                          | \b(\d+[ms]\s+)+ | \b\d+[ ]s\b     # a duration
+                          | \b[0-9a-f]{12}\b                  # the ID of a version""", re.VERBOSE)
 
 
 def blocks(page, heading):
@@ -30,9 +33,9 @@ def steps(page, heading):
 
 
 def _comparable(text):
-    """Evens out tokens, durations and the widths of columns."""
-    return " ".join(re.sub(r"\b(\d+[ms]\s+)+", "TIME ", REAL_TOKEN.sub(TOKEN, text)).split())
+    """Evens out tokens, times, durations, IDs and the widths of columns."""
+    return " ".join(_VARYING.sub("X ", REAL_TOKEN.sub(TOKEN, text)).split())
 
 
 def shows(output, lines):
-    return all(_comparable(line) in _comparable(output) for line in lines)
+    return all(_comparable(line) in _comparable(output) for line in lines if line != "...")
