@@ -6,8 +6,8 @@ void add_all_commands(Command program) {
   add_init_command(program);
   add_run_command(program);
   add_restart_command(program);
-  const Command cluster =
-      program.add_group("cluster", "list and remove servers: members, leave, evict, address");
+  const Command cluster = program.add_group(
+      "cluster", "manage the servers of the cluster: members, leave, evict, address");
   add_invite_command(cluster);
   add_join_command(cluster);
   add_members_command(cluster);
@@ -44,20 +44,23 @@ std::span<const HelpGroup> help_groups() {
   // The first three have the commands that a newcomer needs.
   static constexpr HelpGroup kGroups[] = {
       {"Set up", "init invite join import lb"},
-      {"See how it goes", "status ui explain doctor conflicts"},
-      {"Get files back", "deleted restore rewind"},
-      {"Look after servers", "drain resume restart cluster key"},
-      {"Look after folders", "folder config verify"},
-      {"Use the history", "history approve"},
-      {"Connect other programs", "wait events monitoring"},
+      {"Monitor and troubleshoot", "status ui explain doctor conflicts"},
+      {"Recover files", "deleted restore rewind"},
+      {"Manage servers", "drain resume restart cluster key"},
+      {"Manage folders and settings", "folder config verify"},
+      {"Manage the history", "history approve"},
+      {"Integrate with other programs", "wait events monitoring"},
   };
   return kGroups;
 }
 
 const char* help_footer() {
-  return "\n`syncline help COMMAND` shows its options. Most take --json, and all take --home DIR.\n"
-         "`man syncline` also has the rare options, and the commands for containers: run, ready,\n"
-         "bootstrap. `syncline version` prints the release.\n";
+  return "\n"
+         "Run `syncline help COMMAND` to see a command's options. Most commands accept --json, and "
+         "all\n"
+         "accept --home DIR. `syncline version` prints the version. `man syncline` describes the "
+         "rarely\n"
+         "used options, and the commands for containers: run, ready, bootstrap.\n";
 }
 
 }  // namespace syncline

@@ -37,8 +37,8 @@ tl::unexpected<Error> not_running(const std::string& home, const std::string& pa
   const std::string root_home = *default_home(/*root=*/true, nullptr, nullptr);
   if (!user_is_root() && ::access(home.c_str(), F_OK) != 0 &&
       ::access(root_home.c_str(), F_OK) == 0)
-    return fail(Error::Code::refused,
-                fmt::format("Syncline runs as root here ({}): use sudo", root_home));
+    return no_permission(fmt::format(
+        "Syncline runs as root on this server ({}); run this command with sudo", root_home));
   if (::access((home + "/cluster").c_str(), F_OK) != 0 && errno == ENOENT) return no_node(home);
   return fail(Error::Code::refused,
               fmt::format("Syncline is not running (no answer at {}); start it with: {}", path,
@@ -63,17 +63,16 @@ Result<std::string> ask_node(const std::string& home, std::string line, std::uin
   address.sun_family = AF_UNIX;
   if (path.size() >= sizeof address.sun_path)
     return fail(Error::Code::refused,
-                fmt::format("{}: too long for a socket: use a shorter --home", path));
+                fmt::format("{}: the path is too long for a socket; use a shorter --home", path));
   std::memcpy(address.sun_path, path.c_str(), path.size() + 1);
 
   const posix::Fd socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
   if (socket.get() < 0)
-    return fail(Error::Code::io, fmt::format("no socket: {}", std::strerror(errno)));
+    return fail(Error::Code::io, fmt::format("cannot create a socket: {}", std::strerror(errno)));
   if (::connect(socket.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) {
     if (errno == EACCES || errno == EPERM)
-      return fail(Error::Code::refused,
-                  fmt::format("{}: {}: use sudo, or run as the user that runs Syncline", path,
-                              std::strerror(errno)));
+      return no_permission(fmt::format("{}: {}: use sudo, or run as the user that runs Syncline",
+                                       path, std::strerror(errno)));
     return not_running(home, path);
   }
   ::fcntl(socket.get(), F_SETFL, O_NONBLOCK);

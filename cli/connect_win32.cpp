@@ -39,7 +39,7 @@ Result<std::wstring> read_pipe_name(const std::string& home) {
   const std::string path = home + "/control.sock";
   const auto file = win32::open_path(path, GENERIC_READ);
   if (!file && file.error().code == Error::Code::not_found) return not_running(home);
-  if (!file) return fail(Error::Code::refused, "cannot read " + path + ": run as administrator");
+  if (!file) return no_permission("cannot read " + path + ": run as administrator");
   std::string name(256, '\0');
   name.resize(win32::read_at(file->get(), 0, name, path).value_or(0));
   if (!win32::Security(file->get()).is_private()) return not_running(home);

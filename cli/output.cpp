@@ -37,7 +37,7 @@ Status confirm(const std::string& question) {
   std::string answer;
   std::getline(std::cin, answer);
   if (answer == "y" || answer == "Y" || answer == "yes") return {};
-  return fail(Error::Code::refused, "nothing was changed; confirm with y, or add --yes");
+  return fail(Error::Code::refused, "nothing was changed; answer y to confirm, or add --yes");
 }
 
 std::string name_line(const char* head, const std::vector<std::string>& names) {
@@ -48,8 +48,8 @@ std::string name_line(const char* head, const std::vector<std::string>& names) {
 
 std::string order_line(const OrderReply& order) {
   if (order.absent.empty()) return "sent to all servers\n";
-  return printable(
-             fmt::format("sent; {} will follow when linked again", fmt::join(order.absent, ", "))) +
+  return printable(fmt::format("sent; {} will apply it after reconnecting",
+                               fmt::join(order.absent, ", "))) +
          '\n';
 }
 

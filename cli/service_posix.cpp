@@ -51,8 +51,8 @@ Status start_service() {
     if (!done) return tl::unexpected(done.error());
     if (done->status != 0)
       return fail(Error::Code::io,
-                  "Syncline is set up, but does not start; see why with `journalctl -u synclined`, "
-                  "then run: systemctl restart synclined");
+                  "Syncline is set up, but does not start; find the cause with `journalctl -u "
+                  "synclined`, then run: systemctl restart synclined");
   }
   return {};
 }

@@ -7,7 +7,8 @@
 namespace syncline {
 
 inline constexpr const char* kPathHelp =
-    "inside a folder: relative to here; elsewhere: FOLDER/PATH, or relative to the folder";
+    "a path relative to the current directory; outside a folder, FOLDER/PATH or a path relative to "
+    "the folder";
 
 // How every command reads its paths. As in git, they are relative to the current directory if that
 // is inside a folder. Blocks for one question to the node, at the first relative path.

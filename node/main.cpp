@@ -64,15 +64,19 @@ struct Arguments {
 };
 
 void add_container_commands(CLI::App& app, Arguments& a) {
-  auto* relay = app.add_subcommand("relay", "answer at 127.0.0.1 for a node in another container");
-  relay->add_option("SOCKET", a.relay.socket, "that node's SYNCLINE_HTTP_SOCKET")->required();
-  relay->add_option("--port", a.relay.port, "TCP port (7441)");
-  relay->add_option("--hold", a.relay.hold_s, "seconds to wait for a node that restarts (25)");
-  relay->add_option("--grace", a.relay.grace_s, "seconds for the hand-over at SIGTERM (25)");
-  auto* make = app.add_subcommand("make-directories", "make directories, and set their owner");
+  auto* relay = app.add_subcommand(
+      "relay", "forward requests from 127.0.0.1 to Syncline in another container");
+  relay->add_option("SOCKET", a.relay.socket, "the SYNCLINE_HTTP_SOCKET of that container")
+      ->required();
+  relay->add_option("--port", a.relay.port, "the TCP port to listen on (default: 7441)");
+  relay->add_option("--hold", a.relay.hold_s,
+                    "seconds to wait for Syncline while it restarts (default: 25)");
+  relay->add_option("--grace", a.relay.grace_s,
+                    "seconds to wait for the handover after SIGTERM (default: 25)");
+  auto* make = app.add_subcommand("make-directories", "create directories, and set their owner");
   make->add_option("DIR", a.directories, "the directories, parents first")->required();
-  make->add_option("--user", a.user, "the owner's number")->required();
-  make->add_option("--group", a.group, "the group's number")->required();
+  make->add_option("--user", a.user, "the numeric user ID of the owner")->required();
+  make->add_option("--group", a.group, "the numeric group ID")->required();
 }
 
 int relay_until_stopped(const RelayOptions& options) {
@@ -100,11 +104,12 @@ int make_directories(const Arguments& a) {
 
 void add_setup_options(CLI::App& command, Arguments& a) {
   command.add_option("FOLDER", a.setup.folder, "the folder to sync")->required();
-  command.add_option("--name", a.setup.name, "this server's name (host name)");
-  command.add_option("--listen", a.setup.listen,
-                     fmt::format("UDP HOST:PORT ({})", Config::kDefaultListen));
+  command.add_option("--name", a.setup.name, "this server's name (default: the host name)");
+  command.add_option(
+      "--listen", a.setup.listen,
+      fmt::format("UDP HOST:PORT for the other servers (default: {})", Config::kDefaultListen));
   command.add_option("--http", a.setup.http,
-                     fmt::format("TCP HOST:PORT ({})", Config::kDefaultHttp));
+                     fmt::format("TCP HOST:PORT for HTTP (default: {})", Config::kDefaultHttp));
   command.add_flag("--archive", a.setup.archive, "make this server an archive");
 }
 
@@ -175,21 +180,21 @@ int main(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);  // a client that hangs up must not kill the node
   std::signal(SIGHUP, SIG_IGN);   // nor must the usual signal for a reload
 #endif
-  if (sodium_init() < 0) return failed({Error::Code::io, "the system gives no random numbers"});
+  if (sodium_init() < 0)
+    return failed({Error::Code::io, "the system's random number generator is not available"});
   if (const auto status = run_service_command(argc, argv, run_home)) return end_log(*status);
-  CLI::App app("The Syncline daemon. Administrators use `syncline`, which starts this.",
-               "synclined");
+  CLI::App app("The Syncline daemon. To administer it, use the `syncline` command.", "synclined");
   Arguments a;
   app.require_subcommand(1)->fallthrough();
   app.add_option("--home", a.home,
-                 "where this server keeps its keys and its index (or SYNCLINE_HOME)");
-  add_setup_options(*app.add_subcommand("init", "found a cluster with this folder"), a);
+                 "the state directory, which holds the keys and the index (or set SYNCLINE_HOME)");
+  add_setup_options(*app.add_subcommand("init", "create a new cluster from a folder"), a);
   auto* join = app.add_subcommand("join", "join a cluster, with the token in SYNCLINE_JOIN_TOKEN");
   add_setup_options(*join, a);
-  join->add_flag("--dry-run", a.dry_run, "only show what would happen to the files");
+  join->add_flag("--dry-run", a.dry_run, "show what would happen to the files, but change nothing");
   app.add_subcommand("run", "run Syncline in the foreground");
   app.add_subcommand("needs", "print the hook's program and the folders of config.toml");
-  app.add_subcommand("try-disk", "try what a disk and this system can do")
+  app.add_subcommand("try-disk", "test which features a disk and this system support")
       ->add_option("FOLDER", a.setup.folder, "a folder on that disk")
       ->required();
   add_container_commands(app, a);

@@ -86,7 +86,8 @@ Result<Token> parse_token_as(std::string_view noun, std::string_view text) {
   const auto bad = [noun](std::string_view why) {
     return fail(Error::Code::invalid, fmt::format("the {} {}", noun, why));
   };
-  constexpr std::string_view cut = "is damaged or cut off: copy all that `syncline` printed";
+  constexpr std::string_view cut =
+      "is damaged or truncated; copy the whole text that `syncline` printed";
   text = trimmed(text);
   if (!text.starts_with(kPrefix))
     return bad(fmt::format("does not start with \"syncline-\": this is not a join {}", noun));

@@ -21,12 +21,15 @@ Command add_config_action(Command config, const char* name, ConfigRequest::Actio
   auto& request = command.values<ConfigRequest>();
   request.action = action;
   if (action != Action::list)
-    command.option("KEY", request.key, "a key from `syncline config list`").required();
+    command.option("KEY", request.key, "the name of a setting, as shown by `syncline config list`")
+        .required();
   if (action == Action::set)
-    command.option("VALUE", request.value, "a list is written with commas").required();
+    command
+        .option("VALUE", request.value, "the new value; separate the items of a list with commas")
+        .required();
   if (action == Action::set || action == Action::unset)
-    command.flag("--yes", request.yes, "even if the history then ends sooner");
-  command.option("--folder", request.folder, "only the folder of this name");
+    command.flag("--yes", request.yes, "confirm a change that deletes old versions sooner");
+  command.option("--folder", request.folder, "apply only to this folder");
   command.runs([&request](const Context& context) {
     return ask_and_tell(context, request, [&](const ConfigReply& reply) {
       return render_config(reply, request.action);
@@ -49,8 +52,8 @@ std::string render_config(const ConfigReply& reply, ConfigRequest::Action action
   const bool is_change = action == Action::set || action == Action::unset;
   std::string out = table.text() + (is_change ? order_line(OrderReply{reply.absent}) : "");
   for (const std::string& name : reply.archives)
-    out +=
-        printable("the archive " + name) + " may keep its own value; to be sure, run this there\n";
+    out += printable("the archive " + name) +
+           " may keep its own value; to change that, run this command on the archive\n";
   return out;
 }
 
@@ -59,11 +62,13 @@ void add_config_command(Command above) {
   const Command config =
       above.add_group("config", "show and change the settings of the whole cluster");
   add_config_action(config, "list", Action::list,
-                    "list the settings that are in force on this server");
-  add_config_action(config, "get", Action::get, "print one setting").hidden();
+                    "list the settings that are in effect on this server");
+  add_config_action(config, "get", Action::get, "print the value of one setting").hidden();
   add_config_action(config, "set", Action::set,
                     "change a setting on all servers, without a restart");
-  add_config_action(config, "unset", Action::unset, "let each server's config.toml decide again");
+  add_config_action(
+      config, "unset", Action::unset,
+      "remove a cluster-wide setting, so that each server's config.toml applies again");
 }
 
 }  // namespace syncline

@@ -13,7 +13,7 @@ namespace syncline {
 namespace {
 
 std::string held_table(const FolderStatus& f) {
-  Table table({{"kept back", kLeft}, {"path", kLeft}});
+  Table table({{"held back", kLeft}, {"path", kLeft}});
   for (const HeldStatus& h : f.held)
     table.row({h.here ? "changed here" : "changed elsewhere", h.path});
   std::string out = table.text();
@@ -58,13 +58,16 @@ int run_folder_add(const Context& context, FolderAddRequest request, bool dry_ru
 void declare_folder_add(Command add) {
   auto& request = add.values<FolderAddRequest>();
   auto& dry_run = add.values<bool>();
-  add.option("PATH", request.path, "where it is on this machine").required();
-  add.option("--name", request.name, "its name on all servers (default: the last part of PATH)");
-  add.flag("--dry-run", dry_run, "only show what would happen to the files");
-  add.option("--mode", request.mode, "the direction of syncing (default: send-receive)")
+  add.option("PATH", request.path, "the folder's path on this server").required();
+  add.option(
+      "--name", request.name,
+      "the folder's name, which is the same on all servers (default: the last part of PATH)");
+  add.flag("--dry-run", dry_run, "show what would happen to the files, but change nothing");
+  add.option("--mode", request.mode,
+             "the direction in which this server syncs (default: send-receive)")
       .one_of({"send-receive", "receive-only", "send-only"});
   add.option("--durability", request.durability,
-             "strict: flush a received file to disk before showing it (default: group)")
+             "strict: flush each received file to disk before it becomes visible (default: group)")
       .one_of({"group", "strict"})
       .hidden();
   add.runs([&request, &dry_run](const Context& context) {
@@ -72,7 +75,8 @@ void declare_folder_add(Command add) {
   });
 }
 
-constexpr const char* kOptionalName = "as listed; optional if the server has only one folder";
+constexpr const char* kOptionalName =
+    "the folder's name; optional if this server has only one folder";
 
 void declare_folder_pause(Command pause) {
   auto& request = pause.values<FolderPauseRequest>();
@@ -84,22 +88,27 @@ void declare_folder_pause(Command pause) {
 void declare_folder_resume(Command resume) {
   auto& request = resume.values<FolderResumeRequest>();
   resume.option("NAME", request.name, kOptionalName);
-  resume.flag("--accept-changes,--accept-deletions", request.accept_deletions,
-              "this folder is right: all servers follow it, and delete what it lacks");
+  const Option accept = resume.flag(
+      "--accept-changes,--accept-deletions", request.accept_deletions,
+      "this server's copy is right: replicate its changes and deletions to all servers");
   resume
-      .flag("--refill", request.refill, "the cluster is right: fetch what is missing or older here")
-      .excludes("--accept-deletions");
+      .flag("--restored", request.refill,
+            "the folder was restored from a backup or is on a new disk: fetch missing and newer "
+            "files from the other servers")
+      .excludes(accept);
+  resume.flag("--refill", request.refill, "the old name of --restored").excludes(accept).hidden();
   resume.runs(
       [&request](const Context& context) { return ask_and_tell(context, request, render_folder); });
 }
 
 std::string render_refilled(const RefillReply& r) {
   std::string out =
-      fmt::format("refilled: {} equal, {} fetched again, {} with their attributes reset\n",
+      fmt::format("refilled: {} unchanged, {} fetched again, {} with their attributes reset\n",
                   counted(r.files, "file"), counted(r.missing, "path"),
                   counted(r.reset, "directory", "directories"));
   if (r.set_aside == 0) return out;
-  out += fmt::format("moved to {}, for you to check and delete:\n", printable(r.directory));
+  out += fmt::format("These files differed and were moved to {}. Check them, then delete them:\n",
+                     printable(r.directory));
   for (const std::string& path : r.paths) out += "  " + printable(path) + '\n';
   if (r.set_aside > r.paths.size())
     out += fmt::format("  and {} more\n", human_count(r.set_aside - r.paths.size()));
@@ -124,15 +133,17 @@ void declare_folder_refill(Command refill) {
 
 void declare_folder_remove(Command remove) {
   auto& request = remove.values<FolderRemoveRequest>();
-  remove.option("NAME", request.name, "as listed").required();
+  remove.option("NAME", request.name, "the folder's name, as shown by `syncline folder list`")
+      .required();
   remove.runs(
       [&request](const Context& context) { return ask_and_tell(context, request, render_folder); });
 }
 
 void declare_folder_revert(Command revert) {
   auto& request = revert.values<RevertRequest>();
-  revert.option("PATH", request.path, "only this path and all below it");
-  revert.option("--folder", request.folder, "the folder of this name");
+  revert.option("PATH", request.path,
+                "revert only this file or directory (default: the whole folder)");
+  revert.option("--folder", request.folder, "the folder that PATH is in");
   revert.runs([&request](const Context& context) {
     if (const Status read = TypedPaths(context, request.folder).resolve(request.path); !read)
       return failed(read.error());
@@ -144,20 +155,23 @@ void declare_folder_revert(Command revert) {
 
 void add_folder_command(Command above) {
   Command folder = above.add_group(
-      "folder", "sync several folders: list, add, pause, resume, refill, remove, revert");
+      "folder", "manage synced folders: list, add, pause, resume, refill, remove, revert");
   const auto add = [&](const char* name, const char* help) {
     return folder.add(name, help).with_json();
   };
-  add("list", "list the cluster's folders, and the paths that a one-way mode holds back")
+  add("list",
+      "list the cluster's folders, their history, and any changes that a one-way mode holds back")
       .runs(list_folders);
-  declare_folder_add(
-      add("add", "sync another folder; the same name on other servers means the same folder"));
+  declare_folder_add(add(
+      "add",
+      "start syncing another folder; folders with the same name on other servers are its copies"));
   declare_folder_pause(
-      add("pause", "stop syncing a folder until it is resumed, also across restarts"));
-  declare_folder_resume(add("resume", "continue with a paused or stopped folder"));
+      add("pause", "pause syncing a folder until you resume it, even across restarts"));
+  declare_folder_resume(add("resume", "resume syncing a paused or stopped folder"));
   declare_folder_refill(
-      add("refill", "after a break-in: make this server's copy equal to the other servers'"));
-  declare_folder_remove(add("remove", "stop syncing a folder on this server; its files stay"));
+      add("refill", "after a break-in, replace this server's copy with the other servers' files"));
+  declare_folder_remove(
+      add("remove", "stop syncing a folder on this server, and leave its files in place"));
   declare_folder_revert(add("revert", "undo local changes in a receive-only folder"));
 }
 

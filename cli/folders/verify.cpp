@@ -9,13 +9,13 @@ namespace syncline {
 namespace {
 
 std::string render_verified(const VerifyReply& v) {
-  std::string out = fmt::format("read {} file{} ({}) and {} kept version{}\n", human_count(v.files),
-                                v.files == 1 ? "" : "s", human_size(v.bytes), human_count(v.kept),
-                                v.kept == 1 ? "" : "s");
+  std::string out = fmt::format("checked {} file{} ({}) and {} conflict version{}\n",
+                                human_count(v.files), v.files == 1 ? "" : "s", human_size(v.bytes),
+                                human_count(v.kept), v.kept == 1 ? "" : "s");
   if (v.changed > 0)
     out += fmt::format("skipped because they are being changed: {}\n", human_count(v.changed));
   if (v.pending > 0)
-    out += fmt::format("on their way to this server: {}\n", human_count(v.pending));
+    out += fmt::format("not yet replicated to this server: {}\n", human_count(v.pending));
   for (const std::string& path : v.damaged) out += fmt::format("damaged: {}\n", printable(path));
   for (const std::string& path : v.unreadable)
     out += fmt::format("cannot be read: {}\n", printable(path));
@@ -24,21 +24,21 @@ std::string render_verified(const VerifyReply& v) {
         fmt::format("repaired: {} of {}\n", human_count(v.repaired), human_count(v.damaged_count));
   return out + name_line("servers with the same versions", v.agree) +
          name_line("servers that differ at this moment", v.differ) +
-         name_line("not linked", v.absent);
+         name_line("not connected", v.absent);
 }
 
 int judge_comparison(const VerifyReply& reply) {
   if (reply.diverged.empty() && reply.absent.empty()) return kDone;
   if (reply.diverged.empty()) {
     fmt::print(stderr,
-               "syncline: this server's files are sound, but {} could not be compared; see: "
+               "syncline: this server's files are intact, but {} could not be compared; see: "
                "syncline status\n",
                printable(reply.absent.front()));
     return kFailed;
   }
   fmt::print(stderr,
-             "syncline: {} has other files, although no change is on its way; see \"Servers "
-             "differ for good\" in the manual's bad-days.md\n",
+             "syncline: {} has different files, although no change is waiting to be replicated; "
+             "see \"Servers differ for good\" in the manual's bad-days.md\n",
              printable(reply.diverged.front()));
   return kFailed;
 }
@@ -55,8 +55,8 @@ int run_verify(const Context& context, VerifyRequest request) {
     if (left == 0) return judge_comparison(*reply);
     fmt::print(stderr, "syncline: {} file{} damaged or unreadable{}\n", left,
                left == 1 ? " is" : "s are",
-               request.repair ? "; `syncline status` says what keeps them from being repaired"
-                              : "; repair with: syncline verify --repair");
+               request.repair ? "; `syncline status` shows why they cannot be repaired"
+                              : "; to repair them, run: syncline verify --repair");
     return kFailed;
   }
 }
@@ -65,9 +65,14 @@ int run_verify(const Context& context, VerifyRequest request) {
 
 void add_verify_command(Command above) {
   Command command =
-      above.add("verify", "hash everything again, compare with the cluster").with_json();
+      above
+          .add("verify",
+               "check every file against its checksum, and compare with the other servers")
+          .with_json();
   auto& request = command.values<VerifyRequest>();
-  command.flag("--repair", request.repair, "fetch what is damaged from another server");
+  command.flag("--repair", request.repair,
+               "replace damaged files with a good copy from another server");
+  command.option("--folder", request.folder, "read only the files of this folder");
   command.runs([&request](const Context& context) { return run_verify(context, request); });
 }
 

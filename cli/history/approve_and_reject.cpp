@@ -8,7 +8,8 @@ static std::string render_approval(const OrderReply& reply) {
   std::string out = order_line(reply);
   for (const std::string& name : reply.archives)
     out += printable("the archive " + name) +
-           " still keeps these versions; if it lacks room, it raises an alarm of its own\n";
+           " still keeps these versions; if it runs out of disk space, it raises an alarm of its "
+           "own\n";
   return out;
 }
 
@@ -28,10 +29,11 @@ void add_reject_command(Command above) {
   RewindRequest& request = options.request;
   request.action = RewindRequest::Action::reject;
   command.option("--folder", request.folder, kFolderHelp);
-  command.flag("--remove-new", request.remove_new, "also remove that server's new files");
+  command.flag("--remove-new", request.remove_new,
+               "also remove the files that this server has added");
   command.option("--server", request.server, "the server that made the change");
   command.flag("--dry-run", request.dry_run, kDryRunHelp);
-  command.flag("--yes", options.yes, "do not ask");
+  command.flag("--yes", options.yes, "do not ask for confirmation");
   command.runs(
       [&options](const Context& context) { return exit_status(run_rewind(context, options)); });
 }

@@ -28,7 +28,8 @@ std::string render_history(const HistoryReply& history) {
                v.restorable ? fmt::format("{}", fmt::join(v.kept_on, " ")) : "no server"});
   std::string out =
       history.versions.empty() ? "no version of " + printable(history.path) + '\n' : table.text();
-  if (history.more) out += "and older ones: syncline restore PATH --at TIME\n";
+  if (history.more)
+    out += "older versions are not listed; to restore one, run: syncline restore PATH --at TIME\n";
   out += history.since.ms == 0 ? "no server keeps a history\n"
                                : "the history reaches back to " + iso8601(history.since) + '\n';
   return out + without_answer(history.absent);
@@ -36,24 +37,24 @@ std::string render_history(const HistoryReply& history) {
 
 int run_purge(const Context& context, const PurgeRequest& request, bool yes) {
   if (!yes) {
-    const Status confirmed = confirm(
-        fmt::format("Erase the past of {} on all servers, for good?", printable(request.path)));
+    const Status confirmed = confirm(fmt::format(
+        "Permanently erase the history of {} on all servers?", printable(request.path)));
     if (!confirmed) return failed(confirmed.error());
   }
   const auto reply = ask(context.home, request);
   if (!reply) return failed(reply.error());
   const int told = tell(context, *reply, order_line(*reply));
   if (reply->absent.empty()) return told;
-  return failed(
-      {Error::Code::refused, fmt::format("not erased yet on {}; start or evict what is down",
-                                         fmt::join(reply->absent, ", "))});
+  return failed({Error::Code::refused,
+                 fmt::format("not erased yet on {}; start the servers that are down, or evict them",
+                             fmt::join(reply->absent, ", "))});
 }
 
 }  // namespace
 
 void add_history_command(Command above) {
   Command command =
-      above.add("history", "list the versions of a path that any server still has").with_json();
+      above.add("history", "list the old versions of a file, from all servers").with_json();
   auto& request = command.values<HistoryRequest>();
   command.option("--folder", request.folder, kFolderHelp);
   command.option("PATH", request.path, kPathHelp);
@@ -64,12 +65,13 @@ void add_history_command(Command above) {
     return ask_and_tell(context, request, render_history);
   });
 
-  Command purge = command.add("purge", "erase the past of a path and all below it, on every server")
-                      .with_json();
+  Command purge =
+      command.add("purge", "permanently erase the history of a file or directory on all servers")
+          .with_json();
   auto& yes = purge.values<bool>();
   purge.option("--folder", request.folder, kFolderHelp);
   purge.option("PATH", request.path, kPathHelp).required();
-  purge.flag("--yes", yes, "do not ask");
+  purge.flag("--yes", yes, "do not ask for confirmation");
   purge.runs([&request, &yes](const Context& context) {
     if (const Status read = TypedPaths(context, request.folder).resolve(request.path); !read)
       return failed(read.error());

@@ -8,7 +8,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Syncline does not answer on {{ $labels.instance }}."
-          description: "Run `systemctl status synclined` there."
+          description: "Run `systemctl status synclined` on that server."
 
       - alert: SynclineUnhealthy
         expr: syncline_healthy == 0
@@ -23,7 +23,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} takes no visitors."
+          summary: "{{ $labels.instance }} is not ready for requests."
           description: "`syncline status` says why."
 
       - alert: SynclineLinkDown
@@ -31,7 +31,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has no link to {{ $labels.peer }}."
+          summary: "{{ $labels.instance }} has no connection to {{ $labels.peer }}."
           description: "Check that server, and the UDP port between the two."
 
       - alert: SynclineOneCopy
@@ -73,7 +73,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is over a minute behind in {{ $labels.folder }}."
-          description: "`syncline status --watch` shows what is on its way."
+          description: "`syncline status --watch` shows the transfers in progress."
 
       - alert: SynclineSlowUploads
         expr: >-
@@ -90,15 +90,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has answered uploaders with 503."
-          description: "`syncline status` there names the server that causes it."
+          description: "`syncline status` on that server names the server that causes it."
 
       - alert: SynclineStaleRequests
         expr: increase(syncline_barriers_total{result="stale"}[5m]) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Requests on {{ $labels.instance }} go on without their visitors' latest files."
-          description: "`syncline status` there names the server that causes it."
+          summary: "Requests on {{ $labels.instance }} are answered with possibly stale files."
+          description: "`syncline status` on that server names the server that causes it."
 
       - alert: SynclineSlowBarriers
         expr: histogram_quantile(0.99, rate(syncline_barrier_wait_seconds_bucket[5m])) > 0.25
@@ -106,7 +106,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "One in 100 requests on {{ $labels.instance }} waits over 0.25 s for files."
-          description: "`syncline status` there names the server that causes it."
+          description: "`syncline status` on that server names the server that causes it."
 
       - alert: SynclineProblems
         expr: syncline_problems > 0
@@ -122,7 +122,7 @@ groups:
         labels: {severity: info}
         annotations:
           summary: "{{ $labels.folder }} has {{ $value }} open conflicts."
-          description: "Decide them with `syncline ui` or `syncline conflicts`."
+          description: "Resolve them with `syncline ui` or `syncline conflicts`."
 
       - alert: SynclineMassChange
         expr: max by (folder) (syncline_folder_mass_changes) > 0

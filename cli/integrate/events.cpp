@@ -66,7 +66,7 @@ int run_events(const Context& context, ShowEvents show, const std::string& since
     const auto time = parse_time(since);
     if (!time && (error != std::errc{} || end != last))
       return usage_error(
-          fmt::format("--since: {} is no cursor, and no time like {}", since, kTimeForms));
+          fmt::format("--since: {} is neither a cursor nor a time like {}", since, kTimeForms));
     show.since = time ? 0 : cursor;
     show.not_before = time.value_or(WallTime{});
   }
@@ -76,11 +76,12 @@ int run_events(const Context& context, ShowEvents show, const std::string& since
 }  // namespace
 
 void add_events_command(Command above) {
-  Command command = above.add("events", "list arrived files, conflicts and unwell servers");
+  Command command =
+      above.add("events", "list events, such as new files, conflicts and unhealthy servers");
   auto& show = command.values<ShowEvents>();
-  command.flag("--follow", show.follow, "go on with new events, until Ctrl-C");
+  command.flag("--follow", show.follow, "keep printing new events, until you press Ctrl-C");
   auto& since = command.values<std::string>();
-  command.option("--since", since, "begin after the event with this cursor, or at this time")
+  command.option("--since", since, "start after the event with this cursor, or at this time")
       .value_name("CURSOR|TIME");
   command.with_json();
   command.runs(

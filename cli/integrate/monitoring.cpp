@@ -13,12 +13,12 @@ namespace {
 std::string scrape_job(const MemberStatus& member) {
   auto http = parse_address(member.http);
   const auto link = parse_address(member.addresses.empty() ? "" : member.addresses.front());
-  if (!http || !link) return fmt::format("  # {} has not told its address yet.\n", member.name);
+  if (!http || !link) return fmt::format("  # {} has not reported its address yet.\n", member.name);
   const bool local = http->is_loopback();
   if (local && !member.self && !link->is_loopback())
     return fmt::format(
-        "  # {} answers only on its own machine. Set http = \"{}\" in its\n"
-        "  # config.toml, restart it, and print this again.\n",
+        "  # {} listens only on localhost. Set http = \"{}\" in its\n"
+        "  # config.toml, restart it, and run this command again.\n",
         member.name, Address{link->host, http->port}.text());
   if (http->is_wildcard()) http->host = link->host;
   std::string job = fmt::format(
@@ -29,7 +29,7 @@ std::string scrape_job(const MemberStatus& member) {
       member.name, http->text(), local ? "  # only for a Prometheus on this machine" : "");
   if (!local)
     job += fmt::format(
-        "    authorization:  # a copy of the file http-token in the home of {0}\n"
+        "    authorization:  # a copy of the file http-token in the state directory of {0}\n"
         "      credentials_file: syncline-{0}.token\n",
         member.name);
   return job;
@@ -50,10 +50,11 @@ int print_dashboard(const Context&) { return print(kDashboard) ? kDone : kFailed
 }  // namespace
 
 void add_monitoring_command(Command above) {
-  Command monitoring = above.add_group("monitoring", "print files for Prometheus and Grafana");
-  monitoring.add("scrape", "print the scrape jobs for prometheus.yml").runs(print_scrape_jobs);
-  monitoring.add("alerts", "print alert rules for Prometheus").runs(print_alerts);
-  monitoring.add("dashboard", "print a dashboard for Grafana").runs(print_dashboard);
+  Command monitoring =
+      above.add_group("monitoring", "generate configuration files for Prometheus and Grafana");
+  monitoring.add("scrape", "generate the scrape jobs for prometheus.yml").runs(print_scrape_jobs);
+  monitoring.add("alerts", "generate alert rules for Prometheus").runs(print_alerts);
+  monitoring.add("dashboard", "generate a dashboard for Grafana").runs(print_dashboard);
 }
 
 }  // namespace syncline

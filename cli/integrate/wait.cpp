@@ -31,9 +31,11 @@ int tell_waited(const Context& context, const WaitReply& reply, bool strict) {
                                                      fmt::join(names, ", "))});
   }
   if (!reply.never.empty())
-    return failed({Error::Code::refused,
-                   fmt::format("never there: {} cannot hold this path; see: syncline status",
-                               fmt::join(reply.never, ", "))});
+    return failed(
+        {Error::Code::refused,
+         fmt::format(
+             "this path can never be replicated, because {} cannot store it; see: syncline status",
+             fmt::join(reply.never, ", "))});
   std::string why = reply.lacking.empty()
                         ? "too few servers are in service"
                         : fmt::format("not confirmed by {}", fmt::join(reply.lacking, ", "));
@@ -66,18 +68,24 @@ std::string check_node_count(const std::string& text) {
 
 void add_wait_command(Command above) {
   Command command =
-      above.add("wait", "wait until the servers have a file, or this one has all").with_json();
+      above.add("wait", "wait until a file has been replicated, or until this server is up to date")
+          .with_json();
   auto& options = command.values<WaitOptions>();
   WaitRequest& request = options.request;
-  command.option("PATH", request.path, "a file or a directory; without it: all files");
-  command.option("--nodes", options.nodes, "how many; `all` means all that are in service")
+  command.option("PATH", request.path,
+                 "a file or directory (default: wait until this server has all files)");
+  command
+      .option("--nodes", options.nodes,
+              "how many servers must have the file; `all` means all that are in service")
       .check(check_node_count, "all|majority|N")
       .shows_default();
   command.flag("--strict", options.strict,
-               "exit 1 unless every server confirms, also one that is down");
-  command.flag("--durable", request.durable, "also wait until it is flushed to their disks");
-  command.duration("--timeout", request.timeout_ms, "5s", limits::wait_timeout_ms, "time limit");
-  command.option("--folder", request.folder, "the folder of this name");
+               "exit with status 1 unless every server confirms, including those that are down");
+  command.flag("--durable", request.durable,
+               "also wait until the servers have flushed the file to disk");
+  command.duration("--timeout", request.timeout_ms, "5s", limits::wait_timeout_ms,
+                   "how long to wait");
+  command.option("--folder", request.folder, "the folder that PATH is in");
   command.runs([&options](const Context& context) { return run_wait(context, options); });
 }
 

@@ -77,7 +77,7 @@ Command Command::add_group(const char* name, const char* help) {
 }
 
 Command Command::with_json() {
-  flag("--json", parser_->context.json, "print JSON");
+  flag("--json", parser_->context.json, "print the result as JSON");
   return *this;
 }
 

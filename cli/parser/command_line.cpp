@@ -43,7 +43,8 @@ void declare_commands(Parser& parser) {
   CLI::App& app = parser.app;
   app.require_subcommand(1);
   app.set_version_flag("--version", "syncline " SYNCLINE_VERSION);
-  app.add_option("--home", parser.context.home, "where Syncline keeps its keys and its index")
+  app.add_option("--home", parser.context.home,
+                 "the state directory, where Syncline keeps its keys and its index")
       ->envname("SYNCLINE_HOME");
   add_all_commands({parser, app});
   app.formatter_fn(help_by_group);  // last, or the commands would inherit it
@@ -57,7 +58,7 @@ void wipe_secrets(const Parser& parser, std::span<char*> arguments) {
         if (argument == secret) std::fill_n(argument, secret.size(), '*');
 }
 
-int run_parsed(Parser& parser) {
+int run_parsed(Parser& parser, int usage_status) {
   const CLI::App* command = &parser.app;
   while (!command->get_subcommands().empty()) command = command->get_subcommands().front();
   std::string& home = parser.context.home;
@@ -65,8 +66,8 @@ int run_parsed(Parser& parser) {
     home = default_home(user_is_root(), std::getenv("XDG_STATE_HOME"), std::getenv("HOME"))
                .value_or("");
   if (home.empty() && !parser.without_home.contains(command)) {
-    fmt::print(stderr, "syncline: no home directory is known: name one with --home DIR\n");
-    return kUsageError;
+    fmt::print(stderr, "syncline: cannot determine the state directory; name it with --home DIR\n");
+    return usage_status;
   }
   return parser.runs.at(command)(parser.context);
 }
@@ -76,9 +77,13 @@ int run_parsed(Parser& parser) {
 int run_command_line(int argc, char** argv) {
   const std::span<char*> arguments(argv + std::min(argc, 1), argv + argc);
   const bool completing = argc > 1 && argv[1] == std::string_view("__complete");
+  // A monitoring system would take the usual status for CRITICAL.
+  const bool is_check = std::ranges::count(arguments, std::string_view("--check")) > 0;
+  const int usage_status = is_check ? kCheckUnknown : kUsageError;
   if (!completing && std::ranges::any_of(arguments, is_empty_argument)) {
-    fmt::print(stderr, "syncline: an argument is empty: is a variable not set?\n");
-    return kUsageError;
+    fmt::print(stderr,
+               "syncline: an argument is empty; check whether a shell variable is not set\n");
+    return usage_status;
   }
   Parser parser;
   declare_commands(parser);
@@ -93,10 +98,10 @@ int run_command_line(int argc, char** argv) {
     if (error.get_exit_code() == 0) return parser.app.exit(error);
     const auto wrong = explain_wrong_command(parser.app, words);
     fmt::print(stderr, "syncline: {}\n", wrong.value_or(printable(error.what()) + "; see --help"));
-    return kUsageError;
+    return usage_status;
   }
   wipe_secrets(parser, arguments);
-  return run_parsed(parser);
+  return run_parsed(parser, usage_status);
 }
 
 }  // namespace syncline

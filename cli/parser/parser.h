@@ -10,7 +10,7 @@ namespace syncline {
 // What the commands have declared. Private to this folder.
 class Parser {
  public:
-  CLI::App app{"Keeps the upload folders of a web farm equal.", "syncline"};
+  CLI::App app{"Syncline keeps the upload folders of a web farm in sync.", "syncline"};
   Context context;
   std::map<const CLI::App*, Command::Run> runs;
   std::set<const CLI::App*> without_home;

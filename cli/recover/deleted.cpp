@@ -21,7 +21,7 @@ std::string render_deleted(const DeletedReply& deleted, bool names_folders) {
     table.row({iso8601(file.time), file.server, file.replaced ? "replaced" : "deleted",
                human_size(file.size), file.id,
                names_folders ? file.folder + '/' + file.path : file.path});
-  return table.text() + "to bring one back: syncline restore PATH --version VERSION\n";
+  return table.text() + "to restore a file, run: syncline restore PATH --version VERSION\n";
 }
 
 // Without a folder and a pattern, lists all folders.
@@ -58,7 +58,7 @@ Status show_deleted(const Context& context, const DeletedRequest& wanted) {
 
 void add_deleted_command(Command above) {
   Command command =
-      above.add("deleted", "list the files that were deleted or replaced").with_json();
+      above.add("deleted", "list the files that were deleted or overwritten").with_json();
   auto& request = command.values<DeletedRequest>();
   command.option("--folder", request.folder, kFolderHelp);
   command.option("PATTERN", request.pattern, kPatternHelp);

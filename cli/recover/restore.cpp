@@ -89,7 +89,7 @@ Status confirm_surplus(const Context& context, const std::vector<Selection>& sel
   }
   if (reasons.empty()) return {};
   tell(context, total.sum(), render_rewind(total.sum(), true) + reasons);
-  return confirm("Do this on all servers?");
+  return confirm("Apply these changes on all servers?");
 }
 
 Status restore_one(const Context& context, const RewindRequest& request, RestoreTotal& total) {
@@ -147,17 +147,21 @@ void declare_restore(Command command) {
   command.arguments("PATH", options.paths, "files, directories, or quoted patterns like '*.jpg'")
       .required();
   const Option at = command.time("--at", request.to);
-  command.option("--version", request.version, "an id from `syncline history`").excludes(at);
-  command.option("--as", request.as, "restore to this path instead");
+  command
+      .option("--version", request.version, "the ID of a version, as shown by `syncline history`")
+      .excludes(at);
+  command.option("--as", request.as,
+                 "restore to this new path, and leave the current file in place");
   command.flag("--dry-run", request.dry_run, kDryRunHelp);
-  command.flag("--yes", options.yes, "do not ask if PATH may select more than you mean");
+  command.flag("--yes", options.yes,
+               "do not ask for confirmation when PATH selects more than it names");
   command.runs([&options](const Context& context) { return run_restore(context, options); });
 }
 
 }  // namespace
 
 void add_restore_command(Command above) {
-  declare_restore(above.add("restore", "bring back deleted files, or earlier versions with --at"));
+  declare_restore(above.add("restore", "restore deleted files, or earlier versions with --at"));
   declare_restore(above.add("undelete", "the old name of `restore`").old_name());
 }
 

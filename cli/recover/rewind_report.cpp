@@ -16,12 +16,12 @@ std::string space_lines(const std::vector<RewindReply::SpaceEstimate>& estimates
     if (needed <= free) continue;
     const bool may_fit = needed - free <= replaced;
     out += fmt::format("{} on {}: it needs up to {}, and has {} free{}\n",
-                       may_fit ? "little room" : "NO ROOM", printable(server), human_size(needed),
-                       human_size(free),
-                       may_fit ? "; the rest must come from the files that are replaced" : "");
+                       may_fit ? "low disk space" : "NOT ENOUGH DISK SPACE", printable(server),
+                       human_size(needed), human_size(free),
+                       may_fit ? "; the rest must be freed by the files that are replaced" : "");
   }
   const bool needs_any = std::ranges::any_of(estimates, &RewindReply::SpaceEstimate::needed_bytes);
-  return out.empty() && needs_any ? "there is room on every server that answered\n" : out;
+  return out.empty() && needs_any ? "every server that answered has enough disk space\n" : out;
 }
 
 std::string path_lines(const std::vector<RewindReply::Line>& lines, std::uint64_t total,
@@ -39,7 +39,7 @@ std::string path_lines(const std::vector<RewindReply::Line>& lines, std::uint64_
 
 std::string without_answer(const std::vector<std::string>& absent) {
   if (absent.empty()) return "";
-  return printable(fmt::format("no answer from {}, where more versions may be",
+  return printable(fmt::format("no answer from {}, which may have more versions",
                                fmt::join(absent, ", "))) +
          '\n';
 }
@@ -55,7 +55,7 @@ std::string render_rewind(const RewindReply& r, bool lists_all) {
     out = fmt::format("the changes of {} in {} since {}:\n", printable(r.server),
                       printable(r.folder), iso8601(r.since));
   const char* done = is_complete(r) ? "done" : "INCOMPLETE";
-  out += fmt::format("{}: {} file{} back, {} changed back, {} removed",
+  out += fmt::format("{}: {} file{} restored, {} reverted, {} removed",
                      r.dry_run ? "would do" : done, human_count(r.restored),
                      r.restored == 1 ? "" : "s", human_count(r.reverted), human_count(r.removed));
   if (r.directories > 0)
@@ -67,17 +67,17 @@ std::string render_rewind(const RewindReply& r, bool lists_all) {
                        r.server.empty() ? "rewind" : "reject");
   if (r.spared > 0)
     out +=
-        fmt::format("spared, and maybe still damaged: {} (see `restore PATH --at {}`)\n{}",
+        fmt::format("skipped, and possibly still damaged: {} (see `restore PATH --at {}`)\n{}",
                     human_count(r.spared), iso8601(r.since), some_paths(r.spared_paths, r.spared));
   if (r.failed > 0)
     out += fmt::format("cannot be restored: {}\n{}", human_count(r.failed),
                        some_paths(r.failures, r.failed));
   if (r.unverified > 0)
-    out += fmt::format("cannot vouch for: {}\n{}", human_count(r.unverified),
+    out += fmt::format("cannot be verified: {}\n{}", human_count(r.unverified),
                        some_paths(r.unverified_paths, r.unverified));
   if (!r.dry_run && !r.writers.empty())
-    out += printable(fmt::format("not checked: what a program hides on {}; after a break-in, run "
-                                 "there: syncline folder refill {}",
+    out += printable(fmt::format("not checked: files that an attacker may have hidden on {}; after "
+                                 "a break-in, run there: syncline folder refill {}",
                                  fmt::join(r.writers, ", "), shell_word(r.folder))) +
            '\n';
   return out + space_lines(r.space) + without_answer(r.absent);

@@ -111,8 +111,8 @@ Status report_unverified_servers(const Context& context, RewindReply& reply) {
   for (const PeerStatus& peer : status->peers) {
     if (!followers.has_followed(peer))
       add_unverified(reply, reply.folder,
-                     fmt::format("{} has not followed: {}", peer.name,
-                                 peer.reason.empty() ? "it still lacks changes" : peer.reason));
+                     fmt::format("{} has not applied the changes: {}", peer.name,
+                                 peer.reason.empty() ? "it is still behind" : peer.reason));
     report_problems(peer.name, peer.problems, peer.problem_count, reply);
   }
   return {};

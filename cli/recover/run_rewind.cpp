@@ -66,7 +66,7 @@ Status run_rewind(const Context& context, const RewindOptions& options) {
       request.server = reply->server;
       request.to = reply->since;
     }
-    return confirm("Do this on all servers?").and_then([&] {
+    return confirm("Apply these changes on all servers?").and_then([&] {
       return run_rewind(context, {.request = request, .yes = true});
     });
   }
@@ -80,7 +80,8 @@ Status check_all_restored(const RewindReply& reply) {
                     shell_word(reply.failures.at(0).path));
   if (is_complete(reply)) return {};
   return fail(Error::Code::refused,
-              "not everything is known to be back; check what is named above, and run this again");
+              "some files may not have been restored; check the paths listed above, and run this "
+              "command again");
 }
 
 }  // namespace syncline

@@ -6,9 +6,9 @@
 
 namespace syncline {
 
-inline constexpr const char* kFolderHelp = "the folder of this name";
+inline constexpr const char* kFolderHelp = "the folder that the path is in";
 inline constexpr const char* kPatternHelp = "a path, or a pattern like '*.jpg'";
-inline constexpr const char* kDryRunHelp = "only print what would happen";
+inline constexpr const char* kDryRunHelp = "show what would happen, but change nothing";
 
 struct RewindOptions {
   RewindRequest request;

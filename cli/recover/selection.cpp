@@ -66,14 +66,15 @@ Status narrow_to_last_removal(const Context& context, Selection& selection) {
   for (; earlier != times->end() && *earlier + kRemovalPause > begin; ++earlier)
     begin = std::min(begin, *earlier);
   if (end - begin > kLongestPlainRemoval || (!*gone && earlier != times->end()))
-    selection.surplus = "these files were deleted at different times; --at TIME takes fewer";
+    selection.surplus =
+        "these files were deleted at different times; to restore fewer of them, add --at TIME";
   if (!*gone) return {};
   selection.request.to = {static_cast<std::uint64_t>((begin - kRemovalPause).count())};
   if (earlier != times->end())
-    selection.omitted =
-        fmt::format("left out: {} that had gone before the directory; see: syncline deleted {}\n",
-                    counted(static_cast<std::uint64_t>(times->end() - earlier), "file"),
-                    shell_word(selection.request.path));
+    selection.omitted = fmt::format(
+        "not restored: {} deleted earlier than the directory; see: syncline deleted {}\n",
+        counted(static_cast<std::uint64_t>(times->end() - earlier), "file"),
+        shell_word(selection.request.path));
   return try_selection(context, selection);
 }
 
@@ -85,14 +86,15 @@ Result<Selection> select_for_restore(const Context& context, const RewindRequest
     return tl::unexpected(tried.error());
   const RewindReply& trial = selection.trial;
   if (trial.kept > 0 && trial.restored + trial.reverted + trial.directories + trial.failed == 0)
-    return fail(Error::Code::not_found,
-                request.path +
-                    ": nothing to bring back, and it has files that are newer than that "
-                    "time; see: syncline deleted");
+    return fail(Error::Code::not_found, request.path +
+                                            ": there is nothing to restore, and it contains files "
+                                            "that are newer than that time; see: syncline deleted");
   if (trial.path.empty() && has_wildcards(request.path)) return selection;
   const bool names_folder = request.path == trial.folder || request.path == trial.folder + '/';
   if (trial.path.empty() && !names_folder && !is_absolute_path(request.path)) {
-    selection.surplus = "outside a folder, this selects files anywhere in " + trial.folder;
+    selection.surplus =
+        "the current directory is outside the folder, so this selects files anywhere in " +
+        trial.folder;
     return selection;
   }
   const auto is_below = [&](const RewindReply::Line& line) { return line.path != trial.path; };

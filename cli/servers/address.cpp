@@ -9,18 +9,20 @@ namespace {
 std::string render_address(const AddressReply& reply) {
   const std::string text =
       reply.linked
-          ? fmt::format("{} is linked already, at {}", reply.name, reply.address)
-          : fmt::format("dialing {} at {}; see: syncline status", reply.name, reply.address);
+          ? fmt::format("{} is already connected, at {}", reply.name, reply.address)
+          : fmt::format("connecting to {} at {}; see: syncline status", reply.name, reply.address);
   return printable(text) + "\n";
 }
 
 }  // namespace
 
 void add_address_command(Command above) {
-  Command command = above.add("address", "tell this server where another one is now").with_json();
+  Command command =
+      above.add("address", "tell this server the new address of another server").with_json();
   auto& request = command.values<AddressRequest>();
-  command.option("NODE", request.node, "its name, or the start of its id").required();
-  command.option("HOST", request.address, "its address or host name, perhaps with :PORT")
+  command.option("NODE", request.node, "the other server's name, or the first digits of its ID")
+      .required();
+  command.option("HOST", request.address, "its new IP address or host name, optionally with :PORT")
       .required();
   command.runs([&request](const Context& context) {
     return ask_and_tell(context, request, render_address);

@@ -13,16 +13,17 @@ std::string render_drained(const DrainReply& drain) {
   const bool left = drain.state == NodeState::stopped;
   return name_line(left ? "left the cluster; all files are on" : "drained; all files are on",
                    drain.have) +
-         name_line("may lack something", drain.lacking) + name_line("out of service", drain.absent);
+         name_line("may be missing files", drain.lacking) +
+         name_line("out of service", drain.absent);
 }
 
 std::string why_not_drained(const DrainReply& reply) {
   std::string why = reply.lacking.empty()
-                        ? "no other server is linked"
+                        ? "no other server is connected"
                         : fmt::format("files are still missing on {}, or it is leaving too",
                                       fmt::join(reply.lacking, ", "));
   if (!reply.have.empty())
-    why = fmt::format("{} may lack what was written last", fmt::join(reply.have, ", "));
+    why = fmt::format("{} may not have the latest changes", fmt::join(reply.have, ", "));
   if (!reply.absent.empty())
     why += fmt::format("; out of service: {}", fmt::join(reply.absent, ", "));
   return why;
@@ -38,12 +39,12 @@ int tell_drained(const Context& context, const Result<DrainReply>& answer) {
   }
   if (reply.state == NodeState::stopped) {
     fmt::print(stderr,
-               "syncline: timed out: this server has left, and no other has heard of it yet; let "
-               "it run until one has\n");
+               "syncline: timed out: this server has left, but no other server has learned of it "
+               "yet; keep it running until one has\n");
     return kTimedOut;
   }
   fmt::print(stderr,
-             "syncline: timed out: {}; the server goes on draining until `syncline resume`\n",
+             "syncline: timed out: {}; the server keeps draining until you run `syncline resume`\n",
              printable(why_not_drained(reply)));
   return kTimedOut;
 }
@@ -52,11 +53,11 @@ int tell_drained(const Context& context, const Result<DrainReply>& answer) {
 
 void add_drain_command(Command above) {
   Command command =
-      above.add("drain", "take this server out of service once another one has everything")
+      above.add("drain", "take this server out of service, once another server has all its files")
           .with_json();
   auto& request = command.values<DrainRequest>();
   command.duration("--timeout", request.timeout_ms, "1m", limits::wait_timeout_ms,
-                   "time limit; the server goes on draining after it");
+                   "how long to wait; the server keeps draining afterwards");
   command.runs([&request](const Context& context) {
     return tell_drained(context, ask(context.home, request));
   });
@@ -64,11 +65,14 @@ void add_drain_command(Command above) {
 
 void add_leave_command(Command above) {
   Command command =
-      above.add("leave", "take this server out of the cluster once another one has everything")
+      above
+          .add("leave",
+               "remove this server from the cluster, once another server has all its files")
           .with_json();
   auto& request = command.values<LeaveRequest>();
-  command.duration("--timeout", request.timeout_ms, "1m", limits::wait_timeout_ms,
-                   "time limit; after it the server stays in the cluster, out of service");
+  command.duration(
+      "--timeout", request.timeout_ms, "1m", limits::wait_timeout_ms,
+      "how long to wait; after a timeout the server stays in the cluster, out of service");
   command.runs([&request](const Context& context) {
     return tell_drained(context, ask(context.home, request));
   });

@@ -14,19 +14,20 @@ int tell_evicted(const Context& context, const EvictReply& reply) {
                                    printable(reply.name)));
   if (!context.json && !reply.open_keys.empty())
     fmt::print(stderr,
-               "! It can come back with an open key. To prevent that, run `syncline key revoke ID` "
-               "for: {}\n",
+               "! It can rejoin with a key that is still valid. To prevent that, run `syncline key "
+               "revoke ID` for: {}\n",
                printable(fmt::format("{}", fmt::join(reply.open_keys, " "))));
   if (context.json) return kDone;
   if (!reply.awaited.empty())
     print(
-        "It wrote these files, and they have not arrived here. If no other server has them, they "
-        "are missing\nuntil it joins again with its folder:\n");
+        "It wrote the following files, which have not reached this server. If no other server has "
+        "them, they\n"
+        "are missing until it joins again with its folder:\n");
   for (const std::string& path : reply.awaited) print("  " + printable(path) + "\n");
   if (reply.admitted.empty()) return kDone;
   print(
-      "It may have admitted these servers. Remove any that you do not know: syncline cluster evict "
-      "ID\n");
+      "It may have admitted the following servers. Remove any that you do not recognize: syncline "
+      "cluster evict ID\n");
   for (const auto& member : reply.admitted)
     print(fmt::format("  {:.16}  {}\n", to_hex(member.id), printable(member.name)));
   return kDone;
@@ -36,9 +37,11 @@ int tell_evicted(const Context& context, const EvictReply& reply) {
 
 void add_evict_command(Command above) {
   Command command =
-      above.add("evict", "remove another server for good, even one that is down").with_json();
+      above.add("evict", "permanently remove another server from the cluster, even if it is down")
+          .with_json();
   auto& request = command.values<EvictRequest>();
-  command.option("NODE", request.node, "its name, or the start of its id").required();
+  command.option("NODE", request.node, "the other server's name, or the first digits of its ID")
+      .required();
   command.runs([&request](const Context& context) {
     const auto reply = ask(context.home, request);
     return reply ? tell_evicted(context, *reply) : failed(reply.error());

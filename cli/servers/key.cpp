@@ -3,6 +3,7 @@
 
 #include "cli/ask.h"
 #include "cli/output.h"
+#include "cli/parse_time.h"
 #include "cli/system.h"
 #include "cli/table.h"
 #include "protocol/key.h"
@@ -21,7 +22,7 @@ std::string render_keys(const KeysReply& reply) {
                {"issued by", kLeft}});
   for (const KeyStatus& key : reply.keys)
     table.row({key.id, key.kind, key.state, human_count(key.admitted),
-               key.expires.ms == 0 ? "never" : iso8601(key.expires), key.issuer});
+               key.expires.ms == 0 ? "never" : local_time(key.expires), key.issuer});
   return table.text();
 }
 
@@ -30,12 +31,14 @@ int tell_key(const Context& context, const KeyReply& reply) {
   // The mode is left alone: a container's user may need to read the file.
   if (writes_to_public_file())
     fmt::print(stderr,
-               "! Other users may read this key file, and join with it. Run: chmod o= FILE\n");
+               "! Other users can read this key file, and could join the cluster with it. Run: "
+               "chmod o= FILE\n");
   return print((context.json ? json_text(reply) : printable(reply.key)) + "\n") ? kDone : kFailed;
 }
 
 int make_key(const Context& context, const std::string& folder) {
-  if (sodium_init() < 0) return failed({Error::Code::io, "the system gives no random numbers"});
+  if (sodium_init() < 0)
+    return failed({Error::Code::io, "the system's random number generator is not available"});
   const Token key = new_cluster_key(folder);
   return tell_key(context, KeyReply{key_name(key_of(key).admitter), token_text(key)});
 }
@@ -52,11 +55,11 @@ std::string check_folder_name(const std::string& name) {
 }  // namespace
 
 void add_key_command(Command above) {
-  Command key =
-      above.add_group("key", "keys with which servers join alone: new, issue, list, revoke");
+  Command key = above.add_group(
+      "key", "manage the keys that let servers join automatically: new, issue, list, revoke");
 
   Command make = key.add(
-      "new", "print the key of a new cluster, for SYNCLINE_KEY_FILE; works without the service");
+      "new", "generate the key of a new cluster, for SYNCLINE_KEY_FILE; works without the service");
   make.with_json().without_home();
   auto& folder = make.values<std::string>();
   folder = "uploads";
@@ -65,7 +68,7 @@ void add_key_command(Command above) {
       .shows_default();
   make.runs([&folder](const Context& context) { return make_key(context, folder); });
 
-  key.add("issue", "print a further key of this cluster").with_json().runs(issue_key);
+  key.add("issue", "generate an additional key for this cluster").with_json().runs(issue_key);
 
   Command list = key.add("list", "list the keys and the open invitations").with_json();
   list.runs(
@@ -73,10 +76,11 @@ void add_key_command(Command above) {
 
   Command revoke =
       key.add("revoke",
-              "let a key or an invitation admit nobody any more; the servers that it admitted stay")
+              "revoke a key or an invitation; servers that have already joined with it stay")
           .with_json();
   auto& request = revoke.values<KeyRevokeRequest>();
-  revoke.option("ID", request.id, "as listed; a unique prefix is enough").required();
+  revoke.option("ID", request.id, "the ID from `syncline key list`, or its first digits")
+      .required();
   revoke.runs(
       [&request](const Context& context) { return ask_and_tell(context, request, render_keys); });
 }

@@ -28,7 +28,7 @@ std::string render_members(const MembersReply& reply) {
 }
 
 void add_members_command(Command above) {
-  Command command = above.add("members", "list the servers").with_json();
+  Command command = above.add("members", "list the servers of the cluster").with_json();
   command.runs([](const Context& context) {
     return ask_and_tell(context, MembersRequest{}, render_members);
   });

@@ -30,20 +30,23 @@ int put_into_service(const Context& context) {
 
 void add_ready_command(Command above) {
   Command command =
-      above.add("ready", "exit 0 if this server should get visitors, else 1").with_json();
+      above
+          .add("ready",
+               "exit with status 0 if this server is ready for requests, and with 1 otherwise")
+          .with_json();
   command.runs(check_ready);
 }
 
 void add_resume_command(Command above) {
   Command command =
-      above.add("resume", "put this server back into service after drain").with_json();
+      above.add("resume", "put this server back into service after `drain`").with_json();
   command.runs(put_into_service<ResumeRequest>);
 }
 
 void add_bootstrap_command(Command above) {
   const auto run = put_into_service<BootstrapRequest>;
   const char* help =
-      "start the cluster with this server's files, if no other server is fully synced";
+      "start the cluster from this server's files, if no other server is fully synced";
   above.add("bootstrap", help).with_json().runs(run);
   above.add("begin", help).with_json().old_name().runs(run);
 }

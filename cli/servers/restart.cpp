@@ -12,7 +12,7 @@ namespace {
 int restart_node(const std::string& home) {
   if (!service_manages(home))
     return failed({Error::Code::refused,
-                   "no service looks after " + home + "; stop Syncline and run it again"});
+                   "no system service manages " + home + "; stop Syncline and run it again"});
   const auto needs = run_process({synclined_program(), "needs", "--home=" + home});
   if (!needs) return failed(needs.error());
   if (needs->status != 0) return needs->status;  // synclined has said why
@@ -26,7 +26,8 @@ int restart_node(const std::string& home) {
 }  // namespace
 
 void add_restart_command(Command above) {
-  Command command = above.add("restart", "restart the service after a change of config.toml");
+  Command command =
+      above.add("restart", "restart the service, for example after you have changed config.toml");
   command.runs([](const Context& context) { return restart_node(context.home); });
 }
 

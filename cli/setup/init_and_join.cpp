@@ -32,44 +32,51 @@ void print_manual_start(const SetupReport& node) {
       node.home == default_home(user_is_root(), std::getenv("XDG_STATE_HOME"), std::getenv("HOME"));
   const std::string option = usual ? "" : " --home " + shell_word(printable(node.home));
   fmt::print("{} as {}, with the folder {}.\n",
-             node.inviter.empty() ? "Founded a cluster" : "Joined " + node.inviter, node.node,
+             node.inviter.empty() ? "Created a cluster" : "Joined " + node.inviter, node.node,
              printable(node.folder));
-  fmt::print("No service looks after {}. Start Syncline, and keep it running:\n  syncline run{}\n",
-             printable(node.home), option);
+  fmt::print(
+      "No system service manages {}. Start Syncline yourself, and keep it running:\n"
+      "  syncline run{}\n",
+      printable(node.home), option);
   if (node.inviter.empty())
-    fmt::print("Then, for each further server:\n  syncline invite{}\n", option);
+    fmt::print("Then create an invitation for each additional server:\n  syncline invite{}\n",
+               option);
 }
 
 Status print_founded(const SetupReport& node, const StatusReply& status) {
   const std::string folder = printable(node.folder), files = human_count(status.totals.files);
   if (!status.ready)
-    fmt::print("Syncline runs. It is reading {}. Files so far: {}.\n", folder, files);
+    fmt::print("Syncline is running and scanning {}. Files found so far: {}.\n", folder, files);
   else if (status.totals.files == 1)
-    fmt::print("Syncline runs. 1 file in {} is ready to be shared.\n", folder);
+    fmt::print("Syncline is running. 1 file in {} is ready to be replicated.\n", folder);
   else
-    fmt::print("Syncline runs. {} files in {} are ready to be shared.\n", files, folder);
+    fmt::print("Syncline is running. {} files in {} are ready to be replicated.\n", files, folder);
   warn_of_rsync_jobs(node.folder);
   const auto invite = ask(node.home, InviteRequest{.uses = kFirstTokenUses});
   if (!invite) return tl::unexpected(invite.error());
-  fmt::print("On each further server, within the hour:\n  {}\n",
+  fmt::print("To add the other servers, run this on each of them within one hour:\n  {}\n",
              join_command(invite->token, node.folder));
   return {};
 }
 
 void print_joined(const SetupReport& node, const StatusReply& status) {
   const std::uint64_t files = status.totals.files;
-  fmt::print("Joined {}. {} of {} files are here.\n", node.inviter,
+  fmt::print("Joined {}. {} of {} files are on this server.\n", node.inviter,
              human_count(files - std::min(files, status.totals.pending)), human_count(files));
   if (!status.ready)
-    fmt::print("Not ready yet: {}. Follow it with: syncline status --watch\n",
-               printable(status.reason));
+    fmt::print(
+        "This server is not ready yet: {}. To follow its progress, run: syncline status --watch\n",
+        printable(status.reason));
   for (const PeerStatus& peer : status.peers)
     if (!peer.linked)
-      fmt::print("! No link to {}. Does it run, and is UDP open to {}?\n", printable(peer.name),
-                 printable(peer.address));
+      fmt::print(
+          "! No connection to {}. Check that it is running, and that UDP traffic can reach {}.\n",
+          printable(peer.name), printable(peer.address));
   for (const std::string& name : status.elsewhere)
-    fmt::print("The cluster has another folder. To get it: syncline folder add PATH --name {}\n",
-               shell_word(printable(name)));
+    fmt::print(
+        "The cluster has another folder. To sync it here, run: syncline folder add PATH --name "
+        "{}\n",
+        shell_word(printable(name)));
 }
 
 Status start_new_node(const SetupReport& node, bool quiet) {
@@ -128,7 +135,7 @@ int set_up_node(const Context& context, const SetupOptions& setup) {
   if (context.json) fmt::print("{}", made->output);
   if (!node->changed) {
     if (!context.json)
-      fmt::print("Nothing to do: {} is set up already, with the folder {}. See: syncline status\n",
+      fmt::print("Nothing to do: {} is already set up, with the folder {}. See: syncline status\n",
                  node->node, printable(node->folder));
     return kDone;
   }
@@ -150,12 +157,16 @@ void declare_setup(Command command, SetupOptions& setup) {
   command.option("FOLDER", setup.folder, "the folder to sync").required();
   command.option("--name", setup.name, "this server's name (default: the host name)")
       .check(check_node_name, "NODE");
-  command.option("--listen", setup.listen, "UDP, for the links (default: [::]:7440, IPv4 and IPv6)")
+  command
+      .option("--listen", setup.listen,
+              "UDP address for the other servers (default: [::]:7440, IPv4 and IPv6)")
       .check(check_host_port, "HOST:PORT");
   command
-      .option("--http", setup.http, "TCP, for health checks and metrics (default: 127.0.0.1:7441)")
+      .option("--http", setup.http,
+              "TCP address for the web page, the API and metrics (default: 127.0.0.1:7441)")
       .check(check_host_port, "HOST:PORT");
-  command.flag("--archive", setup.archive, "keep a history that no other server can cut");
+  command.flag("--archive", setup.archive,
+               "make this server an archive, whose old versions no other server can delete");
   command.with_json();
   command.runs([&setup](const Context& context) { return set_up_node(context, setup); });
 }
@@ -163,20 +174,20 @@ void declare_setup(Command command, SetupOptions& setup) {
 }  // namespace
 
 void add_init_command(Command above) {
-  Command init = above.add("init", "create a cluster with this folder, and start the service");
+  Command init = above.add("init", "create a new cluster from a folder, and start the service");
   declare_setup(init, init.values<SetupOptions>());
 }
 
 void add_join_command(Command above) {
-  Command join = above.add("join", "join a cluster with this folder, and start the service");
+  Command join = above.add("join", "add this server to an existing cluster, and start the service");
   auto& setup = join.values<SetupOptions>();
   setup.joins = true;
   join.option("TOKEN", setup.token,
-              "-: read the token of `invite` from standard input; or the token itself")
+              "- to read the token of `invite` from standard input, or the token itself")
       .required()
       .secret();
   declare_setup(join, setup);
-  join.flag("--dry-run", setup.dry_run, "only show what would happen to the files");
+  join.flag("--dry-run", setup.dry_run, "show what would happen to the files, but change nothing");
 }
 
 }  // namespace syncline

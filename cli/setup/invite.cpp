@@ -19,8 +19,11 @@ int run_invite(const Context& context, const InviteRequest& request) {
   const auto status = ask(context.home, StatusRequest{});
   const std::string folder =
       status && !status->folders.empty() ? status->folders.front().path : "FOLDER";
-  print(fmt::format("On the new server, run this line. It is a secret.\n  {}\n",
-                    join_command(reply->token, folder)));
+  print(
+      fmt::format("Run this command on the new server. Keep it secret, because it admits a server "
+                  "to the cluster.\n"
+                  "  {}\n",
+                  join_command(reply->token, folder)));
   return kDone;
 }
 
@@ -28,9 +31,9 @@ int run_invite(const Context& context, const InviteRequest& request) {
 
 void add_invite_command(Command above) {
   Command command =
-      above.add("invite", "print the command with which another server joins").with_json();
+      above.add("invite", "generate the command that lets another server join").with_json();
   auto& request = command.values<InviteRequest>();
-  command.option("--uses", request.uses, "how many servers may use it")
+  command.option("--uses", request.uses, "how many servers may join with the token")
       .between(1, limits::invite_uses);
   command.duration("--ttl", request.ttl_ms, "1h", limits::invite_ttl_ms,
                    "how long the token is valid");

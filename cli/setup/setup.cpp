@@ -39,9 +39,11 @@ void warn_of_rsync_jobs(const std::string& folder) {
   const auto jobs = find_rsync_jobs(folder);
   for (const std::string& job : jobs) fmt::print(stderr, "! {}\n", printable(job));
   if (!jobs.empty())
-    fmt::print(stderr,
-               "  Comment that out, or stop it, on every server before they join: it can delete\n"
-               "  new uploads everywhere. To keep it for now, see from-rsync.md in the manual.\n");
+    fmt::print(
+        stderr,
+        "  Disable that job on every server before they join, because it can delete new uploads\n"
+        "  on all servers. To keep it running for now, follow the migration steps in the "
+        "manual.\n");
 }
 
 Result<StatusReply> await_first_sync(const std::string& home) {
@@ -49,8 +51,8 @@ Result<StatusReply> await_first_sync(const std::string& home) {
   for (;;) {
     auto status = ask(home, StatusRequest{});
     if (status && status->state == NodeState::stopped)
-      return fail(Error::Code::refused,
-                  "Syncline runs, but does not sync: " + status->reason + "; see: syncline doctor");
+      return fail(Error::Code::refused, "Syncline is running, but not syncing: " + status->reason +
+                                            "; see: syncline doctor");
     if (!status || status->ready || std::chrono::steady_clock::now() > until) return status;
     std::this_thread::sleep_for(std::chrono::milliseconds(50));
   }
@@ -58,17 +60,17 @@ Result<StatusReply> await_first_sync(const std::string& home) {
 
 std::string render_preview(const PreviewReply& preview) {
   const std::string lines =
-      preview_lines(preview.equal, "would stay: equal here and in the cluster", 0) +
-      preview_lines(preview.incoming, "would come from the cluster") +
-      preview_lines(preview.added, "would go to all servers: only here") +
+      preview_lines(preview.equal, "would stay: identical here and in the cluster", 0) +
+      preview_lines(preview.incoming, "would be copied from the cluster") +
+      preview_lines(preview.added, "would be copied to all servers: only here") +
       preview_lines(preview.newer, "would replace the cluster's version: newer here") +
       preview_lines(preview.older, "would be replaced: older here") +
       preview_lines(preview.deleted, "would be removed: deleted in the cluster") +
       preview_lines(preview.held, "would stay different, because of the folder's mode");
   const bool loses = preview.newer.files + preview.older.files + preview.deleted.files > 0;
   return (lines.empty() ? "There are no files to sync.\n" : lines) +
-         (loses ? "A version that loses is kept as a conflict, if its bytes differ.\n" : "") +
-         "This was a dry run, by sizes and times. Nothing was changed.\n";
+         (loses ? "If a replaced version has different content, it is kept as a conflict.\n" : "") +
+         "This was a dry run, which compared only sizes and times. Nothing was changed.\n";
 }
 
 }  // namespace syncline

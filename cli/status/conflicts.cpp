@@ -1,11 +1,17 @@
 #include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <filesystem>
 
 #include "cli/ask.h"
 #include "cli/commands.h"
 #include "cli/output.h"
+#include "cli/parse_time.h"
 #include "cli/status/diff.h"
 #include "cli/table.h"
 #include "cli/typed_paths.h"
+#include "protocol/control/native_path.h"
 
 namespace syncline {
 namespace {
@@ -16,12 +22,12 @@ std::string size_of(const ConflictSide& side) {
 
 std::string describe(const char* head, const ConflictSide& side, const std::string& file) {
   std::string out = fmt::format("{}\n  written   {} on {}\n  kind      {}\n", head,
-                                iso8601(side.time), printable(side.node), kind_name(side.kind));
+                                local_time(side.time), printable(side.node), kind_name(side.kind));
   if (side.kind == Kind::symlink) out += fmt::format("  target    {}\n", printable(side.target));
   if (side.kind == Kind::file) {
     out += fmt::format(
         "  size      {} ({} bytes)\n  mode      {:04o}\n  modified  {}\n  hash      {}\n",
-        human_size(side.size), human_count(side.size), side.mode, iso8601(side.mtime),
+        human_size(side.size), human_count(side.size), side.mode, local_time(side.mtime),
         to_hex(side.hash));
     out += fmt::format("  bytes     {}\n", file.empty() ? "not on this server" : printable(file));
   }
@@ -39,8 +45,8 @@ std::string render_conflicts(const ConflictsReply& reply) {
                {"size", kRight},
                {"written", kLeft}});
   for (const ConflictEntry& c : reply.conflicts)
-    table.row({c.id, c.path, c.loser.node, size_of(c.loser), iso8601(c.loser.time), c.winner.node,
-               size_of(c.winner), iso8601(c.winner.time)});
+    table.row({c.id, c.path, c.loser.node, size_of(c.loser), local_time(c.loser.time),
+               c.winner.node, size_of(c.winner), local_time(c.winner.time)});
   std::string out = table.text();
   if (reply.total > reply.conflicts.size())
     out += fmt::format("and {} more\n", human_count(reply.total - reply.conflicts.size()));
@@ -50,13 +56,56 @@ std::string render_conflicts(const ConflictsReply& reply) {
 std::string render_conflict(const ConflictShowReply& reply) {
   const ConflictEntry& c = reply.conflict;
   return fmt::format("conflict {}\n  path      {}\n  folder    {}\n  detected  {}\n",
-                     printable(c.id), printable(c.path), printable(c.folder), iso8601(c.detected)) +
+                     printable(c.id), printable(c.path), printable(c.folder),
+                     local_time(c.detected)) +
          describe("loser", c.loser, reply.loser_file) +
-         describe("winner (live)", c.winner, reply.winner_file);
+         describe("winner (current)", c.winner, reply.winner_file);
 }
 
 std::string render_restored(const RestoreReply& reply) {
   return fmt::format("restored {}\n", printable(reply.path));
+}
+
+// `path` comes from TypedPaths: it is absolute, FOLDER/PATH, or relative to the folder.
+bool is_path_of(const ConflictEntry& c, const std::string& path, const StatusReply& status) {
+  if (!is_absolute_path(path))
+    return path == c.path || path == "./" + c.path || path == c.folder + '/' + c.path;
+  const auto folder = std::ranges::find(status.folders, c.folder, &FolderStatus::name);
+  if (folder == status.folders.end() || !path.ends_with('/' + c.path)) return false;
+  std::error_code error;
+  return std::filesystem::equivalent(path.substr(0, path.size() - c.path.size()), folder->path,
+                                     error);
+}
+
+// Returns the ID of the open conflict that `typed` names: by its whole ID, else by its path, else
+// by the start of its ID. Looks only in `folder`, unless that is empty.
+Result<std::string> find_conflict(const Context& context, const std::string& folder,
+                                  const std::string& typed) {
+  const auto open = ask(context.home, ConflictsRequest{folder});
+  if (!open && open.error().code == Error::Code::full) return typed;  // too many to list
+  if (!open) return tl::unexpected(open.error());
+  if (std::ranges::count(open->conflicts, typed, &ConflictEntry::id) > 0) return typed;
+  const auto status = ask(context.home, StatusRequest{});
+  if (!status) return tl::unexpected(status.error());
+  std::string path = with_slashes(typed);
+  if (const Status read = TypedPaths(context, folder).resolve(path); !read)
+    return tl::unexpected(read.error());
+  std::vector<std::string> by_path, by_prefix;
+  for (const ConflictEntry& c : open->conflicts) {
+    if (is_path_of(c, path, *status)) by_path.push_back(c.id);
+    if (c.id.starts_with(typed)) by_prefix.push_back(c.id);
+  }
+  const std::vector<std::string>& found = by_path.empty() ? by_prefix : by_path;
+  if (found.size() == 1) return found.front();
+  if (found.size() > 1)
+    return fail(Error::Code::invalid,
+                fmt::format("{} matches {} open conflicts; choose one by its ID: {}", typed,
+                            found.size(), fmt::join(found, ", ")));
+  // The list has a limit, but the node finds any conflict by its ID.
+  if (open->total > open->conflicts.size()) return typed;
+  return fail(
+      Error::Code::not_found,
+      fmt::format("no open conflict has the path or ID {}; see: syncline conflicts", typed));
 }
 
 int show_diff(const Context& context, const std::string& id) {
@@ -72,39 +121,47 @@ int show_diff(const Context& context, const std::string& id) {
 
 void add_conflicts_command(Command above) {
   Command conflicts =
-      above.add("conflicts", "list versions that lost to a concurrent one, and get them back")
+      above
+          .add("conflicts",
+               "list files that two servers changed at the same time, and resolve them")
           .with_json();
   auto& listing = conflicts.values<ConflictsRequest>();
-  conflicts.option("--folder", listing.folder, "list only the folder of this name");
+  conflicts.option("--folder", listing.folder, "list only the conflicts of this folder");
   const auto list = [&listing](const Context& context) {
     return ask_and_tell(context, listing, render_conflicts);
   };
   conflicts.runs(list);
   conflicts.add("list", "list the open conflicts").with_json().hidden().runs(list);
 
-  auto& one = conflicts.values<ConflictRestoreRequest>();
-  const auto with_id = [&](const char* name, const char* help) {
+  auto& typed = conflicts.values<std::string>();
+  // `run` gets the ID of the conflict that the user has named.
+  const auto add = [&](const char* name, const char* help, auto run) {
     Command command = conflicts.add(name, help).with_json();
-    command.option("ID", one.id, "as listed; a unique prefix is enough").required();
+    command.option("CONFLICT", typed, "the file's path, or the conflict's ID or its first digits")
+        .required();
+    command.option("--folder", listing.folder, "look only in this folder");
+    command.runs([&listing, &typed, run](const Context& context) {
+      const auto id = find_conflict(context, listing.folder, typed);
+      return id ? run(context, *id) : failed(id.error());
+    });
     return command;
   };
-  Command show = with_id("show", "show both versions of a conflict");
-  show.runs([&one](const Context& context) {
-    return ask_and_tell(context, ConflictShowRequest{one.id}, render_conflict);
-  });
-  Command diff = with_id("diff", "show how the loser differs from the live file");
-  diff.runs([&one](const Context& context) { return show_diff(context, one.id); });
-  Command restore = with_id("restore", "replace the live file with the loser, on all servers");
-  restore.option("--as", one.as, "restore to this path instead");
-  restore.runs([&one](const Context& context) {
-    if (const Status read = TypedPaths(context, "").resolve(one.as); !read)
-      return failed(read.error());
-    return ask_and_tell(context, one, render_restored);
-  });
-  Command drop = with_id("drop", "close the conflict; the loser expires with the history");
-  drop.runs([&one](const Context& context) {
-    return ask_and_tell(context, ConflictDropRequest{one.id}, [](Done) { return ""; });
-  });
+  add("show", "show both versions of a conflict",
+      [](const Context& context, const std::string& id) {
+        return ask_and_tell(context, ConflictShowRequest{id}, render_conflict);
+      });
+  add("diff", "show how the losing version differs from the current file", show_diff);
+  auto& as = conflicts.values<std::string>();
+  const auto restore = [&as](const Context& context, const std::string& id) {
+    if (const Status read = TypedPaths(context, "").resolve(as); !read) return failed(read.error());
+    return ask_and_tell(context, ConflictRestoreRequest{id, as}, render_restored);
+  };
+  add("restore", "replace the current file with the losing version, on all servers", restore)
+      .option("--as", as, "keep the current file, and restore to this new path instead");
+  add("drop", "keep the current file; the losing version expires with the history",
+      [](const Context& context, const std::string& id) {
+        return ask_and_tell(context, ConflictDropRequest{id}, [](Done) { return ""; });
+      });
 }
 
 }  // namespace syncline

@@ -60,18 +60,18 @@ Result<Diff> diff_conflict(const ConflictShowReply& reply) {
   if (c.winner.hash == c.loser.hash)
     return Diff{
         true, false,
-        (c.winner.mode == c.loser.mode ? "" : sides) + std::string("the bytes are the same\n")};
+        (c.winner.mode == c.loser.mode ? "" : sides) + std::string("the contents are identical\n")};
   if (std::max(c.winner.size, c.loser.size) > kTextBytes)
-    return Diff{false, false, sides + "the bytes differ\n"};
+    return Diff{false, false, sides + "the contents differ\n"};
   if (reply.winner_file.empty() || reply.loser_file.empty())
-    return fail(
-        Error::Code::not_found,
-        "the bytes are not on this server yet; try again, or on the server that wrote them");
+    return fail(Error::Code::not_found,
+                "the content has not reached this server yet; try again, or run this on the server "
+                "that wrote it");
   const auto live = read_file(reply.winner_file), loser = read_file(reply.loser_file);
   if (!live) return tl::unexpected(live.error());
   if (!loser) return tl::unexpected(loser.error());
   if (!is_text(*live) || !is_text(*loser))
-    return Diff{*live == *loser, false, sides + "the bytes differ\n"};
+    return Diff{*live == *loser, false, sides + "the contents differ\n"};
   return Diff{
       *live == *loser, true,
       safe_text(unified_diff(*live, *loser, name_of(c.winner, c.path), name_of(c.loser, c.path)))};

@@ -3,6 +3,7 @@
 #include <chrono>
 
 #include "cli/output.h"
+#include "cli/parse_time.h"
 #include "cli/table.h"
 #include "cli/typed_paths.h"
 
@@ -19,7 +20,7 @@ std::string time_ago(WallTime time) {
 std::string render_shown(const ShownVersion& version) {
   const std::string what =
       version.kind == Kind::file ? human_size(version.size) : std::string(kind_name(version.kind));
-  return fmt::format("{}, written on {} at {}", what, version.writer, iso8601(version.time));
+  return fmt::format("{}, written on {} at {}", what, version.writer, local_time(version.time));
 }
 
 std::string render_explanation(const ExplainReply& reply) {
@@ -30,7 +31,7 @@ std::string render_explanation(const ExplainReply& reply) {
     out += printable(fmt::format("{:<{}}  {}", server, width, line)) + "\n";
   };
   for (const ServerExplanation& each : reply.servers) {
-    add(each.server, each.text);
+    add(each.server, with_local_times(each.text));
     if (const std::string ago = time_ago(each.since); !ago.empty()) add("", "since: " + ago);
     if (each.version.kind != Kind::deleted) add("", "version: " + render_shown(each.version));
     if (!each.advice.empty()) add("", each.advice);
@@ -43,10 +44,11 @@ std::string render_explanation(const ExplainReply& reply) {
 
 void add_explain_command(Command above) {
   Command command =
-      above.add("explain", "say for every server why a file is there, or is not").with_json();
+      above.add("explain", "show the state of one file on every server, and why it is not synced")
+          .with_json();
   auto& request = command.values<ExplainRequest>();
   command.option("PATH", request.path, kPathHelp).required();
-  command.option("--folder", request.folder, "the folder of this name");
+  command.option("--folder", request.folder, "the folder that PATH is in");
   command.runs([&request](const Context& context) {
     if (const Status read = TypedPaths(context, request.folder).resolve(request.path); !read)
       return failed(read.error());

@@ -1,6 +1,7 @@
 #include "cli/status/status.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <chrono>
@@ -9,6 +10,8 @@
 #include "cli/ask.h"
 #include "cli/commands.h"
 #include "cli/output.h"
+#include "cli/parse_time.h"
+#include "cli/status/status_check.h"
 #include "cli/system.h"
 #include "cli/table.h"
 #include "protocol/address.h"
@@ -23,10 +26,10 @@ std::string history_line(const FolderStatus& folder, bool is_alone) {
   if (history.since.ms == 0) return fmt::format("  {}: no history\n", printable(folder.name));
   std::string out =
       fmt::format("  {}: history since {}: {} version{}, {} here", printable(folder.name),
-                  iso8601(history.since), human_count(history.versions),
+                  local_time(history.since), human_count(history.versions),
                   history.versions == 1 ? "" : "s", human_size(history.bytes));
   if (history.short_lived_since.ms > history.since.ms)
-    out += "; of short-lived files only since " + iso8601(history.short_lived_since);
+    out += "; for short-lived files only since " + local_time(history.short_lived_since);
   return out + (is_alone ? "; a single server cannot keep deleted files\n" : "\n");
 }
 
@@ -51,26 +54,43 @@ std::vector<PeerStatus> all_servers(const StatusReply& s) {
 }
 
 const char* server_note(const PeerStatus& server, const NodeId& self) {
-  if (server.archive) return server.id == self ? "archive (this one)" : "archive";
-  return server.id == self ? "(this one)" : "";
+  if (server.archive) return server.id == self ? "archive (this server)" : "archive";
+  return server.id == self ? "(this server)" : "";
 }
 
 std::string server_table(const std::vector<PeerStatus>& servers, const NodeId& self) {
-  Table table({{"server"}, {"state"}, {"lacks", kRight}, {"since"}, {"address"}, {""}});
-  std::string reasons;
+  Table table({{"server"}, {"state"}, {"backlog", kRight}, {"since"}, {"address"}, {""}});
   for (const PeerStatus& p : servers) {
     const std::string since = human_duration(p.since_seconds);
     table.row({p.name, p.state, p.lacks() ? human_count(*p.lacks()) : "?",
                since.substr(0, since.find(' ')), parse_address(p.address).value_or(Address{}).host,
                server_note(p, self)});
-    if (!p.reason.empty())
-      reasons += printable(fmt::format("! {} is {}", p.name, state_text(p.state, p.reason))) + "\n";
   }
-  return table.text() + reasons;
+  return table.text();
+}
+
+// Whether one of the problems already gives this reason for a state.
+bool is_among(const std::vector<ProblemStatus>& problems, std::string_view state,
+              std::string_view reason) {
+  return std::ranges::any_of(problems, [&](const ProblemStatus& p) {
+    return state_text(state, p.problem) == state_text(state, reason);
+  });
+}
+
+// Says why servers are not ready, unless problem_lines() does.
+std::string reason_lines(const std::vector<PeerStatus>& servers) {
+  std::string out;
+  for (const PeerStatus& p : servers) {
+    if (p.reason.empty() || is_among(p.problems, p.state, p.reason)) continue;
+    out += printable(
+               fmt::format("! {} is {}", p.name, with_local_times(state_text(p.state, p.reason)))) +
+           "\n";
+  }
+  return out;
 }
 
 std::string link_table(const StatusReply& s) {
-  Table table({{"link to"},
+  Table table({{"connection to"},
                {"version"},
                {"rtt", kRight},
                {"sent", kRight},
@@ -96,7 +116,7 @@ std::string progress_table(const std::vector<PeerStatus>& servers,
   const auto estimate = [](std::uint64_t seconds) {
     return seconds ? human_duration(seconds) : "?";
   };
-  Table table({{"on its way"}, {"of", kRight}, {"left", kRight}, {""}});
+  Table table({{"in progress"}, {"of", kRight}, {"left", kRight}, {""}});
   bool any = !transfers.empty();
   for (const PeerStatus& p : servers) {
     const auto [done, left, seconds, bytes_done, bytes_left] = p.progress;
@@ -120,29 +140,41 @@ std::string progress_table(const std::vector<PeerStatus>& servers,
   return table.text() + fmt::format("and {} more\n", transfers.size() - kMaxTransfers);
 }
 
+// A problem that several servers have in common gets one line.
 std::string problem_lines(const std::vector<PeerStatus>& servers, bool name_folders) {
-  std::string out;
+  struct Line {
+    std::string text;
+    std::vector<std::string> servers;
+  };
+  std::vector<Line> lines;
+  std::string unlisted;
   for (const PeerStatus& server : servers) {
     for (const ProblemStatus& p : server.problems) {
-      std::string line = "! on " + server.name;
-      for (const std::string& part : {name_folders ? p.folder : "", p.path, p.problem})
-        if (!part.empty()) line += ": " + part;
-      out += printable(line) + "\n";
+      std::string text;
+      for (const std::string& part :
+           {name_folders ? p.folder : "", p.path, with_local_times(p.problem)})
+        if (!part.empty()) text += ": " + part;
+      auto line = std::ranges::find(lines, text, &Line::text);
+      if (line == lines.end()) line = lines.insert(line, Line{text, {}});
+      if (std::ranges::count(line->servers, server.name) == 0) line->servers.push_back(server.name);
     }
     if (server.problem_count > server.problems.size())
-      out += fmt::format("  and {} more on {}\n",
-                         human_count(server.problem_count - server.problems.size()),
-                         printable(server.name));
+      unlisted += fmt::format("  and {} more on {}\n",
+                              human_count(server.problem_count - server.problems.size()),
+                              printable(server.name));
   }
-  return out;
+  std::string out;
+  for (const Line& line : lines)
+    out += printable(fmt::format("! on {}{}", fmt::join(line.servers, ", "), line.text)) + "\n";
+  return out + unlisted;
 }
 
 // Returns "" while no web server asks this node.
 std::string barrier_lines(const BarrierStatus& b) {
   if (b.total() == 0) return "";
   std::string out = fmt::format(
-      "requests: {} saw the latest files, {} went on without them, {} got 503; {:.1f} ms in a "
-      "barrier on average\n",
+      "Requests: {} up to date, {} possibly stale, {} refused; {:.1f} ms average wait at the "
+      "barrier\n",
       human_count(b.current), human_count(b.stale + b.off), human_count(b.refused),
       static_cast<double>(b.waited_ms) / static_cast<double>(b.total()));
   if (!b.last_failure.empty()) out += "  last failure: " + printable(b.last_failure) + "\n";
@@ -152,16 +184,80 @@ std::string barrier_lines(const BarrierStatus& b) {
   return out;
 }
 
+// Without `all_columns`, leaves out the figures that are zero while all is well.
+std::string folder_table(const StatusReply& s, bool all_columns) {
+  const auto shows = [&](std::uint64_t FolderStatus::*figure) {
+    return all_columns ||
+           std::ranges::any_of(s.folders, [&](const FolderStatus& f) { return f.*figure > 0; });
+  };
+  std::vector<Table::Column> columns;
+  std::vector<std::vector<std::string>> rows(s.folders.size());
+  const auto add = [&](const char* head, Table::Align align, const auto& cell) {
+    columns.push_back({head, align});
+    for (std::size_t i = 0; i < rows.size(); ++i) rows[i].emplace_back(cell(s.folders[i]));
+  };
+  using Row = const FolderStatus&;
+  add("folder", kLeft, [](Row f) { return f.name; });
+  add("state", kLeft, [](Row f) { return state_name(f.state); });
+  add("files", kRight, [](Row f) { return human_count(f.files); });
+  add("size", kRight, [](Row f) { return human_size(f.bytes); });
+  if (all_columns) add("directories", kRight, [](Row f) { return human_count(f.directories); });
+  if (shows(&FolderStatus::pending))
+    add("pending", kRight, [](Row f) { return human_count(f.pending); });
+  if (shows(&FolderStatus::behind_seconds))
+    add("behind", kRight,
+        [](Row f) { return f.behind_seconds == 0 ? "-" : human_duration(f.behind_seconds); });
+  if (shows(&FolderStatus::conflicts))
+    add("conflicts", kRight, [](Row f) { return human_count(f.conflicts); });
+  add("path", kLeft, [](Row f) { return f.path; });
+  for (const std::string& name : s.elsewhere) {
+    rows.push_back({name, "elsewhere"});
+    rows.back().resize(columns.size(), "-");
+  }
+  Table table(columns);
+  for (const auto& row : rows) table.row(row);
+  return table.text();
+}
+
+// Says why folders are not ok, unless one of the problems in `printed` does.
+std::string folder_reasons(const StatusReply& s, const std::vector<ProblemStatus>& printed) {
+  std::string out;
+  for (const FolderStatus& f : s.folders) {
+    const std::string_view state = state_name(f.state);
+    if (!f.reason.empty() && !is_among(printed, state, f.reason))
+      out += printable(fmt::format("  {}: {}", f.name, state_text(state, f.reason))) + "\n";
+  }
+  return out;
+}
+
+std::string folder_details(const StatusReply& s) {
+  std::string out;
+  for (const FolderStatus& f : s.folders) {
+    out += history_line(f, s.peers.empty());
+    if (f.rules > 0)
+      out += fmt::format("  {}: .synclineignore has {}\n", printable(f.name),
+                         counted(f.rules, "rule"));
+    if (!f.mode.empty() && f.mode != "send-receive")
+      out += fmt::format(
+          "  {}: {}: {} changed here and not sent, {} changed elsewhere and not applied\n",
+          printable(f.name), printable(f.mode), counted(f.unpublished, "path"),
+          human_count(f.unapplied));
+  }
+  return out;
+}
+
 struct ShowStatus {
   bool watch = false;
   bool verbose = false;
+  bool check = false;
+  std::string folder;  // name; empty: all
 };
 
 // Once --watch has shown something on a terminal, it outlasts restarts of the node.
 int show_status(const Context& context, const ShowStatus& show) {
   const bool redraws = show.watch && !context.json && writes_to_terminal();
   for (bool first = true;; first = false) {
-    const auto status = ask(context.home, StatusRequest{});
+    const auto status = ask_status(context.home, show.folder);
     if (!status && (first || !redraws)) return failed(status.error());
     std::string text = !status        ? printable(status.error().message) + "\n"
                        : context.json ? json_text(*status) + "\n"
@@ -173,69 +269,53 @@ int show_status(const Context& context, const ShowStatus& show) {
   }
 }
 
+int check_status(const Context& context, const ShowStatus& show) {
+  const CheckResult result = judge_status(ask_status(context.home, show.folder));
+  return print(result.line) ? result.exit_status : kCheckUnknown;
+}
+
 }  // namespace
 
 std::string render_folder_table(const StatusReply& s) {
-  Table table({{"folder", kLeft},
-               {"state", kLeft},
-               {"files", kRight},
-               {"size", kRight},
-               {"directories", kRight},
-               {"pending", kRight},
-               {"behind", kRight},
-               {"conflicts", kRight},
-               {"path", kLeft}});
-  for (const FolderStatus& f : s.folders)
-    table.row({f.name, std::string(state_name(f.state)), human_count(f.files), human_size(f.bytes),
-               human_count(f.directories), human_count(f.pending),
-               f.behind_seconds == 0 ? "-" : human_duration(f.behind_seconds),
-               human_count(f.conflicts), f.path});
-  for (const std::string& name : s.elsewhere)
-    table.row({name, "elsewhere", "-", "-", "-", "-", "-", "-", "-"});
-  std::string out = table.text();
-  for (const FolderStatus& f : s.folders)
-    if (!f.reason.empty())
-      out += fmt::format("  {}: {}: {}\n", printable(f.name), state_name(f.state),
-                         printable(f.reason));
-  for (const FolderStatus& f : s.folders) {
-    out += history_line(f, s.peers.empty());
-    if (f.rules > 0)
-      out += fmt::format("  {}: .synclineignore has {}\n", printable(f.name),
-                         counted(f.rules, "rule"));
-    if (!f.mode.empty() && f.mode != "send-receive")
-      out += fmt::format(
-          "  {}: {}: {} changed here and not sent, {} changed elsewhere and not applied; see: "
-          "syncline folder list\n",
-          printable(f.name), printable(f.mode), counted(f.unpublished, "path"),
-          human_count(f.unapplied));
-  }
-  return out;
+  return folder_table(s, /*all_columns=*/true) + folder_reasons(s, {}) + folder_details(s);
 }
 
 std::string render_status(const StatusReply& s, bool verbose) {
   const auto servers = all_servers(s);
-  std::string out = summary_of(s) + "\n" + server_table(servers, s.id);
+  std::string out = summary_of(s) + "\n\n" + server_table(servers, s.id);
   out += name_line("absent", s.absent);
   if (s.peers.empty() && !s.ephemeral && s.state != NodeState::stopped)
-    out += "To add a server: syncline invite\n";
+    out += "To add a server, run: syncline invite\n";
   for (const std::string& part :
-       {progress_table(servers, s.transfers), render_folder_table(s), barrier_lines(s.barriers),
-        problem_lines(servers, s.folders.size() + s.elsewhere.size() > 1),
+       {progress_table(servers, s.transfers),
+        folder_table(s, verbose) + folder_reasons(s, s.problems) +
+            (verbose ? folder_details(s) : ""),
+        barrier_lines(s.barriers),
+        reason_lines(servers) + problem_lines(servers, s.folders.size() + s.elsewhere.size() > 1),
         verbose ? link_table(s) : ""})
     if (!part.empty()) out += "\n" + part;
   if (s.totals.conflicts > 0)
-    out += fmt::format("\n{} open conflict{}: syncline conflicts\n",
+    out += fmt::format("\n{} open conflict{}; see: syncline conflicts\n",
                        human_count(s.totals.conflicts), s.totals.conflicts == 1 ? "" : "s");
   return out;
 }
 
 void add_status_command(Command above) {
   Command command =
-      above.add("status", "show all servers, what they lack, and what is wrong").with_json();
+      above.add("status", "show the state of all servers and folders, and any problems")
+          .with_json();
   auto& show = command.values<ShowStatus>();
-  command.flag("--watch", show.watch, "repeat every second, until Ctrl-C");
-  command.flag("--verbose", show.verbose, "also show versions, ports and the traffic of links");
-  command.runs([&show](const Context& context) { return show_status(context, show); });
+  command.flag("--watch", show.watch, "refresh every second, until you press Ctrl-C");
+  command.flag("--verbose", show.verbose, "also show the history, versions, ports and traffic");
+  command.option("--folder", show.folder, "show only this folder and its problems");
+  command
+      .flag("--check", show.check,
+            "print one line, and exit like a Nagios plugin: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN")
+      .excludes("--watch")
+      .excludes("--json");
+  command.runs([&show](const Context& context) {
+    return show.check ? check_status(context, show) : show_status(context, show);
+  });
 }
 
 }  // namespace syncline

@@ -7,7 +7,7 @@ namespace syncline {
 
 // Returns the text of `syncline status`.
 std::string render_status(const StatusReply& status, bool verbose);
-// Returns its part about the folders.
+// Returns the table of folders with all its columns and details, for `syncline folder list`.
 std::string render_folder_table(const StatusReply& status);
 
 }  // namespace syncline

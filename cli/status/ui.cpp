@@ -2,6 +2,7 @@
 
 #include "cli/commands.h"
 #include "cli/output.h"
+#include "cli/parse_time.h"
 #include "cli/system.h"
 #include "protocol/address.h"
 
@@ -11,21 +12,26 @@ namespace {
 // On a terminal it also says how to get to the page.
 std::string render_page_address(const UiReply& page) {
   if (!writes_to_terminal()) return printable(page.url) + "\n";
-  std::string text =
-      fmt::format("Open this address. Keep it secret; it works until {} or a restart.\n  {}\n",
-                  iso8601(page.expires), printable(page.url));
+  std::string text = fmt::format(
+      "Open this address in a browser, and keep it secret. It works until {}, or until Syncline "
+      "restarts.\n"
+      "  {}\n",
+      local_time(page.expires), printable(page.url));
   const std::size_t start = page.url.find('/') + 2;
   const auto address = parse_address(page.url.substr(start, page.url.rfind('/') - start));
   if (address && address->is_loopback())
-    text += fmt::format("From another computer, first run there:\n  ssh -N -L {}:{} THIS-SERVER\n",
-                        address->port, address->text());
+    text += fmt::format(
+        "To open it on another computer, first run this on that computer:\n"
+        "  ssh -N -L {}:{} THIS-SERVER\n",
+        address->port, address->text());
   return text;
 }
 
 }  // namespace
 
 void add_ui_command(Command above) {
-  Command command = above.add("ui", "print the address of the web page, with a token").with_json();
+  Command command =
+      above.add("ui", "print the address of the web page, with an access token").with_json();
   command.runs([](const Context& context) {
     return ask_and_tell(context, UiRequest{}, render_page_address);
   });

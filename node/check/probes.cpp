@@ -92,8 +92,8 @@ Answer probe_writers(const Bench& bench) {
   const bool idle_at_first = (*file)->open_for_writing() == false;
   const ApplicationFile writer(bench, UV_FS_O_WRONLY);
   return either(idle_at_first && (*file)->open_for_writing() == true,
-                "recognised, and not sent until they are closed",
-                "not recognised: a file is sent when it is closed or has been quiet");
+                "detected, and not sent until they are closed",
+                "not detected: a file is sent when it is closed or has stopped changing");
 }
 
 // The application asks for what is easiest to refuse: no sharing on Windows, no waiting on Linux.
@@ -117,7 +117,7 @@ Answer probe_refusals(const Bench& bench) {
   node.join();
   bench.fs.track_writes({});
   return {refused == 0 ? Grade::ok : Grade::note,
-          fmt::format("{} of {} refused while Syncline read the file", refused, opens)};
+          fmt::format("{} of {} failed while Syncline was reading the file", refused, opens)};
 }
 
 // Takes the way of a received file, out of .syncline.
@@ -126,7 +126,7 @@ Answer probe_replacing(const Bench& bench) {
   const std::string staged = fmt::format("{}/{}", kOwnDirectory, bench.file);
   (void)fs.make_directory(kOwnDirectory, 0700);
   Status done = make_file(fs, staged);
-  if (done && fs.exchange(staged, bench.file)) return {Grade::ok, "in one step"};
+  if (done && fs.exchange(staged, bench.file)) return {Grade::ok, "atomically"};
   if (done) done = fs.rename_new(bench.file, staged + "-old");
   if (done) done = fs.rename_new(staged, bench.file);
   if (!done) return broken(done.error());
@@ -164,7 +164,8 @@ Answer probe_modes(const Bench& bench) {
 Answer probe_case(const Bench& bench) {
   if (const Status made = make_file(bench.fs, "Case"); !made) return broken(made.error());
   if (bench.fs.stat("case"))
-    return {Grade::bad, "'case' is taken for 'Case': the wrong file could be deleted"};
+    return {Grade::bad,
+            "'case' and 'Case' are treated as one name, so the wrong file could be deleted"};
   return either(make_file(bench.fs, "case").has_value(), "'a' and 'A' are two files",
                 "only one of 'a' and 'A' can be on this server");
 }
@@ -180,7 +181,7 @@ Answer probe_names(const Bench& bench) {
   std::vector<const char*> refused;
   for (const auto& [label, name] : names)
     if (!make_file(bench.fs, name) || !bench.fs.stat(name)) refused.push_back(label);
-  return either(refused.empty(), "all kept",
+  return either(refused.empty(), "all supported",
                 fmt::format("not on this server: {}", fmt::join(refused, ", ")));
 }
 

@@ -182,7 +182,7 @@ Result<Daemon::End> Daemon::run() {
   addresses_.start(http_->local_address());
   for (const auto& f : folders_.all())
     if (f->runner) f->runner->start();
-  spdlog::info("server {} syncs {}; links on {}, HTTP on {}", home_.config.name,
+  spdlog::info("server {} syncs {}; UDP on {}, HTTP on {}", home_.config.name,
                folders_.all().front()->path(), address, http_->local_address());
   discovery_.start();
   process_events();  // loads members and keys, or the first handshakes would be refused
@@ -405,7 +405,8 @@ Result<Daemon::End> run_daemon(const std::string& path) {
   const auto end = Daemon(*home).run();
   if (end != Daemon::End::other_key) return end;
   spdlog::info(
-      "this server has met no other one of its cluster, so it starts anew with the new key");
+      "this server has never connected to another server of its cluster, so it starts over with "
+      "the new key");
   return discard_keyed_home(*home).map([&] { return *end; });
 }
 

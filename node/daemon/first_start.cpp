@@ -36,7 +36,8 @@ Result<bool> await_home(const std::string& path) {
     const Status made = read_key_file(config->key_file).and_then([&](const Token& key) {
       return make_keyed_home(key, options);
     });
-    if (made) spdlog::info("made the home {} from the key in {}", path, config->key_file);
+    if (made)
+      spdlog::info("created the state directory {} from the key in {}", path, config->key_file);
     if (has_home(path)) return loop.stop();
     if (!made && std::exchange(said, made.error().message) != made.error().message)
       spdlog::error("{}; trying again", said);

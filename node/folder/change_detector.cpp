@@ -92,9 +92,10 @@ void ChangeDetector::pause() {
   condition_.pause = Pause::paused;
   stop_watching();
   reopen_delay_ = kReopen;
-  take_out_of_service(fmt::format(
-      "by an administrator; to go on, run `{}`, with --refill if you have restored a backup",
-      resume_command()));
+  take_out_of_service(
+      fmt::format("by an administrator; to continue, run `{}`, and add --restored if you have "
+                  "restored a backup",
+                  resume_command()));
   close();
 }
 
@@ -463,7 +464,7 @@ void ChangeDetector::answer_flushes(bool complete) {
 
 std::string ChangeDetector::watch_problem() const {
   if (watcher_) return watcher_->health().problem;
-  return open() ? "changes are found by scans only: " + watch_error_ : "";
+  return open() ? "changes are detected only by periodic scans: " + watch_error_ : "";
 }
 
 // ---- scans
@@ -564,7 +565,7 @@ void ChangeDetector::on_files_missing(const ScanSlice& slice) {
     set_tree_mark(context_.index, options().id, TreeMark::old);
     return stop("the index is older than the folder; comparing with the other servers");
   }
-  stop(slice.reason + "; if that was on purpose: " + resume_command() + " --accept-deletions",
+  stop(slice.reason + "; if that was intended, run: " + resume_command() + " --accept-deletions",
        true);
 }
 

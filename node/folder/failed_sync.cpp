@@ -33,7 +33,7 @@ Status check_mounted_again(const Index& index, FolderId id, FileSystem& fs) {
               fmt::format("the disk has failed to store data ({}); repair the disk, then reboot, "
                           "or unmount the disk and mount it again{}",
                           in.bytes(limits::message_bytes),
-                          fs.mount_id().empty() ? " and run `syncline folder resume --refill`"
+                          fs.mount_id().empty() ? " and run `syncline folder resume --restored`"
                                                 : "; Syncline then fetches the damaged files"));
 }
 

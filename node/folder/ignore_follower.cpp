@@ -64,7 +64,7 @@ bool IgnoreFollower::accepts(Result<IgnoreRules>& found, const std::string& last
   }
   if (!found) {
     if (found.error().code != Error::Code::busy)
-      problem_ = found.error().message + "; the last rules stay until it can be read";
+      problem_ = found.error().message + "; the previous rules stay in effect until it can be read";
     return wait();
   }
   if (!last.starts_with(found->text())) return true;

@@ -13,16 +13,16 @@ constexpr std::chrono::seconds kJobHasEnded{2}, kMaxUnverifiedTime{30};
 void log_store(const FolderOptions& options, const std::string& store) {
   if (store.empty())
     spdlog::warn(
-        "{}: the store is in its .syncline, which the site's user cannot enter; see \"What "
-        "Syncline keeps\" in the manual's folders.md",
+        "{}: the history directory is inside its .syncline, which the site's user cannot enter; "
+        "see \"What Syncline keeps\" in the manual's folders.md",
         options.path);
   else
-    spdlog::info("{}: the store is {}", options.path, store);
+    spdlog::info("{}: the history directory is {}", options.path, store);
   std::error_code ignored;
   if (store != options.store_in_home && std::filesystem::exists(options.store_in_home, ignored))
     spdlog::warn(
-        "{} is on another mount than {} now, so its past versions are out of reach: stop Syncline, "
-        "and move its entries to the store",
+        "{} is now on a different mount than {}, so its old versions cannot be used; stop "
+        "Syncline, and move its contents to the history directory",
         options.store_in_home, options.path);
 }
 }  // namespace
@@ -108,7 +108,8 @@ Status MarkerKeeper::on_scans_ended() {
   set_state(State::intact);
   const Status marked = overwrite(*folder->fs);
   if (!marked) return marked;
-  spdlog::info("{}: a program removed the marker; it was written again", context_.options.path);
+  spdlog::info("{}: a program removed the marker file, so Syncline wrote it again",
+               context_.options.path);
   context_.tell(Tick{});
   if (std::exchange(needs_second_scan_, false)) scan_();
   return {};

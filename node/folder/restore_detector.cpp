@@ -47,7 +47,7 @@ void RestoreDetector::on_marker(const Marker& marker) {
     began_ms =
         std::clamp(first_step_ms_, put_ms - std::min(put_ms, kRestoreBeforeMarkerMs), put_ms);
   undo_ms_ = began_ms - std::min(began_ms, kClockSlackMs);
-  spdlog::warn("{}: an older marker has appeared, so a backup may have been restored at {}",
+  spdlog::warn("{}: an older marker file has appeared, so a backup may have been restored at {}",
                options.path, iso8601({*undo_ms_}));
   context_.tell(Tick{});  // commits the index
 }

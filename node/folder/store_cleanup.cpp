@@ -68,7 +68,7 @@ void clean_store(const FolderContext& context, Folder& folder) {
     }
   }
   if (orphaned.contents.empty()) return;
-  spdlog::info("keeping {} in the store that no open conflict needs",
+  spdlog::info("keeping {} in the history directory that no open conflict needs",
                counted(orphaned.contents.size(), "file"));
   context.tell(std::move(orphaned));
 }

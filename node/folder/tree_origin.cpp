@@ -135,7 +135,7 @@ Status settle_origin(Index& index, FileSystem& fs, const FolderOptions& options,
 std::string origin_question(const FolderOptions& options) {
   return fmt::format(
       "a backup or another copy was put into this folder; if the cluster is right, run `{0} "
-      "--refill`; if this folder is right, and all servers shall follow it, run `{0} "
+      "--restored`; if this folder is right, and should be replicated to all servers, run `{0} "
       "--accept-changes`",
       "syncline folder resume " + shell_word(options.name));
 }

@@ -37,7 +37,7 @@ Problem address(const toml::node& node, bool any_port, std::string& into) {
   const auto parsed = parse_address(*text);
   if (!parsed) return parsed.error().message;
   if (parsed->port == 0 && !any_port)
-    return "the port must not be 0: the other servers must find it";
+    return "the port must not be 0, because the other servers must be able to find it";
   into = *text;
   return std::nullopt;
 }

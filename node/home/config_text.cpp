@@ -54,8 +54,8 @@ durability = {}
 # not applied). `syncline folder list` shows what is held back.
 mode = {}
 
-# What is synced besides modes and times. Owners travel by "name" or "number", or are "off".
-# safe_links leaves out symlinks that lead out of the folder.
+# The attributes that are synced besides modes and times. owners is "name", "number" or "off".
+# safe_links skips symlinks that point outside the folder.
 owners = {}
 acls = {}
 xattrs = {}
@@ -66,7 +66,7 @@ safe_links = {}
 days = {}
 # A version that was current for this long is protected: it is kept for the whole retention.
 protect_after_seconds = {}
-# Other versions go sooner if the history takes more of the disk than this, or leaves less free.
+# Unprotected versions are deleted sooner if the history exceeds one of these three limits.
 max_disk_percent = {}
 min_free_percent = {}
 max_versions = {}
@@ -109,12 +109,12 @@ static std::string membership_text(const Config& c) {
 # the cluster's key.
 discover = [{}]
 key_file = {}
-# Whether this server's disk ends with it. It then hands all its files over at SIGTERM, and stops
-# counting when it falls silent. Any server's stop takes at most grace_s seconds.
+# Whether this server's disk is deleted when it stops. It then hands its files over at SIGTERM, and
+# no longer counts once it is unreachable. Stopping any server takes at most grace_s seconds.
 ephemeral = {}
 grace_s = {}
-# Whether this server is an archive: it fetches the past versions of the others, and no other server
-# can cut its history. An archive is never ephemeral.
+# Whether this server is an archive: it keeps the old versions of all servers, and no other server
+# can delete them. An archive is never ephemeral.
 archive = {}
 # Whether this server starts from its own folder if it finds no fully synced server.
 bootstrap = {})",
@@ -135,10 +135,10 @@ std::string config_text(const Config& c) {
 # What `syncline config set` has set for the cluster overrides them: see `syncline config list`.
 name = {}
 
-# The UDP address for links to other servers. [::] means every interface; 0.0.0.0 only their IPv4.
+# The UDP address for the other servers. [::] means all interfaces, and 0.0.0.0 only their IPv4.
 listen = {}
 
-# The addresses that other servers should dial. Set them behind NAT or in a container.
+# The addresses that other servers connect to. Set them behind NAT or in a container.
 {}
 
 {}
@@ -173,7 +173,7 @@ schedule = [{}]
 [balancer]
 # The TCP HOST:PORT for HAProxy's agent-check, open to anybody who can reach it. "" turns it off.
 agent = {}
-# A server that has lacked a change for so long leaves its visitors to the servers that keep up.
+# A server that is this far behind reports that it is not ready, as long as other servers keep up.
 seconds_behind = {}
 {})",
       toml_string(c.name), toml_string(c.listen), example, membership_text(c), toml_string(c.http),

@@ -86,8 +86,8 @@ std::string folder_owner_warning(const std::string& home, const HomeFolder& fold
   const std::string owner = shell_word(wanted.user + ":" + wanted.group);
   const bool exists = user_id(wanted.user) && group_id(wanted.group);
   return fmt::format(
-      "the site may not be able to write to {0}: on the other server it belongs to {1}{2}; run: "
-      "chown -R {3} {0} && chmod {4:o} {0}",
+      "the site may not be able to write to {0}, because on the other server it belongs to {1}{2}; "
+      "run: chown -R {3} {0} && chmod {4:o} {0}",
       shell_word(folder.settings.path), owner, exists ? "" : ", unknown here",
       exists ? owner : "USER:GROUP", wanted.mode);
 }

@@ -226,7 +226,7 @@ Result<Home> load_home(const std::string& path) {
   if (std::ranges::none_of(*list, [&](const Member& m) { return m.node == keys->node; }))
     return bad_line(
         path + "/members", 1,
-        "does not list this server; the files of this home come from different servers");
+        "does not list this server; the files in this state directory come from different servers");
   auto folders = load_folders(path, secrets->folders.front(), *settings);
   if (!folders) return tl::unexpected(folders.error());
   auto cluster_keys = load_keys(path + "/keys");
@@ -301,7 +301,8 @@ Result<std::string> resolve_home(const std::string& option) {
     home = default_home(running_as_root(), std::getenv("XDG_STATE_HOME"), std::getenv("HOME"));
   }
   if (!home)
-    return fail(Error::Code::refused, "no home directory is known: name one with --home DIR");
+    return fail(Error::Code::refused,
+                "cannot determine the state directory; name it with --home DIR");
   std::error_code error;
   auto absolute = std::filesystem::absolute(*home, error).lexically_normal();
   if (error) return fail(Error::Code::io, fmt::format("{}: {}", *home, error.message()));

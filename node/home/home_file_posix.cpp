@@ -99,9 +99,10 @@ Result<Bytes> read_private(const std::string& path, std::size_t limit) {
   if (::fstat(fd.get(), &info) != 0) return failed(path, "cannot be read", errno);
   if (!S_ISREG(info.st_mode)) return fail(Error::Code::invalid, path + ": is not a regular file");
   if ((take_from_group(fd.get(), info) & 077) != 0)
-    return fail(Error::Code::refused,
-                fmt::format("{}: others may read or write it (mode {:04o}); chmod 600 it", path,
-                            info.st_mode & 07777));
+    return fail(
+        Error::Code::refused,
+        fmt::format("{}: other users can read or write it (mode {:04o}); run chmod 600 on it", path,
+                    info.st_mode & 07777));
   Bytes content;
   std::array<char, 16 * 1024> piece;
   for (;;) {
@@ -164,10 +165,9 @@ Status make_private_directory(const std::string& path, std::vector<std::string>&
   if ((info.st_mode & 077) == 0) return {};
   // Never restrict a directory that has another use: `--home /etc` must not lock up a machine.
   if (!fs::is_empty(path, error) || error)
-    return fail(
-        Error::Code::refused,
-        path +
-            ": is not empty and others may enter it; name a new directory, or chmod 700 this one");
+    return fail(Error::Code::refused, path +
+                                          ": is not empty, and other users can enter it; name a "
+                                          "new directory, or run chmod 700 on this one");
   if (::chmod(path.c_str(), 0700) != 0) return failed(path, "cannot be made private", errno);
   return {};
 }
@@ -210,9 +210,10 @@ Result<HomeLock> HomeLock::take(const std::string& home) {
     if (::flock(fd.get(), LOCK_EX | LOCK_NB) != 0) {
       if (errno != EWOULDBLOCK) return failed(path, "cannot be locked", errno);
       const std::string pid = pid_in(fd.get());
-      return fail(Error::Code::busy,
-                  fmt::format("another synclined (pid {}) runs with this home, {}",
-                              pid.empty() ? "unknown" : pid, home));
+      return fail(
+          Error::Code::busy,
+          fmt::format("another synclined (pid {}) is already running with the state directory {}",
+                      pid.empty() ? "unknown" : pid, home));
     }
     // A failed set-up removes its lock file. Check that the name still leads to the locked file.
     struct stat locked {

@@ -142,8 +142,10 @@ Result<HomeLock> HomeLock::take(const std::string& home) {
   if (!::LockFile(file->get(), kLockedByte, 0, 1, 0)) {
     std::string pid(16, '\n');
     (void)win32::read_at(file->get(), 0, pid, path);
-    return fail(Error::Code::busy, fmt::format("another synclined (pid {}) runs with this home, {}",
-                                               pid.substr(0, pid.find('\n')), home));
+    return fail(
+        Error::Code::busy,
+        fmt::format("another synclined (pid {}) is already running with the state directory {}",
+                    pid.substr(0, pid.find('\n')), home));
   }
   const Status written =
       win32::write_at(file->get(), 0, fmt::format("{}\n", ::GetCurrentProcessId()), path);

@@ -118,8 +118,8 @@ Result<std::string> usable_folder(const std::string& path, const std::string& ho
       !valid_folder_name(canonical.filename().string()))
     return refuse("its name cannot be used; choose another directory");
   if (is_inside(real_path(home), canonical))
-    return refuse(
-        fmt::format("the home {} must not be inside it: its secrets would be synced", home));
+    return refuse(fmt::format(
+        "the state directory {} must not be inside it, because its secrets would be synced", home));
   for (const HomeFolder& f : folders) {
     const fs::path other = real_path(f.settings.path);
     if (is_inside(canonical, other) || is_inside(other, canonical))
@@ -130,7 +130,7 @@ Result<std::string> usable_folder(const std::string& path, const std::string& ho
     above = above.parent_path();
     if (const fs::path marker = above / folder_names::kMarker; fs::exists(marker, error))
       return refuse(fmt::format(
-          "it is inside {}, which Syncline syncs; if that installation is gone for good, remove {}",
+          "it is inside {}, which Syncline syncs; if that installation no longer exists, remove {}",
           printable(above.string()), printable(marker.string())));
   }
   return text;

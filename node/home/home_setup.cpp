@@ -30,8 +30,10 @@ Status take_address(const char* option, const std::string& given, bool any_port,
   if (!address)
     return fail(Error::Code::invalid, fmt::format("{}: {}", option, address.error().message));
   if (address->port == 0 && !any_port)
-    return fail(Error::Code::invalid,
-                fmt::format("{}: the port must not be 0: the other servers must find it", option));
+    return fail(
+        Error::Code::invalid,
+        fmt::format("{}: the port must not be 0, because the other servers must be able to find it",
+                    option));
   into = address->text();
   return {};
 }
@@ -97,8 +99,8 @@ Result<HomeSetup> HomeSetup::begin(const SetupOptions& options, MissingFolder mi
   const auto cluster = read_private(setup.home_ + "/cluster", limits::home_file_bytes);
   if (cluster)
     return fail(Error::Code::refused,
-                fmt::format("{} is set up already. For one more folder: syncline folder add PATH. "
-                            "To start anew, stop Syncline and move that directory away",
+                fmt::format("{} is already set up. To sync another folder, run: syncline folder "
+                            "add PATH. To start over, stop Syncline and move that directory away",
                             setup.home_));
   if (cluster.error().code != Error::Code::not_found) return tl::unexpected(cluster.error());
   setup.written_.push_back(setup.home_ + "/lock");
@@ -142,11 +144,11 @@ Status HomeSetup::check_marker(const std::optional<ClusterId>& keyed) {
     found_marker_ = found.has_value();
     if (found || found.error().code == Error::Code::not_found) return {};
     return fail(found.error().code,
-                fmt::format("the key does not fit {}: {}", folder_.path, found.error().message));
+                fmt::format("the key does not match {}: {}", folder_.path, found.error().message));
   }
   const auto in_use =
       fail(Error::Code::refused, fmt::format("folder {} already belongs to a cluster; if that "
-                                             "installation is gone for good, remove {}",
+                                             "installation no longer exists, remove {}",
                                              folder_.path, marker));
   const auto text = read_private(home_ + kPending, limits::home_file_bytes);
   const auto pending =
@@ -242,7 +244,8 @@ Result<Token> read_key_file(const std::string& path) {
     return fail(Error::Code::invalid, fmt::format("key file {}: {}", printable(path), why));
   };
   std::error_code error;
-  if (!fs::is_regular_file(path, error)) return bad(error ? error.message() : "is no plain file");
+  if (!fs::is_regular_file(path, error))
+    return bad(error ? error.message() : "is not a regular file");
   std::ifstream file(fs::path(path), std::ios::binary);
   std::string text(2 * limits::token_bytes, '\0');
   file.read(text.data(), static_cast<std::streamsize>(text.size()));

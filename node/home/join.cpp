@@ -37,13 +37,15 @@ class Newcomer final : public TransportHandler {
   void writable(const NodeId&, Lane) override {}
   std::optional<Key32> token_secret(const TokenId&) override { return std::nullopt; }
   void join_opened(JoinLinkId link, const Key32&, const TokenId&, const std::string&) override {
-    if (!transport_->join_send(link, request_)) outcome_ = refused("the inviter hung up");
+    if (!transport_->join_send(link, request_))
+      outcome_ = refused("the inviting server closed the connection");
   }
   void join_received(JoinLinkId, BytesView message) override {
     if (!outcome_) outcome_ = Bytes(message);
   }
   void join_closed(JoinLinkId, const std::string& reason) override {
-    if (!outcome_) outcome_ = refused("the inviter did not accept the link: " + printable(reason));
+    if (!outcome_)
+      outcome_ = refused("the inviting server did not accept the connection: " + printable(reason));
   }
 
   // nullopt: no answer in time.
@@ -96,8 +98,8 @@ Result<Bytes> ask(const Token& token, const Identity& identity, Bytes request, c
   auto outcome = newcomer.run(**transport, target, Clock::now() + times.total);
   if (outcome) return *std::move(outcome);
   return refused(fmt::format(
-      "no answer from {} in {} s: a server of the token's cluster must run there, and its UDP port "
-      "be reachable",
+      "no answer from {} in {} s; check that a server of the cluster is running there, and that "
+      "its UDP port is reachable",
       fmt::join(token.addresses, ", "), static_cast<double>(times.total.count()) / 1000));
 }
 
@@ -117,10 +119,11 @@ Result<Token> unexpired_token(const std::string& text) {
 
 Result<PreviewAnswer> read_preview_answer(BytesView bytes, std::size_t paths) {
   if (const auto reply = decode_join_reply(bytes))
-    return refused("the inviter refused: " + printable(reply->refusal));
+    return refused("the inviting server refused: " + printable(reply->refusal));
   auto answer = decode_preview_answer(bytes);
   if (answer && answer->versions.size() != paths)
-    return fail(Error::Code::invalid, "bad answer from the inviter: it is about other files");
+    return fail(Error::Code::invalid,
+                "bad answer from the inviting server: it is about other files");
   return answer;
 }
 

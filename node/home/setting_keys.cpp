@@ -92,8 +92,9 @@ Result<SettingKey> find_setting_key(const std::string& name) {
   const std::string last(current_name(name.substr(name.rfind('.') + 1)));
   const std::string closest = closest_key(last);
   if (closest != last && is_local_key(last))
-    return fail(Error::Code::invalid,
-                printable(name) + " belongs to one server; set it in that server's config.toml");
+    return fail(
+        Error::Code::invalid,
+        printable(name) + " is a setting of a single server; set it in that server's config.toml");
   return fail(Error::Code::invalid,
               fmt::format("unknown key `{}`.{} See: syncline config list", printable(name),
                           closest.empty() ? "" : " Did you mean `" + closest + "`?"));

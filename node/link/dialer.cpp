@@ -79,7 +79,7 @@ bool Dialer::look_up(Resolver& resolver, const DatagramSocket& socket) {
   std::erase_if(
       found_, [&](const Endpoint& e) { return !socket.can_reach(e) || e.is_any() || e.port == 0; });
   has_reachable_ |= !found_.empty();  // a peer's IPv6 address is no problem beside its IPv4 one
-  if (!has_reachable_) problem_ = fmt::format("'{}' cannot be reached from here", address);
+  if (!has_reachable_) problem_ = fmt::format("'{}' cannot be reached from this server", address);
   return true;
 }
 

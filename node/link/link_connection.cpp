@@ -39,7 +39,7 @@ const char* describe(std::uint32_t code) {
     case LinkEnd::not_member:
       return "the other server does not count this server as part of the cluster";
     case LinkEnd::replaced:
-      return "the other server has a newer link";
+      return "the other server has a newer connection";
     case LinkEnd::finished:
       return "the other server is done";
     case LinkEnd::overflow:
@@ -187,7 +187,8 @@ void LinkConnection::check_peer(bool urgent, Clock::time_point now) {
     case FailureDetector::Verdict::ping:
       return ping();
     case FailureDetector::Verdict::port_closed:
-      return end(LinkEnd::none, "its port is closed; is synclined running there?", now);
+      return end(LinkEnd::none, "its port is closed; check whether synclined is running there",
+                 now);
     case FailureDetector::Verdict::timed_out:
       return end(LinkEnd::none, "no answer to pings while a request was waiting", now);
   }

@@ -166,7 +166,7 @@ void LinkTransport::dial_done(const Dial& call, const HandshakeDone& done, const
     return;
   }
   if (link && call.what == Dial::For::link) return;  // another link came first
-  if (link) link->end(LinkEnd::none, "the other server has lost the link", now_);
+  if (link) link->end(LinkEnd::none, "the other server has lost the connection", now_);
   end_unconfirmed(peer, "our own handshake finished first");
   cancel_dials(peer.dialer);
   const Id id = next_id_++;

@@ -18,7 +18,7 @@ constexpr std::chrono::minutes kCloneLogInterval{1};
 const char* describe(HandshakeRefusal why) {
   switch (why) {
     case HandshakeRefusal::version:
-      return "speaks another link version";
+      return "uses another version of the connection protocol";
     case HandshakeRefusal::cannot_read:
       return "belongs to another cluster";
     case HandshakeRefusal::not_member:
@@ -28,7 +28,7 @@ const char* describe(HandshakeRefusal why) {
     case HandshakeRefusal::stale:
       return "has a clock that went backwards, or somebody replays its handshakes";
     case HandshakeRefusal::second:
-      return "runs with the keys of a server that is linked already";
+      return "uses the keys of a server that is already connected";
   }
   return "was refused";
 }
@@ -96,7 +96,7 @@ void LinkTransport::answer_member(HandshakeResponder& responder,
     cancel_dials(peer.dialer);
     if (peer.unconfirmed.size() == limits::pending_inits) {
       if (LinkConnection* oldest = connections_.live(peer.unconfirmed.front()))
-        oldest->end(LinkEnd::none, "the other server dialed again", now_);
+        oldest->end(LinkEnd::none, "the other server reconnected", now_);
       peer.unconfirmed.pop_front();
     }
     const Id id = next_id_++;

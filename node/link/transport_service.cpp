@@ -112,7 +112,7 @@ void LinkTransport::on_confirmed(LinkConnection& link) {
   LinkConnection* other = connections_.live(peer.link);
   if (other) {
     peer.clones.replaced(other->remote(), link.remote(), now_);
-    other->end(LinkEnd::replaced, "the other server started a new link", now_);
+    other->end(LinkEnd::replaced, "the other server started a new connection", now_);
   }
   peer.link = link.identity().id;
   cancel_dials(peer.dialer);

@@ -8,7 +8,7 @@
 namespace syncline {
 
 struct ChildProcess::State {
-  static constexpr std::size_t kKeptErrorBytes = 500;
+  static constexpr std::size_t kKeptErrorBytes = 4096;
 
   static State& of(auto* handle) { return *static_cast<State*>(handle->data); }
 

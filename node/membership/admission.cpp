@@ -54,17 +54,17 @@ std::string request_objection(const JoinRequest& request, const Key32& link_key,
                               const AdmitContext& c) {
   const Member& m = request.member;
   if (std::string mismatch = version_mismatch(request.oldest_version, request.version,
-                                              "the new server", "the inviter");
+                                              "the new server", "the inviting server");
       !mismatch.empty())
     return mismatch;
   if (m.link_key != link_key || m.state != MemberState::joined || !verify(m, c.cluster.cluster))
-    return "the new server's keys do not fit together";
+    return "the new server's keys do not match each other";
   if (c.members.front().state != MemberState::joined) return "it is no longer in the cluster";
   const Member* known = with_either_key(m, c.members);
   if (known && (known->node != m.node || known->link_key != m.link_key))
     return fmt::format("a server with these keys is known already: {}", known->name);
   if (known && known->state != MemberState::joined)
-    return "this server has left or was evicted; to come back, delete its home directory and join "
+    return "this server has left or was evicted; to rejoin, delete its state directory and join "
            "again";
   return {};
 }
@@ -116,13 +116,13 @@ JoinReply welcome(const Member& caller, const AdmitContext& c) {
 std::string refusal_text(const JoinReply& reply) {
   for (const std::uint32_t version : {5U, 6U}) {
     if (reply.refusal.starts_with(fmt::format("the inviter speaks protocol version {},", version)))
-      return version_mismatch(version, version, "the inviter", "the new server");
+      return version_mismatch(version, version, "the inviting server", "the new server");
   }
   return printable(reply.refusal);
 }
 
 tl::unexpected<Error> bad_answer(std::string_view what) {
-  return fail(Error::Code::invalid, fmt::format("bad answer from the inviter: {}", what));
+  return fail(Error::Code::invalid, fmt::format("bad answer from the inviting server: {}", what));
 }
 
 Result<Token> new_token(const Key32& seed, const AdmitContext& c) {
@@ -146,8 +146,8 @@ std::string name_objection(const std::string& name, std::span<const Member> memb
   for (const Member& other : members)
     if (other.state == MemberState::joined && !other.ephemeral && other.name == name)
       return fmt::format(
-          "a server named {0} is known already: choose another name with --name; or, if this "
-          "server replaces it, run on another server: syncline cluster evict {0}",
+          "a server named {0} already exists; choose another name with --name, or, if this server "
+          "replaces it, run on another server: syncline cluster evict {0}",
           name);
   return {};
 }
@@ -178,7 +178,7 @@ std::string key_objection(const TokenId& id, const AdmitContext& context) {
   if (!key) return "the key or token is unknown";
   if (context.trust && context.trust->ruling().lacks(mark_of_key(key->admitter)))
     return fmt::format(
-        "no server of the cluster vouches for the key {}; get a new one with: syncline key issue",
+        "no server of the cluster recognizes the key {}; get a new one with: syncline key issue",
         key_name(key->admitter));
   switch (state_of(*key, context.members, context.now)) {
     case KeyState::open:
@@ -223,7 +223,7 @@ Member with_admission(Member self, const Token& token) {
 Result<std::vector<Member>> accept_admission(const JoinReply& reply, const Token& token,
                                              const Member& self) {
   if (!reply.refusal.empty())
-    return fail(Error::Code::refused, "the inviter refused: " + refusal_text(reply));
+    return fail(Error::Code::refused, "the inviting server refused: " + refusal_text(reply));
   if (reply.cluster != token.cluster) return bad_answer("it belongs to another cluster");
   if (reply.hash_key.is_zero() || derive_join_key(reply.psk) != token.join_key)
     return bad_answer("no keys");

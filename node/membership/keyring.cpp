@@ -74,7 +74,7 @@ Result<std::vector<NodeId>> Keyring::named(const std::string& word) const {
       found.push_back(admitter);
   if (found.empty()) return fail(Error::Code::not_found, "no such key; see: syncline key list");
   if (key_name(found.front()) != key_name(found.back()))
-    return fail(Error::Code::invalid, "that is more than one key; give more digits of the id");
+    return fail(Error::Code::invalid, "more than one key matches; give more digits of the ID");
   return found;
 }
 

@@ -259,8 +259,9 @@ Result<const Member*> Members::find_peer(const std::string& word, std::string_vi
     if (m.name != word && !by_id) continue;
     // A former member may have had the same name.
     if (found && found->state == MemberState::joined && m.state == MemberState::joined)
-      return fail(Error::Code::invalid,
-                  word + " is more than one server; give the id from: syncline cluster members");
+      return fail(
+          Error::Code::invalid,
+          word + " matches more than one server; give the ID from: syncline cluster members");
     if (!found || m.state == MemberState::joined) found = &m;
   }
   if (!found)
@@ -273,7 +274,7 @@ Result<const Member*> Members::find_peer(const std::string& word, std::string_vi
 }
 
 Result<EvictReply> Members::plan_eviction(const std::string& word, WallTime now) const {
-  const auto found = find_peer(word, "it goes with: syncline cluster leave");
+  const auto found = find_peer(word, "to remove it, run: syncline cluster leave");
   if (!found) return tl::unexpected(found.error());
   EvictReply reply{(*found)->name, (*found)->node};
   for (const Member& m : roster_.admitted_by(reply.id, keys_))

@@ -42,7 +42,7 @@ void Members::review_absences(Now now) {
   for (const NodeId& node : verdicts.to_note) {
     put(away_path(node), encode_away_note({now.wall_ms, false}), now);
     effects_.emplace_back(
-        LogLine{true, name_of(node) + " is absent: it does not count until it links again"});
+        LogLine{true, name_of(node) + " is absent, and does not count until it reconnects"});
   }
   for (const NodeId& node : verdicts.to_forget) put(member_path(node), std::nullopt, now);
   if (verdicts.absent.empty()) return;

@@ -15,8 +15,8 @@ void Members::note_rival(const NodeId& node) {
 std::string Members::rivalry() const {
   if (rivals_.empty() || is_gone()) return {};
   return fmt::format(
-      "this server and {} have evicted each other, so there are two clusters: let one side join "
-      "the other anew, and run `syncline bootstrap` on the side that stays",
+      "this server and {} have evicted each other, so there are now two clusters; run `syncline "
+      "bootstrap` on the side that you keep, and let the other side join it again",
       name_of(*rivals_.begin()));
 }
 

@@ -14,9 +14,11 @@ namespace syncline {
 static Status check_socket_path(const std::string& path) {
   constexpr std::size_t most = sizeof(sockaddr_un::sun_path) - 1;
   if (path.size() <= most) return {};
-  return fail(Error::Code::refused,
-              fmt::format("{}: too long for a socket ({} bytes, at most {}): use a shorter --home",
-                          path, path.size(), most));
+  return fail(
+      Error::Code::refused,
+      fmt::format(
+          "{}: the path is too long for a socket ({} bytes, at most {}); use a shorter --home",
+          path, path.size(), most));
 }
 
 Status bind_private_socket(uv_pipe_t& pipe, const std::string& path) {

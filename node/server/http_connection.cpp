@@ -126,7 +126,7 @@ void HttpConnection::parse(std::string_view bytes) {
   const bool was_in_head = parser_->request().method.empty();
   const Parsed parsed = parser_->feed(bytes);
   if (parsed == Parsed::malformed)
-    return refuse(400, Error::Code::invalid, "this is no HTTP request");
+    return refuse(400, Error::Code::invalid, "this is not an HTTP request");
   if (parsed == Parsed::too_large) return refuse(413, Error::Code::full, "the request is too long");
   if (parsed == Parsed::complete) {
     state_ = State::waiting;

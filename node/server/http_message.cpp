@@ -79,7 +79,7 @@ Result<std::string> percent_decode(std::string_view text) {
     if (c == '%') {
       const auto byte = from_hex(text.substr(i + 1, 2));
       if (!byte || byte->size() != 1)
-        return fail(Error::Code::invalid, "a % lacks its two hexadecimal digits");
+        return fail(Error::Code::invalid, "a % is not followed by two hexadecimal digits");
       c = byte->front();
       i += 2;
     }

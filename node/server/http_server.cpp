@@ -206,10 +206,9 @@ struct HttpServer::Impl final : HttpListener::Site {
     response.headers["Syncline-Node"] = options.tag;
     if (!state) return response.set_content("Syncline does not answer\n", kText);
     if (state->ready && !request.is_peek()) options.on_ready_check();
-    std::string text = state->ready
-                           ? std::string(state_name(state->state)) + "\n"
-                           : told(request, "not ready",
-                                  fmt::format("{}: {}", state_name(state->state), state->reason));
+    std::string text = state->ready ? std::string(state_name(state->state)) + "\n"
+                                    : told(request, "not ready",
+                                           state_text(state_name(state->state), state->reason));
     if (gets_details(request)) {
       for (const FolderBehind& f : state->folders)
         text += fmt::format("{}: {}, {} s behind\n", as_utf8(f.name), counted(f.changes, "change"),

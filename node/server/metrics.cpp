@@ -50,15 +50,15 @@ void add_node_metrics(Families& out, const StatusReply& s) {
                        Labels labels = {}) {
     out.push_back({name, help, type, {sample(std::move(labels), value)}});
   };
-  add("syncline_info", kGauge, "Always 1; the labels say what runs here.", 1,
+  add("syncline_info", kGauge, "Always 1; the labels identify this server and its version.", 1,
       {{"node", as_utf8(s.node)}, {"version", as_utf8(s.version)}});
   add("syncline_ready", kGauge, "1 when /readyz answers 200.", s.ready);
   add("syncline_healthy", kGauge, "1 when /healthz answers 200.", s.healthy);
   add("syncline_state", kGauge, "Always 1; the label says in which state the server is.", 1,
       {{"state", std::string(state_name(s.state))}});
   add("syncline_fully_synced_copies", kGauge,
-      "Linked servers that are fully synced, this one included.", s.fully_synced_copies);
-  add("syncline_persistent_copies", kGauge, "Those of them that are not ephemeral.",
+      "Connected servers that are fully synced, including this one.", s.fully_synced_copies);
+  add("syncline_persistent_copies", kGauge, "Fully synced servers that are not ephemeral.",
       s.persistent_copies);
   // Without these two, the alert rules of release 1.0 would fall silent.
   add("syncline_complete_copies", kGauge, "Old name of syncline_fully_synced_copies.",
@@ -67,9 +67,11 @@ void add_node_metrics(Families& out, const StatusReply& s) {
       s.persistent_copies);
   add("syncline_absent_members", kGauge, "Ephemeral servers that vanished within the last day.",
       s.absent.size());
-  add("syncline_uptime_seconds", kGauge, "Since this process started.", s.uptime_seconds);
-  add("syncline_transfers", kGauge, "Large contents on their way here.", s.transfers.size());
-  each(out, problem_kinds(), "syncline_problems", kGauge, "Things an administrator should look at.",
+  add("syncline_uptime_seconds", kGauge, "Seconds since this process started.", s.uptime_seconds);
+  add("syncline_transfers", kGauge, "Large files that are being transferred to this server.",
+      s.transfers.size());
+  each(out, problem_kinds(), "syncline_problems", kGauge,
+       "Problems that an administrator should look at.",
        [&](const ProblemTraits& traits) { return count_problems(s, traits.kind); });
   add("syncline_sent_bytes_total", kCounter, "UDP payload sent to all peers.", s.totals.sent_bytes);
   add("syncline_received_bytes_total", kCounter, "UDP payload received from all peers.",
@@ -115,7 +117,7 @@ void add_barrier_metrics(Families& out, const BarrierStatus& b) {
 
 void add_peer_metrics(Families& out, const StatusReply& s) {
   using P = const PeerStatus&;
-  each(out, s.peers, "syncline_peer_linked", kGauge, "1 while a link is up.",
+  each(out, s.peers, "syncline_peer_linked", kGauge, "1 while the other server is connected.",
        [](P p) { return p.linked ? 1 : 0; });
   each(out, s.peers, "syncline_peer_ready", kGauge,
        "1 when the other server says it has caught up.", [](P p) { return p.ready ? 1 : 0; });
@@ -123,9 +125,9 @@ void add_peer_metrics(Families& out, const StatusReply& s) {
        "Log entries that the other server has not confirmed; NaN if unknown.",
        [](P p) { return p.behind ? static_cast<double>(*p.behind) : std::nan(""); });
   each(out, s.peers, "syncline_peer_pending", kGauge,
-       "Versions that the other server knows but does not show yet.",
+       "Versions that the other server knows of but has not yet written to its folder.",
        [](P p) { return p.pending; });
-  each(out, s.peers, "syncline_peer_rtt_seconds", kGauge, "Round-trip time of the link.",
+  each(out, s.peers, "syncline_peer_rtt_seconds", kGauge, "Round-trip time of the connection.",
        [](P p) { return p.rtt_us / 1e6; });
   each(out, s.peers, "syncline_peer_sent_bytes_total", kCounter, "UDP payload sent.",
        [](P p) { return p.sent_bytes; });
@@ -140,17 +142,18 @@ void add_folder_metrics(Families& out, const StatusReply& s) {
   each(out, s.folders, "syncline_folder_mass_changes", kGauge,
        "Alarms that wait for approve or reject.", [](F f) { return f.alarms.size(); });
   each(out, s.folders, "syncline_folder_history_bytes", kGauge,
-       "Size of the past versions kept here.", [](F f) { return f.history.bytes; });
+       "Size of the old versions that this server keeps.", [](F f) { return f.history.bytes; });
   each(out, s.folders, "syncline_folder_history_start_seconds", kGauge,
        "Unix time back to which this server's history reaches; 0 if it is off.",
        [](F f) { return f.history.since.ms / 1000; });
   each(out, s.folders, "syncline_folder_stopped", kGauge,
        "1 when the server refuses to sync this folder.",
        [](F f) { return f.state == FolderState::stopped ? 1 : 0; });
-  each(out, s.folders, "syncline_folder_files", kGauge, "Live files.", [](F f) { return f.files; });
-  each(out, s.folders, "syncline_folder_bytes", kGauge, "Bytes of live files.",
+  each(out, s.folders, "syncline_folder_files", kGauge, "Files in the folder.",
+       [](F f) { return f.files; });
+  each(out, s.folders, "syncline_folder_bytes", kGauge, "Total size of the files in the folder.",
        [](F f) { return f.bytes; });
-  each(out, s.folders, "syncline_folder_directories", kGauge, "Live directories.",
+  each(out, s.folders, "syncline_folder_directories", kGauge, "Directories in the folder.",
        [](F f) { return f.directories; });
   each(out, s.folders, "syncline_folder_pending", kGauge, "Versions known but not yet visible.",
        [](F f) { return f.pending; });

@@ -269,6 +269,7 @@ struct VerifyRequest {
   bool repair = false;
   std::uint64_t run = 0;              // from an earlier reply; 0 starts a run
   std::uint64_t timeout_ms = 10'000;  // until a progress reply; at most limits::wait_timeout_ms
+  std::string folder{};               // name of the only folder to read; empty: all
   bool operator==(const VerifyRequest&) const = default;
 };
 struct ResumeRequest {

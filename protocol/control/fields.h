@@ -299,6 +299,7 @@ void fields(Io& io, T& v) { io("timeout_ms", v.timeout_ms, limits::wait_timeout_
 template <class Io, json::Is<VerifyRequest> T>
 void fields(Io& io, T& v) {
   io("repair", v.repair), io("run", v.run), io("timeout_ms", v.timeout_ms, limits::wait_timeout_ms);
+  io("folder", v.folder, limits::name_bytes);
 }
 template <class Io, json::Is<VerifyReply> T>
 void fields(Io& io, T& v) {

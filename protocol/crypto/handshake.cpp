@@ -74,8 +74,10 @@ Bytes refusal_proof(const noise::SplitKeys& keys, BytesView refusal) {
 std::optional<std::string> describe(std::uint8_t code, std::uint8_t peer_version) {
   switch (static_cast<HandshakeRefusal>(code)) {
     case HandshakeRefusal::version:
-      return fmt::format("the other side speaks link version {}, this one {}: upgrade the older",
-                         peer_version, kLinkVersion);
+      return fmt::format(
+          "the other side uses version {} of the connection protocol, and this one version {}; "
+          "upgrade the older server",
+          peer_version, kLinkVersion);
     case HandshakeRefusal::cannot_read:
       return "the other side belongs to another cluster";
     case HandshakeRefusal::not_member:
@@ -85,8 +87,8 @@ std::optional<std::string> describe(std::uint8_t code, std::uint8_t peer_version
     case HandshakeRefusal::stale:
       return "this server's clock is behind the time of its earlier handshakes; check the clock";
     case HandshakeRefusal::second:
-      return "a second server with this server's keys is linked there: stop the copy, delete its "
-             "home directory, and let it join";
+      return "a second server with this server's keys is connected there; stop the clone, delete "
+             "its state directory, and let it join again";
   }
   return std::nullopt;
 }

@@ -65,16 +65,19 @@ std::int64_t DiskTraits::rounded(std::int64_t mtime_ns) const {
 std::string DiskTraits::refusal(std::string_view path, const Content& content) const {
   if (content.kind == Kind::deleted || path == kRootPath) return {};
   if (content.kind == Kind::symlink && symlinks == Symlinks::none)
-    return "this server cannot hold symlinks; replace the link with a copy on another server";
+    return "this server does not support symlinks; replace the symlink with a copy on another "
+           "server";
   if (content.kind == Kind::symlink && symlinks == Symlinks::safe &&
       !stays_in_folder(path, content.target))
-    return "the link leads out of the folder, and safe_links is on; remove it or change its target";
+    return "the symlink points outside the folder, and safe_links is on; remove it or change its "
+           "target";
   // Release 1.1 believes such a link beside a marker, so no application may get one from a node.
   if (content.kind == Kind::symlink && is_own_path(content.target))
-    return "the link leads to Syncline's own files; remove it";
+    return "the symlink points to Syncline's own files; remove it";
   while (windows_names && !path.empty()) {
     if (const std::string why = windows_name_problem(take_component(path)); !why.empty())
-      return fmt::format("Windows cannot hold this name: {}; rename it on another server", why);
+      return fmt::format("Windows does not support this name: {}; rename it on another server",
+                         why);
   }
   return {};
 }
@@ -93,10 +96,9 @@ std::string windows_name_problem(std::string_view name) {
 tl::unexpected<Error> case_twin_error(std::string_view path, std::string_view existing) {
   // The directories of a path in staging would mean nothing to the reader.
   if (is_own_path(path)) path.remove_prefix(path.rfind('/') + 1);
-  return fail(Error::Code::unsupported,
-              fmt::format("'{}' differs only in case from '{}', and this server cannot hold both; "
-                          "rename one of them",
-                          path, existing));
+  return fail(Error::Code::unsupported, fmt::format("'{}' differs only in case from '{}', and this "
+                                                    "server cannot store both; rename one of them",
+                                                    path, existing));
 }
 
 }  // namespace syncline

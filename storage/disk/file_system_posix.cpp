@@ -232,7 +232,7 @@ Result<std::string> PosixFileSystem::read_link(std::string_view path) {
   if (!at) return tl::unexpected(at.error());
   std::string target(limits::symlink_target_bytes + 1, '\0');
   const ssize_t size = ::readlinkat(at->fd(), at->c_name(), target.data(), target.size());
-  if (size < 0) return os_error(errno, "read the link", path);
+  if (size < 0) return os_error(errno, "read the symlink", path);
   target.resize(static_cast<std::size_t>(size));
   return target;
 }
@@ -327,7 +327,7 @@ Status PosixFileSystem::make_symlink(std::string_view path, std::string_view tar
   auto at = place(path);
   if (!at) return tl::unexpected(at.error());
   if (::symlinkat(std::string(target).c_str(), at->fd(), at->c_name()) != 0)
-    return os_error(errno, "make the link", path);
+    return os_error(errno, "make the symlink", path);
   return {};
 }
 

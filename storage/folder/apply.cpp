@@ -60,7 +60,7 @@ ApplyResult PathWriter::run() {
     set(Outcome::unsupported, Folder::Impl::path_limits_text());
   } else if (r_.content.hash == f_.marker_hash) {
     // It might belong to the node's user here. An application could then pass it off as a backup's.
-    set(Outcome::unsupported, "it is a copy of the folder's marker: remove it");
+    set(Outcome::unsupported, "it is a copy of the folder's marker file; remove it");
   } else if (r_.expect.present()) {
     apply_present();
   } else {

@@ -39,9 +39,9 @@ std::optional<Folder::Identity> parse_marker(std::string_view text) {
 
 tl::unexpected<Error> no_marker() {
   return fail(Error::Code::not_found,
-              fmt::format("the marker '{}' is missing, so nothing is synced: mount the folder's "
-                          "file system; or, to fill this directory from the other servers, "
-                          "run `syncline folder resume --refill`",
+              fmt::format("the marker file '{}' is missing, so nothing is synced; mount the "
+                          "folder's file system, or run `syncline folder resume --restored` to "
+                          "fill this directory from the other servers",
                           names::kMarker));
 }
 

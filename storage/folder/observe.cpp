@@ -204,7 +204,7 @@ void PathObserver::read_symlink(const FileStat& stat) {
     busy("changed while it was read");
   } else if (target->empty() || target->size() > limits::symlink_target_bytes) {
     out_.state = State::unsupported;
-    out_.problem = fmt::format("'{}': the link's target is longer than {} bytes", out_.path,
+    out_.problem = fmt::format("'{}': the symlink's target is longer than {} bytes", out_.path,
                                limits::symlink_target_bytes);
   } else {
     take(stat);

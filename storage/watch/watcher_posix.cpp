@@ -153,8 +153,9 @@ WatchHealth InotifyWatcher::health() const {
                   directories_.problem();
     out.is_at_limit = directories_.is_at_limit();
   } else if (foreign_ != nullptr) {
-    out.problem = std::string(foreign_) +
-                  " does not report what other machines write: that waits for the next scan";
+    out.problem =
+        std::string(foreign_) +
+        " does not report changes made by other machines, so only the next scan finds them";
   }
   return out;
 }

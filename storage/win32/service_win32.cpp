@@ -52,7 +52,7 @@ bool reconfigure(SC_HANDLE service, DWORD start_type, const wchar_t* command) {
 }
 
 bool describe(SC_HANDLE service) {
-  wchar_t text[] = L"Keeps the upload folders of a web farm identical on all servers.";
+  wchar_t text[] = L"Keeps the upload folders of a web farm in sync.";
   SERVICE_DESCRIPTIONW description{text};
   // Delays in milliseconds. The last action repeats, and the count is reset after an hour.
   SC_ACTION actions[] = {{SC_ACTION_RESTART, 1'000}, {SC_ACTION_RESTART, 10'000}};

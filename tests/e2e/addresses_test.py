@@ -91,9 +91,9 @@ class Addresses(e2e_case.ClusterTest):
         e2e_case.wait_until(lambda: "run: syncline cluster address web2 HOST" in first.cli("status").stdout,
                             lambda: first.cli("status").stdout, self.deadline(20))
         for words, complaint in ((("web9", "10.77.0.12"), "no server web9"), (("web1", "10.77.0.12"), "this server"),
-                                 (("web2", "no such"), "HOST:PORT"), (("web2", "0.0.0.0"), "cannot be dialed")):
+                                 (("web2", "no such"), "HOST:PORT"), (("web2", "0.0.0.0"), "cannot connect to")):
             self.assertIn(complaint, first.cli("cluster", "address", *words).stderr)
-        self.assertIn("dialing web2 at 10.77.0.12:7440", first.command("cluster", "address", "web2", "10.77.0.12"))
+        self.assertIn("connecting to web2 at 10.77.0.12:7440", first.command("cluster", "address", "web2", "10.77.0.12"))
         self.assert_syncs()
         self.assertEqual({"name": "web2", "address": "10.77.0.12:7440", "linked": True},
                          first.json("cluster", "address", "web2", "fd77::2"))

@@ -250,17 +250,17 @@ class Attributes(e2e_case.ClusterTest):
         shell("mkdir d; ln -s ../file d/inside; ln -s ../../etc d/outside", self.a.folder)
         shell("ln -s /etc/passwd local", self.b.folder)
         self.a.command("wait", "d/inside", "--strict")
-        self.assert_refused(self.a.cli("wait", "d/outside"), 1, "never there", self.b.name)
+        self.assert_refused(self.a.cli("wait", "d/outside"), 1, "never be replicated", self.b.name)
         self.assertEqual(409, self.a.http("/v1/wait", {"path": "d/outside"})[0])
         for node in self.farm.nodes:
             self.wait_for(True, lambda: all(words in node.cli("status").stdout for words in
-                                            ("d/outside", "local", "leads out of the folder")))
+                                            ("d/outside", "local", "points outside the folder")))
         self.assertEqual(["inside"], os.listdir(self.b.folder / "d"))
         self.assertFalse((self.a.folder / "local").is_symlink())
         self.assertTrue(self.b.ready())
         (self.a.folder / "d/outside").unlink()
         (self.b.folder / "local").unlink()
-        self.wait_for(False, lambda: "leads out" in self.b.cli("status").stdout)
+        self.wait_for(False, lambda: "points outside" in self.b.cli("status").stdout)
 
 
 class Split(e2e_case.ClusterTest):

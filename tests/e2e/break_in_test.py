@@ -1,4 +1,4 @@
-"""What a rewind cannot vouch for, and the refill of a server that was broken into."""
+"""What a rewind cannot be verified, and the refill of a server that was broken into."""
 import json
 import mmap
 import os
@@ -31,9 +31,9 @@ class BreakIn(e2e_case.ClusterTest):
 
     def assert_doubts(self, done, *paths):
         """The rewind has failed, and names exactly these paths."""
-        self.assert_refused(done, 1, "not everything")
+        self.assert_refused(done, 1, "may not have been restored")
         self.assertIn("INCOMPLETE", done.stdout)
-        doubts = done.stdout.split("cannot vouch for")[1]
+        doubts = done.stdout.split("cannot be verified")[1]
         self.assertEqual(sorted(paths), sorted(re.findall(r"(?m)^  (\S+): ", doubts)), done.stdout)
 
     def test_hidden_damage_is_named_and_refilled(self):
@@ -50,7 +50,7 @@ class BreakIn(e2e_case.ClusterTest):
         self.until(lambda: "pipe" in archive.cli("status").stdout, "the archive hears of the FIFO")
         done = archive.cli(*rewind)
         self.assert_doubts(done, ".synclineignore", "pipe")
-        self.assertRegex(done.stdout, "hides on web2.*syncline folder refill uploads")
+        self.assertRegex(done.stdout, "hidden on web2.*syncline folder refill uploads")
         self.assertEqual("a", (web.folder / "garbled").read_text())
 
         self.say("changes that no event and no scan reports, and others that are not published yet")
@@ -73,7 +73,7 @@ class BreakIn(e2e_case.ClusterTest):
         self.assert_contents(expected, web)
         self.assertEqual([], list(web.folder.rglob("shell.php")))
         self.assertEqual((mode, inode), ((web.folder / "d").stat().st_mode, (web.folder / "d/equal").stat().st_ino))
-        self.assertIn("done: 0 files back, 0 changed back, 0 removed", archive.command(*rewind))
+        self.assertIn("done: 0 files restored, 0 reverted, 0 removed", archive.command(*rewind))
         self.assertEqual(changes, changes_seen(archive))
 
         self.say("neither command succeeds without the other server")

@@ -79,6 +79,26 @@ class Conflicts(e2e_case.ClusterTest):
         e2e_case.wait_until(lambda: not any(node.conflicts() for node in self.farm.nodes), "no conflict is left",
                             self.deadline(20))
 
+    def test_named_by_its_path(self):
+        first, second, third = self.farm.nodes
+        self.edit_apart("page.html", "first\n", "third\n")
+        (conflict,) = self.wait_conflicts(1)
+        e2e_case.wait_until(lambda: second.json("conflicts", "show", conflict["id"])["loser_file"], "web2 has the loser",
+                            self.deadline(20))
+        for path in ("page.html", "uploads/page.html", second.folder / "page.html", conflict["id"][:6]):
+            self.assertIn("+first\n", second.command("conflicts", "diff", path))
+        self.assertIn("+first\n", second.cli("conflicts", "diff", "./page.html", cwd=second.folder).stdout)
+        for path in ("age.html", self.farm.directory / "page.html"):
+            self.assert_refused(second.cli("conflicts", "restore", path), 1, "no open conflict")
+
+        self.edit_apart("page.html", "first again\n", "third again\n")
+        ids = [each["id"] for each in self.wait_conflicts(2)]
+        self.assert_refused(second.cli("conflicts", "restore", "page.html"), 1, *ids)
+        second.command("conflicts", "drop", next(each for each in ids if each != conflict["id"]))
+        second.command("conflicts", "restore", "page.html")
+        self.wait_conflicts(0)
+        self.assertEqual("first\n", self.read(third, "page.html"))
+
     def test_survives_restart_and_is_dropped(self):
         first, second, third = self.farm.nodes
         self.edit_apart("b", "first", "third")

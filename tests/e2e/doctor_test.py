@@ -54,7 +54,7 @@ class Cluster(DoctorTest):
         self.until_found(second, "clock", r"bad web1 is 10m \d+s behind this server")
         os.truncate(shift.name, 0)
         self.farm.isolate(second)
-        self.until_found(first, "UDP", rf"bad web2 at .*no link.*ufw allow {first.port}/udp.*evict web2")
+        self.until_found(first, "UDP", rf"bad web2 at .*no connection.*ufw allow {first.port}/udp.*evict web2")
         self.farm.reunite(second)
         first.command("cluster", "evict", "web2")
         self.until_match(r"\Abad +service .*evicted.*\n +-> .*join again.*\n\Z", lambda: second.cli("doctor").stdout)
@@ -200,7 +200,7 @@ class Machine(DoctorTest):
 
         install("nginx", "--barrier")
         (etc / "sites" / "shop").write_text("server {\n # include snippets/syncline-barrier-server.conf;\n}")
-        self.assertEqual("ok no lines of Syncline found; most sites need none", line())
+        self.assertEqual("ok no Syncline configuration found; most sites need none", line())
         site = """server { include snippets/syncline-barrier-server.conf;
             location / { include snippets/syncline-barrier.conf; location /staff/ { %s } } }"""
         (etc / "sites" / "shop").write_text(site % "satisfy any;")
@@ -208,9 +208,9 @@ class Machine(DoctorTest):
         (etc / "nginx.conf").write_text("http { include sites/*; include /dev/zero; }")
         self.assertRegex(line(), "^bad /etc/nginx/sites/shop:2: .*lets everybody in -> .*auth_request off;")
         (etc / "sites" / "shop").write_text(site % "")
-        self.assertEqual("ok nginx has Syncline's lines", line(self.nginx("nobody")))
+        self.assertEqual("ok nginx has Syncline's configuration", line(self.nginx("nobody")))
         self.assertRegex(line(f"{self.nginx('nobody')}; touch -d '1 hour' {etc}/snippets/*"),
-                         "^note nginx was not reloaded .* -> systemctl reload nginx")
+                         "^note nginx has not been reloaded .* -> systemctl reload nginx")
         change_port("snippets/syncline-barrier-question.conf")
         self.assertRegex(line(), f"^bad .* Syncline's port {self.node.http_port} ")
         for server, word, file, text, script in (
@@ -219,7 +219,7 @@ class Machine(DoctorTest):
             needs.program(server)
             install(word, "--fetch-on-miss")
             (etc / file).write_text(text)
-            self.assertEqual(f"ok {server} has Syncline's lines", line(server=server))
+            self.assertEqual(f"ok {server} has Syncline's configuration", line(server=server))
             change_port(script)
             self.assertRegex(line(server=server), f"^bad .* Syncline's port {self.node.http_port} ")
 
@@ -237,7 +237,7 @@ class Machine(DoctorTest):
             return self.findings(self.shell(self.node, f"mount --bind {etc} /etc"), "web server")
 
         settings.write_text(";auto_prepend_file = /etc/syncline/barrier.php\n")
-        self.assertRegex(line(), "^ok no lines")
+        self.assertRegex(line(), "^ok no Syncline configuration")
         settings.write_text(settings.read_text()[1:])
         self.assertRegex(line(), "^bad PHP loads .* is missing")
         for port, expected in ((self.node.http_port, "^ok PHP has"), (1, "^bad .* Syncline's port")):
@@ -266,8 +266,8 @@ class Machine(DoctorTest):
         done = self.shell(node, as_service)
         self.assertEqual(0, done.returncode, done.stderr)
         self.assertRegex(done.stdout, r"(?s)## System\nsyncline \d.*## Checks.*FIFO.*flush.*## Status\n1 of 1"
-                                      r".*## Members.*web1.*## Settings.*days.*## Log.*the store is"
-                                      r".*exit status 1 hook_stderr=\[removed.*at event \[removed")
+                                      r".*## Members.*web1.*## Settings.*days.*## Log.*the history directory is"
+                                      r".*standard error at event \d+: hook_stderr=\[removed.*at event \[removed")
         in_home = re.findall(r"[0-9a-f]{64}", (node.home / "identity").read_text() + (node.home / "cluster").read_text())
         for secret in ("private words", "hunter2", token[20:40], key[20:40], http_token(node), *in_home):
             self.assertNotIn(secret, done.stdout)

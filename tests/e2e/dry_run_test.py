@@ -56,9 +56,9 @@ class DryRun(e2e_case.ClusterTest):
         token, before = first.invite(), tree.snapshot(second.folder)
         dry_run = ("join", token, second.folder, "--dry-run")
         self.assert_foretold(second.json(*dry_run, *second._addresses()))
-        self.assertIn("1 file (4 B) would go to all servers: only here\n  a/added\n",
+        self.assertIn("1 file (4 B) would be copied to all servers: only here\n  a/added\n",
                       second.command(*dry_run, *second._addresses()))
-        self.assert_refused(second.cli(*dry_run, "--name", "web1"), 1, "known already")
+        self.assert_refused(second.cli(*dry_run, "--name", "web1"), 1, "already exists")
         self.assertEqual(before, tree.snapshot(second.folder))
         self.assertFalse(second.home.exists() or (second.folder / ".syncline").exists())
         self.assertEqual([], first.status()["peers"])

@@ -117,7 +117,7 @@ class ClusterTest(unittest.TestCase):
 
     def answer_who_is_right(self, node, who):
         """Waits until `status` asks, and types its command for "the cluster" or "this folder"."""
-        offer = wait_until(lambda: re.search(f"! on {node.name}: .*if {who} is right[^`]*`syncline (.*?)`", node.cli("status").stdout),
+        offer = wait_until(lambda: re.search(rf"! on [^:]*\b{node.name}\b[^:]*: .*if {who} is right[^`]*`syncline (.*?)`", node.cli("status").stdout),
                            lambda: f"{node.name} asks who is right: {node.cli('status').stdout}", self.deadline(30))
         self.assertFalse(node.ready())
         node.command(*offer[1].split())

@@ -75,7 +75,7 @@ class Ephemeral(e2e_case.ClusterTest):
         archive.stop()
         (pod.folder / "alone").write_text("x")
         self.until(lambda: pod.status()["fully_synced_copies"] == 1, "the archive is missed")
-        self.assert_refused(pod.cli("wait", "alone"), 1, "no server that stays")
+        self.assert_refused(pod.cli("wait", "alone"), 1, "cannot reach a server that stays")
         self.assertEqual(1, pod.stop(self.deadline(60)))
         self.assertIn("not handed over", pod.log.read_text())
 

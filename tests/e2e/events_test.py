@@ -116,6 +116,13 @@ class Hook(WatchingTest):
         self.assertNotIn("SYNCLINE_BIN", (place / "environment").read_text())
         self.assertFalse((place / "hacked").exists())
 
+    def test_the_error_output_of_a_successful_call_reaches_the_log(self):
+        first, second = self.farm.nodes
+        self.install('echo "curl: (6) no host" >&2; echo "for $SYNCLINE_PATH" >&2')
+        self.upload(first, "a")
+        line = r"the hook wrote to standard error at event \d+: hook_stderr="
+        self.until_match(rf"{line}curl: \(6\) no host\n.*{line}for a\n", second.log.read_text)
+
     def test_a_failure_is_repeated_across_kill9_and_a_hang_is_given_up(self):
         first, second = self.farm.nodes
         place = self.install('test "$SYNCLINE_PATH" = hang && sleep 600\ntest -e fail && echo CDN is away >&2 && exit 7\n'

@@ -83,7 +83,7 @@ class FailingDisk(e2e_case.ClusterTest):
         self.node.stop()
         self.node.start()
         self.until(lambda: "failed to store data" in self.node.cli("status").stdout, "a restart does not help")
-        for answer in ([], ["--refill"], ["--accept-changes"]):
+        for answer in ([], ["--restored"], ["--accept-changes"]):
             self.assert_refused(self.node.cli("folder", "resume", *answer), 1, "mount it again")
         self.assertFalse(self.node.ready())
         self.mount_again()

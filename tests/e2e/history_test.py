@@ -51,11 +51,11 @@ class HistoryTest(e2e_case.ClusterTest):
         self.assertEqual(["web2", 6, "web1", "deleted", ["web2", "web3"]],
                          [second[f] for f in facts])
         self.assertIn(first["id"], three.command("history", three.folder / "private/a.txt"))
-        self.assertIn("history since", one.command("status"))
+        self.assertIn("history since", one.command("status", "--verbose"))
         self.until(lambda: len(kept_files(three)) == 3, "the files are in history/")
         self.assertEqual({0o100600}, {path.stat().st_mode for path in kept_files(three)})
 
-        self.assertIn("would do: 2 files back", one.command("undelete", "*", "--dry-run"))
+        self.assertIn("would do: 2 files restored", one.command("undelete", "*", "--dry-run"))
         one.command("undelete", "*.txt")
         self.expect({"private/a.txt": "second"})
         self.assertEqual(0o40700, (two.folder / "private").stat().st_mode)
@@ -104,7 +104,7 @@ class HistoryTest(e2e_case.ClusterTest):
             self.assertEqual(1, one.json("undelete", pattern, "--dry-run")["restored"], pattern)
         one.command("restore", "d/a", "--at", then, "--as", "uploads/uploads/d/a")
         self.expect({"uploads/d/a": "a"})
-        self.assert_refused(one.cli("history", "purge", "uploads/d/a", "--yes"), 1, "two meanings")
+        self.assert_refused(one.cli("history", "purge", "uploads/d/a", "--yes"), 1, "is ambiguous")
         self.assertTrue(one.json("history", "./uploads/d/a")["versions"][0]["live"])
 
     def test_deleted_and_previews_list_everything(self):
@@ -143,7 +143,7 @@ class HistoryTest(e2e_case.ClusterTest):
         self.assert_refused(one.cli("rewind", "uploads", "--to", "noon"), 2, "5 minutes ago")
         unconfirmed = one.cli("rewind", "uploads", "--to", then)
         self.assert_refused(unconfirmed, 1, "--yes")
-        self.assertIn("2 files back, 1 changed back, 0 removed", unconfirmed.stdout)
+        self.assertIn("2 files restored, 1 reverted, 0 removed", unconfirmed.stdout)
         self.expect(bad)
 
         # A time of today, in a zone where it is about noon.
@@ -185,7 +185,7 @@ class HistoryTest(e2e_case.ClusterTest):
             (one.folder / path).chmod(0o700)
         self.until(lambda: have_mode(0o700), "the new modes have arrived")
         output = one.command("rewind", "uploads", "--to", then, "--yes")
-        self.assertIn("d/: mode 700 changed back to 755", output)
+        self.assertIn("d/: mode 700 reverted to 755", output)
         self.until(lambda: have_mode(0o755), "the old modes are back")
 
     def test_a_copy_needs_a_free_name_and_an_original(self):
@@ -194,10 +194,10 @@ class HistoryTest(e2e_case.ClusterTest):
         then = mark()
         self.write(one, {"new": "n"})
         self.assert_refused(one.cli("restore", "private", "--at", then, "--as", "public"), 1,
-                            "there already")
+                            "already exists")
         missing = one.cli("restore", "new", "--at", then, "--as", "old")
         self.assertEqual(1, missing.returncode)
-        self.assertIn("did not exist then", missing.stdout)
+        self.assertIn("did not exist at that time", missing.stdout)
         self.expect({"private/secret": "s", "public/a": "a", "new": "n"})
 
     def test_restore_takes_paths_directories_and_patterns(self):
@@ -223,7 +223,7 @@ class HistoryTest(e2e_case.ClusterTest):
         self.assertEqual(1, one.json("restore", "*.css", "--at", then)["reverted"])
         self.expect({**files, "new.css": "new"})
         self.assert_refused(one.cli("restore", "*.png", "--at", then), 1, "*.png")
-        self.assert_refused(one.cli("restore", "new.css", "--at", then), 1, "nothing to bring back")
+        self.assert_refused(one.cli("restore", "new.css", "--at", then), 1, "nothing to restore")
         self.assert_refused(one.cli("restore", "*.txt", "--at", then, "--as", "x"), 1, "not a pattern")
         self.assert_refused(one.cli("restore", "a.jpg", "g.txt", "--version", "abcd"), 2, "one path")
 
@@ -289,9 +289,9 @@ class HistoryTest(e2e_case.ClusterTest):
         self.until(lambda: all([(a["files"], a["over_quota"]) for a in alarms(each)] == [(5, True)]
                                for each in self.farm.nodes), "every node counts all files")
         self.assertEqual(1, two.command("status").count("mass change"))
-        self.assertIn("there is room", two.command("reject", "--dry-run"))
+        self.assertIn("has enough disk space", two.command("reject", "--dry-run"))
         self.write(two, {"upload": "honest"})
-        self.assertIn("5 files back", two.command("reject", "--remove-new", "--yes"))
+        self.assertIn("5 files restored", two.command("reject", "--remove-new", "--yes"))
         self.expect({**files, "upload": "honest"})
         self.until(lambda: not any(map(alarms, self.farm.nodes)), "the alarm is over")
 
@@ -303,7 +303,7 @@ class HistoryTest(e2e_case.ClusterTest):
         self.write(one, {"2026/a.jpg": "cropped", f"{backups}/tuesday/site.zip": "newer" * 1000})
         shutil.rmtree(one.folder / backups / "monday")
         for node in (one, two):
-            self.until(lambda: f"are from {backups}/:" in node.cli("status").stdout, "status names it")
+            self.until(lambda: f"are from {backups}/. If" in node.cli("status").stdout, "status names it")
         line = re.search("add the line `(.*?)`", " ".join(two.cli("doctor").stdout.split()))[1]
         (one.folder / ".synclineignore").write_text(line + "\n")
         self.until(lambda: all(node.status()["folders"][0]["rules"] == 1 for node in self.farm.nodes), "the rule counts")
@@ -351,8 +351,8 @@ class HistoryTest(e2e_case.ClusterTest):
         chmod(two, 0o664)
         self.write(two, {"f0": "fixed"})
         done = two.cli("reject", "--yes")
-        self.assert_refused(done, 1, "not everything")
-        self.assertRegex(done.stdout, "(?s)19 changed back.*still damaged: 1 .*f0: another server")
+        self.assert_refused(done, 1, "may not have been restored")
+        self.assertRegex(done.stdout, "(?s)19 reverted.*still damaged: 1 .*f0: another server")
         self.expect({**files, "f0": "fixed", "barrier": "web3"})
 
     def test_a_verdict_is_about_one_alarm(self):
@@ -372,7 +372,7 @@ class HistoryTest(e2e_case.ClusterTest):
             self.until(lambda: [a["node"] for a in alarms(three)] == ["web2"], "one alarm stays")
             self.assertIn("no mass change of web1", asking.communicate("y\n", self.deadline(30))[1])
         done = three.cli("reject", "--server", "web2", input="y\n")
-        self.assert_refused(done, 1, "not everything")
+        self.assert_refused(done, 1, "may not have been restored")
         self.assertRegex(done.stdout, r"(?s)INCOMPLETE.*still damaged: 1 .*barrier: another server")
         self.assertNotIn("cannot", done.stdout)
         self.assertEqual(second, {path: (three.folder / path).read_text() for path in second})

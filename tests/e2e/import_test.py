@@ -90,8 +90,8 @@ class Oracle(e2e_case.ClusterTest):
         e2e_case.wait_until(listens, "the rsync daemon listens", self.deadline(30))
         return port
 
-    def follow(self, commands):
-        """Types the commands on two new servers, and returns these."""
+    def follow(self, commands, job=None):
+        """Types the commands on two new servers, and returns these. `job` runs between the two."""
         source, copy = self.farm.new_node(), self.farm.new_node()
         for command in commands:
             words = shlex.split(command, comments=True)
@@ -99,7 +99,9 @@ class Oracle(e2e_case.ClusterTest):
                 node = source if "has the files" in command else copy if "has its copy" in command else node
                 if " has its copy in " in command:
                     os.makedirs(command.split(" has its copy in ")[1], exist_ok=True)
-            elif words[0] == "printf":
+                    if job:
+                        self.run_job(job)
+            elif words[0] != "syncline":
                 subprocess.run(["sh", "-c", command], check=True)
             elif words[1] == "folder":
                 node.command(*words[1:])
@@ -125,6 +127,7 @@ class Oracle(e2e_case.ClusterTest):
                             lambda: f"{sorted(files_below(self.b))} has {sorted(expected[1])}", self.deadline(30))
         e2e_case.wait_until(lambda: all(map(is_level, nodes)), "all that will come has come", self.deadline(30))
         for node in nodes:
+            self.assertEqual([], node.conflicts())
             node.stop()
         self.assertEqual(expected, (files_below(self.a), files_below(self.b)))
 
@@ -142,6 +145,17 @@ class Oracle(e2e_case.ClusterTest):
 
     def test_the_two_directories(self):
         self.check_all(PAIRS)
+
+    def test_the_old_job_runs_between_the_commands(self):
+        self.check_all({})
+        self.write_trees()
+        job = f"rsync -a --exclude=cache/ --exclude='*.tmp' {self.a}/up/ web2:{self.b}/up/"
+        commands = json.loads(self.farm.syncline("import", "--client", job, "--json").stdout)["commands"]
+        nodes = self.follow(commands, job + " --exclude=/.syncline/")
+        e2e_case.wait_until(lambda: all(map(is_level, nodes)), "both have caught up", self.deadline(30))
+        for node, root in zip(nodes, (self.a, self.b)):
+            self.assertEqual("- cache/\n- *.tmp\n", (root / "up/.synclineignore").read_text())
+            self.assertEqual([], node.conflicts())
 
     def test_words_and_rules(self):
         self.check_all(WORDS_AND_RULES)

@@ -259,7 +259,7 @@ class BadInput(KeyTest):
         for node in (running, stopped, begun):
             self.key_file("next", key.read_text()).rename(self.farm.directory / f"{node.name}.key")
         stopped.start()
-        self.wait_log(begun, "the key belongs to another cluster")
+        self.wait_log(begun, "the key belongs to a different cluster")
         self.wait_together(member, running, stopped)
         self.wait_files(member, running.name, stopped.name)
         self.assertEqual([], running.status()["problems"])
@@ -279,7 +279,7 @@ class BadInput(KeyTest):
         self.start(friend, self.key_file("copy", key.read_text()), [])
         self.wait_together(node, friend)
         os.replace(other, key)
-        self.wait_log(node, "the key belongs to another cluster")
+        self.wait_log(node, "the key belongs to a different cluster")
         self.wait_together(node, friend)
         self.assertEqual(1, node.log.read_text().count(line))
         self.assertEqual(1, len(stranger.json("members")["members"]))
@@ -287,7 +287,7 @@ class BadInput(KeyTest):
         self.say("a home that contradicts its key opens no new link")
         node.stop()
         node.start()
-        self.wait_log(node, f"refused a link from 127.0.0.1:{friend.port}")
+        self.wait_log(node, f"refused a connection from 127.0.0.1:{friend.port}")
         self.wait_together(node)
 
 
@@ -303,7 +303,7 @@ class Alone(KeyTest):
         self.start(blind, key, [], SYNCLINE_BOOTSTRAP="true", SYNCLINE_DISCOVER="web.invalid",
                    RES_OPTIONS="attempts:0")  # fails without a query
         self.wait_log(blind, "cannot discover servers")
-        self.assertRegex(self.bad_findings(blind), "reaches no other server.*cannot become ready")
+        self.assertRegex(self.bad_findings(blind), "cannot reach any other server.*cannot become ready")
         # It does not know 127.0.0.2 as an address of its own.
         first.use_key(key, [f"127.0.0.2:{first.port}"])
         first.variables |= {"SYNCLINE_LISTEN": f"0.0.0.0:{first.port}", "SYNCLINE_BOOTSTRAP": "true",
@@ -311,8 +311,8 @@ class Alone(KeyTest):
         first.start()
         first.wait_ready(self.deadline(60))
         self.assertFalse(blind.status()["fully_synced"], "although it has run for longer")
-        self.assertIn("leads only to this server", str(first.status()["problems"]))
-        self.assertRegex(self.bad_findings(first), "reaches no other server.*all servers are ephemeral")
+        self.assertIn("resolves only to this server", str(first.status()["problems"]))
+        self.assertRegex(self.bad_findings(first), "cannot reach any other server.*all servers are ephemeral")
 
     def test_a_persistent_server_that_has_lost_its_disk(self):
         key = self.key_file("key")

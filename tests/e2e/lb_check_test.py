@@ -57,8 +57,8 @@ class LbCheck(e2e_case.ClusterTest):
         named = [f"--server={server}" for server in (self.fronts if servers is None else servers)]
         return self.farm.syncline("lb", "check", url, *named, *options, timeout=60)
 
-    def wait_for(self, url):
-        e2e_case.wait_until(lambda: self.check(url, "--probes", "2").returncode == 0, lambda: f"{url} answers", self.deadline(15))
+    def wait_for(self, url, *options):
+        e2e_case.wait_until(lambda: self.check(url, "--probes", "2", *options).returncode == 0, lambda: f"{url} answers", self.deadline(15))
 
     def test_what_lb_printed_passes(self):
         for kind in ("nginx", "haproxy"):
@@ -82,7 +82,7 @@ class LbCheck(e2e_case.ClusterTest):
                                    more="limit_except GET POST PUT { deny all; }")
         self.serve("nginx", "pinned", [{"file": "pinned.conf", "text": text}])
         url = f"http://127.0.0.1:{port}/upload/"
-        e2e_case.wait_until(lambda: "2 uploads (POST) were taken" in self.check(url, "--probes", "2").stdout, "uploads are taken",
+        e2e_case.wait_until(lambda: "2 uploads (POST) were accepted" in self.check(url, "--probes", "2").stdout, "uploads are taken",
                             self.deadline(15))
         done = self.check(url, "--json")
         self.assertEqual(1, done.returncode, done.stdout + done.stderr)
@@ -90,7 +90,7 @@ class LbCheck(e2e_case.ClusterTest):
         self.assertTrue(any("method pinning: every POST" in text and "web1 (12 times)" in text for text in bad), bad)
         put = self.check(url, "--method", "PUT", "--probes", "48", servers=[])
         self.assertIn("no method pinning: PUT went to web1", put.stdout)
-        self.assertIn("48 probes could not be removed: syncline-check-", put.stdout, "said, not hidden")
+        self.assertIn("48 test files could not be removed: syncline-check-", put.stdout, "said, not hidden")
 
     def test_two_servers_in_turn_are_not_pinned(self):
         port = free_port()
@@ -98,7 +98,10 @@ class LbCheck(e2e_case.ClusterTest):
         text = NGINX.format(first=self.apps[0], servers=in_turn(fronts[:2]), port=port, more="")
         self.serve("nginx", "two", [{"file": "two.conf", "text": text.replace("POST pinned;", "")}])
         url = f"http://127.0.0.1:{port}/upload/"
-        self.wait_for(url)
+        self.wait_for(url, "--except=web3")
+        done = self.check(url)
+        self.assertEqual(1, done.returncode, done.stdout + done.stderr)
+        self.assertRegex(done.stdout, r"(?m)^problem +requests reached only 2 of the 3 ready servers")
         self.assertRegex(self.check(url, servers=[]).stdout, r"no method pinning: POST went to web1 \d+, web2 \d+\n")
 
         self.say("one of two servers lacks the barrier")
@@ -122,8 +125,8 @@ class LbCheck(e2e_case.ClusterTest):
                             "web3's web server knows that its node is gone", self.deadline(15))
         done = self.check(url, "--timeout", "500ms")
         self.assertEqual(1, done.returncode, done.stdout + done.stderr)
-        self.assertRegex(done.stdout, r"(?m)^problem +missing health check: web3 is not ready \(502\), and the balancer sent it \d+ req")
-        self.assertRegex(done.stdout, r"(?m)^problem +stale reads: web3 lacked \d+ of 12 uploads after 500 ms$")
+        self.assertRegex(done.stdout, r"(?m)^problem +missing health check: web3 is not ready \(502\), and the load balancer sent it \d+ req")
+        self.assertRegex(done.stdout, r"(?m)^problem +stale reads: web3 was still missing \d+ of 12 uploads after 500 ms$")
 
     def test_a_form_to_a_php_handler(self):
         node, port = self.farm.nodes[0], free_port()
@@ -134,7 +137,7 @@ class LbCheck(e2e_case.ClusterTest):
             self.serve("nginx", "php", parts_of(printed, node.name))
             url, how = f"http://127.0.0.1:{port}/upload/", ["--form", "file", "--upload-path", "/"]
             e2e_case.wait_until(lambda: self.check(url, *how, servers=[]).returncode == 0, "uploads are taken", self.deadline(15))
-            done = self.check(url, *how)
+            done = self.check(url, *how, "--except=web2", "--except=web3")
             self.assertEqual(0, done.returncode, done.stdout + done.stderr)
             self.assertIn("12 of 12 uploads were there when read back at once", done.stdout)
 
@@ -157,7 +160,7 @@ class LbCheck(e2e_case.ClusterTest):
             self.assertEqual([], list(node.folder.glob("syncline-check-*")))
 
     def test_bad_input(self):
-        self.assert_refused(self.check(f"http://127.0.0.1:{free_port()}/", servers=[]), 1, "nobody answers")
+        self.assert_refused(self.check(f"http://127.0.0.1:{free_port()}/", servers=[]), 1, "no answer from")
         self.assert_refused(self.check("ftp://127.0.0.1/", servers=[]), 1, "http://HOST")
         self.assertEqual(2, self.check("http://127.0.0.1/", "--probes", "1").returncode)
 

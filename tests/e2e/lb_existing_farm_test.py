@@ -240,13 +240,13 @@ class ExistingFarm(e2e_case.ClusterTest):
         alone = ["--except=web2", "--except=web3"]
         done = first.cli(*self.check_of(port, "--upload-path=/upload", "--timeout=1ms", *alone))
         self.assertEqual(0, done.returncode, done.stdout + done.stderr)
-        self.assertRegex(done.stdout, r"(?m)^ok +an upload \(POST\) was taken, and stored as 2026/\w+\.dat$")
+        self.assertRegex(done.stdout, r"(?m)^ok +an upload \(POST\) was accepted, and stored as 2026/\w+\.dat$")
         self.assertIn("12 of 12 uploads were there", done.stdout)
         self.assert_nothing_is_left()
         sizes = [version["size"] for version in first.json("history", "2026/0")["versions"] if version["restorable"]]
         self.assertIn(len("logo"), sizes, "the site has made root purge a file")
         done = first.cli(*self.check_of(port, "--upload-path=/login", "--timeout=1ms"))
-        self.assertRegex(done.stdout, r"(?m)^problem +an upload \(POST\) got status 303, but its bytes did not reach")
+        self.assertRegex(done.stdout, r"(?m)^problem +an upload \(POST\) got status 303, but the file did not appear")
         done = first.cli("lb", "check", f"http://127.0.0.1:{port}/wrong/", f"--header=Host: {SITE}", "--timeout=1ms", *alone)
         self.assertRegex(done.stdout, r"(?m)^problem +\S+/wrong/ does not serve the files of \S+ \(status 404\)")
         self.assertEqual(1, done.stdout.count("problem"), done.stdout)

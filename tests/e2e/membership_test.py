@@ -147,7 +147,7 @@ class MixedUp(e2e_case.ClusterTest):
                             lambda: f"the copy knows; it says {copy.http('/readyz')}", self.deadline(20))
         self.assertEqual(503, copy.http("/readyz")[0])
         (copy.folder / "upload").write_text("reaches nobody")
-        self.assert_refused(copy.cli("wait", "upload"), 1, "stop the copy")
+        self.assert_refused(copy.cli("wait", "upload"), 1, "stop the clone")
         self.assertEqual([True, True], [first.ready(), second.ready()])
         self.assertLess(first.log.read_text().count("link to web2 is down"), 10)
 

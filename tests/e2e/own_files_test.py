@@ -202,9 +202,9 @@ class OwnFiles(e2e_case.ClusterTest):
         self.two.stop()
         self.site(self.two, "rm -r .syncline; mv ../aside/.syncline .; echo x >1.jpg; touch -d 2001-01-01 1.jpg")
         self.start()
-        self.until(lambda: "--refill" in self.two.cli("status").stdout, "an administrator is asked")
+        self.until(lambda: "--restored" in self.two.cli("status").stdout, "an administrator is asked")
         self.assertNotIn("replaced by a copy", self.two.log.read_text())
-        self.two.command("folder", "resume", "--refill")
+        self.two.command("folder", "resume", "--restored")
         self.assert_uploads_arrive()
 
     def test_the_marker_is_a_plain_file_of_the_sites(self):

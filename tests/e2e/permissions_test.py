@@ -159,8 +159,8 @@ class Permissions(e2e_case.ClusterTest):
         link.symlink_to(target)
         os.lchown(link, self.site.pw_uid, self.site.pw_gid)
         self.wait_for(lambda: "stopped" in self.first.cli("status").stdout, "the folder stops")
-        self.assert_refused(self.first.cli("folder", "resume"), 1, "does not recognise")
-        self.assert_refused(self.first.cli("folder", "resume", "--refill"), 1, "symlink")
+        self.assert_refused(self.first.cli("folder", "resume"), 1, "does not recognize")
+        self.assert_refused(self.first.cli("folder", "resume", "--restored"), 1, "symlink")
         self.assert_refused(self.farm.new_node().cli("init", str(link)), 1, "symlink")
         self.assertEqual([], os.listdir(target))
 

@@ -314,7 +314,7 @@ class Health(e2e_case.ClusterTest):
         self.serves_without_watching("max_inotify_watches", 4, "cannot be watched")
 
     def test_a_folder_beyond_the_limit_of_instances(self):
-        self.serves_without_watching("max_inotify_instances", 0, "scans only")
+        self.serves_without_watching("max_inotify_instances", 0, "only by periodic scans")
 
     def serves_without_watching(self, name, value, warning):
         first, second = self.farm.nodes

@@ -51,7 +51,7 @@ class Refusal(e2e_case.ClusterTest):
         first.folder.mkdir()  # the empty mount point
         (first.folder / "mark").write_text("x")
         self.wait_stopped(first)
-        self.assert_refused(first.cli("folder", "resume"), 1, "does not recognise", "mount")
+        self.assert_refused(first.cli("folder", "resume"), 1, "does not recognize", "mount")
         self.assertEqual(["mark"], os.listdir(first.folder), "the mount point is left alone")
 
         def mount_again():
@@ -141,7 +141,7 @@ class Refusal(e2e_case.ClusterTest):
         os.utime(first.folder / "picture-8", (9, 9))
         first.start()
         self.wait_stopped(first)
-        self.assert_refused(first.cli("folder", "resume"), 1, "--refill", "--accept-changes")
+        self.assert_refused(first.cli("folder", "resume"), 1, "--restored", "--accept-changes")
         self.nothing_is_deleted_and_sync_goes_on(lambda: self.answer_who_is_right(first, "the cluster"))
 
     def test_everything_removed_with_the_marker(self):

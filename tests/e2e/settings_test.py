@@ -57,7 +57,7 @@ class Settings(e2e_case.ClusterTest):
         self.until(lambda: "at most 20971520 bytes/s" in second.log.read_text(), "the rate is limited")
         self.until(lambda: "new attributes" in second.log.read_text(), "the attributes are in force")
         (second.folder / "out").symlink_to("/etc/passwd")
-        self.until(lambda: "leads out of the folder" in second.cli("status").stdout, "the link is refused")
+        self.until(lambda: "points outside the folder" in second.cli("status").stdout, "the link is refused")
         self.assertFalse((first.folder / "out").is_symlink())
         first.command("config", "unset", "safe_links")
         self.until((first.folder / "out").is_symlink, "the link is synced after all")
@@ -80,7 +80,7 @@ class Settings(e2e_case.ClusterTest):
         (second.folder / "after its record").write_text("x")
         self.wait_equal()
         second.stop()
-        self.assert_refused(first.cli("config", "set", "days", "14"), 1, "web2 would drop", "--yes")
+        self.assert_refused(first.cli("config", "set", "days", "14"), 1, "web2 would immediately delete", "--yes")
         first.command("config", "set", "days", "100")
 
     def test_the_log_level_changes_and_a_blocked_reader_stops_nothing(self):
@@ -137,9 +137,9 @@ class Settings(e2e_case.ClusterTest):
                             (["upload", "fast"], "20 MiB/s"),
                             (["upload", "1 MiB/s", "--folder", "uploads"], "leave out --folder"),
                             (["days", "9", "--folder", "nothing"], "no folder named"),
-                            (["path", "/etc"], "belongs to one server"),
-                            (["listen", "[::]:1"], "belongs to one server"),
-                            (["hook.command", "/bin/sh"], "belongs to one server")):
+                            (["path", "/etc"], "is a setting of a single server"),
+                            (["listen", "[::]:1"], "is a setting of a single server"),
+                            (["hook.command", "/bin/sh"], "is a setting of a single server")):
             done = first.cli("config", "set", *words)
             self.assertNotEqual(0, done.returncode)
             self.assert_refused(done, done.returncode, said)

@@ -1,4 +1,5 @@
 """`status`, /metrics and the files for Prometheus tell the truth about every server."""
+import datetime
 import json
 import os
 import re
@@ -15,12 +16,16 @@ class Status(WatchingTest):
 
     def test_what_a_peer_lacks_and_why(self):
         first, second = self.farm.nodes
-        self.says(second, r"\A2 of 2 servers ready, nothing behind, no conflicts\n"
-                          r"server  state  lacks  since  address\n"
-                          r"web1    ready      0  \d+s +127.0.0.1\n"
-                          r"web2    ready      0  \d+s +127.0.0.1  \(this one\)\n")
+        self.says(second, r"\A2 of 2 servers ready, nothing behind, no conflicts\n\n"
+                          r"server  state  backlog  since  address\n"
+                          r"web1    ready        0  \d+s +127.0.0.1\n"
+                          r"web2    ready        0  \d+s +127.0.0.1  \(this server\)\n\n"
+                          r"folder   state  files  size  path\n"
+                          r"uploads  ok         0   0 B  \S+\n\Z")
         second.command("folder", "pause")
-        self.says(first, r"(?s)\A1 of 2 servers ready.*! web2 is paused: [^\n]*syncline folder resume")
+        self.says(first, r"(?s)\A1 of 2 servers ready.*! on web2: paused: [^\n]*syncline folder resume")
+        for node in (first, second):
+            self.assertEqual(1, node.command("status").count("by an administrator"), "it is printed once")
         self.upload(first, "known-but-not-shown", nodes=1)
         self.until(lambda: first.status()["peers"][0]["pending"], "web2 tells what it does not show")
         second.command("folder", "resume")
@@ -38,12 +43,61 @@ class Status(WatchingTest):
         self.assertIsNone(first.status()["peers"][0]["behind"])
         self.assertRegex(first.http("/metrics")[1], r"(?i)syncline_peer_behind_entries\{.*\} nan\n")
 
+    def test_check_exits_like_a_nagios_plugin(self):
+        first, second = self.farm.nodes
+
+        def until_check(node, status, pattern, *options):
+            def outcome():
+                done = node.cli("status", "--check", *options)
+                return f"{done.returncode} {done.stdout}"
+            self.until_match(rf"\A{status} SYNCLINE {pattern}[^\n]*\n\Z", outcome)
+
+        until_check(first, 0, "OK - 2 of 2 servers ready")
+        until_check(first, 3, "UNKNOWN - this server has no folder named typo", "--folder", "typo")
+        self.assertEqual(3, first.cli("status", "--check", "--typo").returncode)
+        second.command("folder", "pause")
+        until_check(second, 2, "CRITICAL - .*web2 is paused")
+        until_check(first, 1, "WARNING - 1 of 2 servers ready.*web2 is paused")
+        second.stop()
+        until_check(second, 2, "CRITICAL - Syncline is not running")
+
+    def test_status_and_verify_of_one_folder(self):
+        first = self.farm.nodes[0]
+        media = self.farm.directory / "media"
+        media.mkdir()
+        (media / "film").write_text("film")
+        os.mkfifo(first.folder / "pipe")
+        for name in ("a", "b"):
+            self.upload(first, name)
+        first.command("folder", "add", media)
+        self.says(first, r"(?s)media +ok +1 .*uploads: pipe")
+        self.assertNotRegex(first.command("status", "--folder", "media"), "uploads|pipe")
+        self.assertIn("pipe", first.command("status", "--folder", "uploads"))
+        self.assertEqual(["media"], [f["name"] for f in first.json("status", "--folder", "media")["folders"]])
+        for options, files in (([], 3), (["--folder", "media"], 1), (["--folder", "uploads"], 2)):
+            self.assertEqual(files, json.loads(first.cli("verify", "--json", *options).stdout)["files"])
+        for command in ("status", "verify"):
+            self.assert_refused(first.cli(command, "--folder", "typo"), 1, "no folder named typo")
+
+    def test_times_are_local(self):
+        first = self.farm.nodes[0]
+        since = datetime.datetime.fromisoformat(first.status()["folders"][0]["history"]["since"])
+        text = first.cli("status", "--verbose", env={**os.environ, "TZ": "EAST-9"}).stdout
+        self.assertIn(f"history since {since + datetime.timedelta(hours=9):%F %T}: ", text)
+
+    def test_readyz_names_a_stop_once(self):
+        first = self.farm.nodes[0]
+        first.stop()
+        first.folder.rename(self.farm.directory / "away")
+        first.start()
+        self.until_match(r"\Anot ready: stopped: (?!stopped)", lambda: first.http("/readyz")[1])
+
     def test_drain_names_a_folder_that_only_this_server_has(self):
         first = self.farm.nodes[0]
         (self.farm.directory / "media").mkdir()
         first.command("folder", "add", self.farm.directory / "media")
         for command in (["drain"], ["cluster", "leave"]):
-            self.assert_refused(first.cli(*command), 1, "web2 lacks the folder media", "folder pause")
+            self.assert_refused(first.cli(*command), 1, "web2 does not sync the folder media", "folder pause")
             self.says(first, r"web1 +ready")
         first.command("folder", "pause", "media")
         self.assertIn("drained", first.command("drain"))

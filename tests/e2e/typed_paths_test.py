@@ -62,7 +62,7 @@ class TypedPaths(e2e_case.ClusterTest):
         self.remove("b/logo.png")
         shutil.move(self.folder / "a", self.folder.with_name("trash"))
         self.wait_equal()
-        self.assertIn("left out: 1 file", self.node.command("restore", "a"))
+        self.assertIn("not restored: 1 file", self.node.command("restore", "a"))
         self.assertEqual({"logo.png", "a/logo.png", "a/deep/b.png"}, self.those_with("old"))
         self.assertIn("b/only.txt", self.assert_asks("restore", "b"))
         self.assertIn("b/only.txt", self.assert_asks("restore", "only.txt"))

@@ -42,8 +42,8 @@ class Verify(e2e_case.ClusterTest):
         e2e_case.wait_until(lambda: sorted(first.json("verify")["agree"]) == ["web2", "web3"], "both agree", self.deadline(20))
         self.assertIn("20 files", first.command("verify", "--repair"))
         self.farm.nodes[2].stop()
-        e2e_case.wait_until(lambda: "not linked" in first.cli("verify").stdout, "web3 is missed", self.deadline(20))
-        self.assert_refused_with_output(first.cli("verify"), "not linked: web3", "could not be compared")
+        e2e_case.wait_until(lambda: "not connected" in first.cli("verify").stdout, "web3 is missed", self.deadline(20))
+        self.assert_refused_with_output(first.cli("verify"), "not connected: web3", "could not be compared")
 
     def test_a_rotten_kept_version(self):
         first, second, third = self.farm.nodes

@@ -35,7 +35,7 @@ class WeakDisk(e2e_case.ClusterTest):
 
     def test_a_disk_without_modes_or_case_is_refused_before_the_admission(self):
         first = self.farm.nodes[0]
-        for what, words in (("modes", "keeps no modes"), ("case", "for one name")):
+        for what, words in (("modes", "does not store file modes"), ("case", "as the same name")):
             node, token = self.farm.new_node(), first.invite()
             with self.without(what):
                 self.assert_refused(node.cli("cluster", "join", token, node.folder), 1, words)
@@ -56,7 +56,7 @@ class WeakDisk(e2e_case.ClusterTest):
         node.stop()
         with self.without("modes"):
             node.start()
-        e2e_case.wait_until(lambda: "keeps no modes" in node.cli("status").stdout,
+        e2e_case.wait_until(lambda: "does not store file modes" in node.cli("status").stdout,
                             "status names the disk", self.deadline(30))
 
 

@@ -76,6 +76,9 @@ class Page(WatchingTest):
         self.until(lambda: self.browser.value("[...document.images].filter(i => i.naturalWidth).length") == count,
                    "the pictures are shown")
 
+    def box(self, element, measure):
+        return self.browser.value(f"document.getElementById('{element}').getBoundingClientRect().{measure}")
+
     def confirm(self, label):
         self.browser.choose(label)
         self.shows("dialog", label)
@@ -108,7 +111,7 @@ class Page(WatchingTest):
         self.open(first.command("ui"))
         self.assertEqual("", self.browser.value("location.hash"))
         self.shows("#verdict", "web3 is down")
-        self.shows(".server.bad", "(?s)web3.*no link")
+        self.shows(".server.bad", "(?s)web3.*no connection")
         self.shows("#transfers", "(?s)tour.mp4.*about .* left")
         self.shows(".disk", r"(?s)iB free of .*iB free of ")
         self.shows("#charts", r"(?s)In the hour\n[1-9].*Typical\n[\d.]+ m?s")
@@ -120,6 +123,7 @@ class Page(WatchingTest):
         for width, scheme in ((360, "light"), (768, "dark"), (1280, "light")):
             self.assertEqual(width, self.browser.screenshot(SCREENSHOTS / f"{width}.png", width, scheme))
 
+        self.assertLess(self.box("conflicts", "top"), self.box("charts", "top"))
         self.confirm("Restore kept version")
         self.until_everywhere("prices.csv", kept)
         self.shows("#verdict", "1 conflict")
@@ -133,11 +137,17 @@ class Page(WatchingTest):
         first, second, _ = self.farm.nodes
         self.upload(second, "terms.txt", b"the good text")
         self.upload(second, "terms.txt", b"a mistake")
+        for n in range(7):
+            self.upload(second, f"syncline-check-0123abcd-{n}.bin")
         self.open(first.command("ui"))
+        self.shows("#events", "terms.txt")
+        self.assertNotIn("syncline-check", self.browser.text("#events"))
+        self.browser.screenshot(SCREENSHOTS / "phone.png", 360)
+        self.assertGreater(self.box("path", "width"), 280, "a phone has room for a path")
         self.browser.tab_to("Path in the folder")
         self.browser.call("Input.insertText", text="terms.txt")
         self.browser.press("Enter")
-        self.shows("#versions", "(?s)9 B.*now.*13 B.*replaced on web2.*Restore")
+        self.shows("#versions", "(?s)9 B.*current.*13 B.*replaced on web2.*Restore")
         self.confirm("Restore")
         self.until_everywhere("terms.txt", b"the good text")
 
@@ -178,7 +188,7 @@ class Page(WatchingTest):
 
         self.browser.value(f"document.getElementById('rewind-time').value = '{time.strftime('%FT%T', time.localtime(then))}'")
         self.browser.choose("Preview")
-        self.shows("#preview", r"(?s)Come back\n1.*Change back\n1.*stay\n1.*a.jpg\sback.*terms.txt\schanged back")
+        self.shows("#preview", r"(?s)To restore\n1.*To revert\n1.*stay\n1.*a.jpg\sback.*terms.txt\sreverted")
         self.assertFalse((first.folder / "2026/a.jpg").exists())
         for width in (360, 1280):
             self.assertEqual(width, self.browser.screenshot(SCREENSHOTS / f"rewind-{width}.png", width))

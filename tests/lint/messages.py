@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Checks that cli/manual/it-says.md has the program's table of problems, and that the program says
-all that the page quotes in bold.
+"""Checks that cli/manual/it-says.md has the program's table of problems, and that each message in its
+code blocks is a whole message of the program, with example values filled in.
 """
 import pathlib
 import re
@@ -11,17 +11,35 @@ PAGE = "cli/manual/it-says.md"
 TABLE = "protocol/problem_kind.cpp"
 KIND = re.compile(r'"(\w+)",\s+Severity::(\w+),\s+\w+,\s+"(.*)"')
 TOKEN = re.compile(r'//.*|(?<!\w)\'(?:\\.|[^\'])\'|(?:"(?:\\.|[^"\\\n])*"\s*)+|[^"\'/;]+|.')
+MOST_WORDS_OF_A_VALUE = 4  # "syncline folder resume uploads"
 
 
-def texts(file):
-    """Yields the string literals of each statement, joined."""
-    found = []
-    for token in TOKEN.findall(re.sub(r"(?m)^#.*", "", file.read_text())):
-        if token == ";" and found:
-            yield " ".join(found)
-            found = []
-        elif token.startswith('"'):
-            found.append("".join(re.findall(r'"((?:\\.|[^"\\])*)"', token)))
+def templates():
+    """Yields the fixed parts of each string literal of the program, between its placeholders."""
+    for top in ("protocol", "storage", "node", "cli"):
+        for file in (ROOT / top).rglob("*"):
+            if file.suffix not in (".h", ".cpp"):
+                continue
+            for token in TOKEN.findall(re.sub(r"(?m)^#.*", "", file.read_text())):
+                if token.startswith('"'):
+                    text = "".join(re.findall(r'"((?:\\.|[^"\\])*)"', token)).replace('\\"', '"')
+                    parts = re.split(r"\{[^}]*\}", text)
+                    if len("".join(parts).split()) >= 3:
+                        yield parts
+
+
+def is_whole(message, known):
+    """Whether the message consists of whole literals, and of short values in and between them."""
+    rest = list(message)
+    for parts in known:
+        if max(parts, key=len) not in message:
+            continue
+        if found := re.search(".+?".join(f"({re.escape(part)})" for part in parts), message):
+            for start, end in found.regs[1:]:
+                rest[start:end] = "\n" * (end - start)
+    values = "".join(rest).split("\n")
+    return len(values) > 1 and all(len(re.findall(r"\S*\w\S*", value)) <= MOST_WORDS_OF_A_VALUE
+                                   for value in values)
 
 
 def complaints():
@@ -29,11 +47,11 @@ def complaints():
     rows = {"| `{}` | {} | {} |".format(*kind) for kind in KIND.findall((ROOT / TABLE).read_text())}
     for row in sorted(rows ^ set(re.findall(r"(?m)^\| `.*", page))):
         yield f"{PAGE} and {TABLE} differ in: {row}"
-    said = "\n".join(text for top in ("protocol", "storage", "node", "cli") for file in (ROOT / top).rglob("*")
-                     if file.suffix in (".h", ".cpp") for text in texts(file))
-    for quote in re.findall(r"\*\*([^*]+)\*\*", page):
-        if " ".join(quote.split()) not in said:
-            yield f'{PAGE}: the program does not say "{quote}"'
+    known = list(templates())
+    for language, block in re.findall(r"(?ms)^```(\w*)\n(.*?)^```", page):
+        for message in [] if language else block.replace("\n  ", " ").splitlines():
+            if not is_whole(message, known):
+                yield f'{PAGE}: the program has no whole message like "{message}"'
 
 
 if __name__ == "__main__":

@@ -46,7 +46,7 @@ Result<std::string> MemoryFileSystem::read_link(std::string_view path) {
   const auto* inode = state_->live.find(*at->id);
   if (inode->stat.type == FileType::symlink) return inode->target;
   return fail(Error::Code::unsupported,
-              fmt::format("cannot read the link '{}': Invalid argument", path));
+              fmt::format("cannot read the symlink '{}': Invalid argument", path));
 }
 
 Result<std::unique_ptr<File>> MemoryFileSystem::open(std::string_view path) {

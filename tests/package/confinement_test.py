@@ -124,7 +124,7 @@ class Confinement(containers.ServerTest):
                            "mkdir next/uploads"):
             web2.run(f"{prepare}; {carry_over}; {switch}")
             web2.wait_for("! syncline ready")
-            web2.run("syncline folder resume --refill")
+            web2.run("syncline folder resume --restored")
             self.assert_syncs()
         self.assert_undeletes()
 

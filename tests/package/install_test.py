@@ -81,7 +81,7 @@ class Install(containers.ServerTest):
         seconds = time.monotonic() - started
         print(f"from `apt install` to 50 files on the second server: {seconds:.1f} s")
         self.assertLess(seconds, 60)
-        self.assertIn("shared.\n! cron copies into this folder: /etc/cron.d/uploads:1: "
+        self.assertIn("replicated.\n! cron copies into this folder: /etc/cron.d/uploads:1: "
                       "rsync -az --delete ...\n", output)
         web2.halt(orderly=True)
         web2.boot()
@@ -149,7 +149,7 @@ class Install(containers.ServerTest):
             server.run("mkdir /opt/media; syncline folder add /opt/media")
         self.assert_syncs(web1, web2, "/opt/media")
         web2.run("mv /opt/media /opt/lost; mkdir /opt/media")
-        web2.run("syncline folder resume media --refill")
+        web2.run("syncline folder resume media --restored")
         web2.wait_for("grep hello /opt/media/*")
 
     def test_hook_owners_and_history_work_in_the_sandbox(self):

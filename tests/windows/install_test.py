@@ -60,6 +60,11 @@ class Install(unittest.TestCase):
         token = ""
         for line in json.loads(printed)["commands"]:
             print(line)
+            if line.startswith("rem First copy .synclineignore"):
+                (self.app2.drive_c / FOLDER).mkdir(parents=True, exist_ok=True)
+                rules = (self.app1.drive_c / FOLDER / ".synclineignore").read_bytes()
+                (self.app2.drive_c / FOLDER / ".synclineignore").write_bytes(rules)
+                continue
             if line.startswith("rem "):
                 server = self.app1 if "has the files" in line else self.app2
                 continue

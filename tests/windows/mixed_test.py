@@ -190,7 +190,7 @@ class Mixed(e2e_case.ClusterTest):
         for path in odd:
             for node in self.farm.nodes:
                 self.status_line(node, path)
-            self.assertIn("cannot hold", self.linux.command("explain", path))
+            self.assertIn("does not support", self.linux.command("explain", path))
         self.windows.kill9()  # the scan at the start must not take them for deleted
         self.restart(self.windows)
         self.on_windows("later", "1")

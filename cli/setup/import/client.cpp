@@ -39,7 +39,8 @@ class ClientReader {
         places.push_back({without_user(word), words_[at_].flaw});
     }
     take_places(places);
-    if (!given_.contains("recursive")) add_ambiguity("without -a or -r it copies no tree");
+    if (!given_.contains("recursive"))
+      add_ambiguity("without -a or -r, rsync does not copy directories");
     out_.keeps_all_attributes =
         std::ranges::all_of(kArchive, [&](const char* name) { return given_.contains(name); });
     out_.deletes = std::ranges::any_of(given_, [](auto name) { return name.starts_with("del"); });
@@ -126,7 +127,8 @@ class ClientReader {
 
   void unknown(const std::string& shown) {
     say(shown, "", Verdict::unknown,
-        "not known here; look it up in rsync(1), and leave it out if it chooses no files");
+        "unknown option; look it up in rsync(1), and remove it if it does not affect which files "
+        "are copied");
   }
 
   void take_places(const ShellCommand& places) {
@@ -147,8 +149,9 @@ class ClientReader {
     out_.source = places[0].text;
     out_.destination = places[1].text;
     say("SRC", printable(out_.source), Verdict::differs,
-        "a server of the cluster; there is no direction any more");
-    say("DEST", printable(out_.destination), Verdict::differs, "a server, as the source is");
+        "becomes a server of the cluster, which syncs in both directions");
+    say("DEST", printable(out_.destination), Verdict::differs,
+        "becomes a server of the cluster, like the source");
   }
 
   const ShellCommand& words_;

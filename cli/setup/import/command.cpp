@@ -23,18 +23,19 @@ int run_import(const Context& context, const ImportRsync& import) {
   print(context.json ? import_json(result) + "\n" : render(result));
   if (result.ambiguities.empty()) return kDone;
   return failed({Error::Code::unsupported,
-                 "no commands, because they might sync other files than the job does; see what is "
-                 "not understood"});
+                 "no commands were generated, because they might sync different files than the job "
+                 "does; see the section \"Not understood\""});
 }
 
 }  // namespace
 
 void add_import_command(Command above) {
-  Command command = above.add("import", "translate an rsyncd.conf and rsync command lines");
+  Command command =
+      above.add("import", "translate an rsyncd.conf and rsync jobs into Syncline commands");
   auto& options = command.values<ImportRsync>();
-  command.option("FILE", options.file, "the rsyncd.conf, if there is one; - reads standard input");
+  command.option("FILE", options.file, "your rsyncd.conf, if you have one; - reads standard input");
   command.repeated("--client", options.clients,
-                   "an rsync command line, quoted, or a .bat or .cmd file; may be repeated");
+                   "a quoted rsync command line, or a .bat or .cmd file; may be repeated");
   command.with_json();
   command.runs([&options](const Context& context) { return run_import(context, options); });
 }

@@ -83,7 +83,8 @@ class ConfReader {
     const std::size_t equals = text.find('=');
     if (equals == text.npos)
       return say("(a line)", "", Verdict::unknown,
-                 "neither [module] nor \"name = value\"; not shown, for it may be a secret");
+                 "this line is neither [module] nor \"name = value\"; it is not shown, because it "
+                 "may be a secret");
     parameter(trimmed(text.substr(0, equals)), trimmed(text.substr(equals + 1)));
   }
 
@@ -119,17 +120,19 @@ class ConfReader {
     if (name == "global") return;
     if (!in_module_) return say("[", "", Verdict::unknown, "a section without a name");
     sections_.push_back({std::string(name)});
-    say("[" + printable(name) + "]", "", Verdict::taken, "a folder that every server holds");
+    say("[" + printable(name) + "]", "", Verdict::taken,
+        "becomes a folder, of which every server has a copy");
   }
 
   void parameter(std::string_view name, std::string_view value) {
     const ConfParameter* known = conf_parameter(name);
     if (!known)
       return say(could_be_a_name(name) ? std::string(name) : "(a line)", "", Verdict::unknown,
-                 "not known here; look it up in rsyncd.conf(5)");
+                 "unknown parameter; look it up in rsyncd.conf(5)");
     const bool off = known->shows_value && (value == "no" || value == "false" || value == "0");
     if (off && known->verdict == Verdict::differs)
-      return say(known->name, std::string(value), Verdict::not_needed, "off, and so it stays");
+      return say(known->name, std::string(value), Verdict::not_needed,
+                 "it is off, and Syncline does not do this either");
     say(known->name, known->shows_value ? printable(value) : "", known->verdict, known->text);
     (in_module_ ? sections_.back() : global_).values[known->name] = value;
   }

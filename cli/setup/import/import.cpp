@@ -130,17 +130,17 @@ void read_line(const std::string& line, const std::string& where, const ImportCo
   if (!commands) return result.ambiguities.push_back(where + ": " + commands.error().message);
   if (line.find("RSYNC_PASSWORD=") != line.npos)
     add_note(result,
-             "servers prove themselves by keys: change RSYNC_PASSWORD where else it is used");
+             "servers authenticate with keys; change RSYNC_PASSWORD if you also use it elsewhere");
   for (const ShellCommand& arguments : *commands) {
     ImportClient client = read_client(arguments, where, files);
     if (client.ambiguities.empty())
       take_job(job_of(client, where, conf.modules), where, jobs, result);
     if (!client.deletes)
       add_note(result,
-               "without --delete a copy has old files, which will appear on all servers; `join "
-               "--dry-run` lists them");
+               "without --delete, the copy still has old files, which will appear on all servers; "
+               "`join --dry-run` lists them");
     if (!client.keeps_all_attributes)
-      add_note(result, "symlinks, modes, times and owners will travel, as with -a");
+      add_note(result, "symlinks, modes, times and owners will be copied, as with -a");
     std::ranges::move(client.answers, std::back_inserter(result.answers));
     std::ranges::move(client.ambiguities, std::back_inserter(result.ambiguities));
   }
@@ -185,7 +185,7 @@ void make_folders(const std::vector<Job>& jobs, ImportResult& result) {
       if (folder_of[i] != folder && share_files(jobs[i], job))
         return result.ambiguities.push_back(
             printable(fmt::format("{} and {} share files, but differ in their sources or rules; "
-                                  "give only the one that is to count",
+                                  "give only the one that you want to keep",
                                   jobs[i].where, job.where)));
     }
     folder_of.push_back(folder);
@@ -218,7 +218,7 @@ ImportResult import_rsync(std::string_view text, const std::string& file,
     read_line(clients[i], fmt::format("client {}", i + 1), conf, files, jobs, result);
   if (clients.empty()) {
     result.notes.push_back(
-        "without --client, each module counts as copied whole, to the same path");
+        "without --client, each module is assumed to be copied completely, to the same path");
     for (const ImportModule& module : conf.modules) {
       const std::string where = '[' + module.name + ']';
       const auto side = side_of({.module = module.name}, conf.modules);
@@ -237,8 +237,8 @@ ImportResult import_rsync(std::string_view text, const std::string& file,
   if (!result.ambiguities.empty())
     return {std::move(result.answers), std::move(result.ambiguities), {}, {}};
   result.notes.push_back(
-      "as long as the old job still runs, give it --exclude=/.syncline/ and no --delete; "
-      "cli/manual/from-rsync.md has the steps");
+      "while the old job is still running, add --exclude=/.syncline/ to it and remove --delete; "
+      "the manual describes each step of the migration");
   return result;
 }
 
@@ -255,8 +255,8 @@ Result<std::string> read_import_file(const std::string& name) {
   text.resize(static_cast<std::size_t>(in.gcount()));
   if (text.size() > limits::import_file_bytes)
     return fail(Error::Code::invalid,
-                fmt::format("{}: larger than {} bytes: this is no rsyncd.conf", printable(name),
-                            limits::import_file_bytes));
+                fmt::format("{}: the file is larger than {} bytes, so it cannot be an rsyncd.conf",
+                            printable(name), limits::import_file_bytes));
   return text;
 }
 

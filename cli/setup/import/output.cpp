@@ -36,8 +36,9 @@ std::optional<unsigned> prefix_length(std::string_view mask, bool v6) {
   return std::nullopt;
 }
 
-// Returns an item of `hosts allow` as nft takes it; nullopt for a name, a wildcard or an odd mask.
-std::optional<std::string> nft_network(const std::string& text) {
+// Returns an item of `hosts allow` as ADDRESS[/BITS]; nullopt for a name, a wildcard or an odd
+// mask.
+std::optional<std::string> firewall_network(const std::string& text) {
   const std::string host = text.substr(0, text.find('/'));
   const bool v4 = parse_address(host + ":1") && host.find_first_not_of("0123456789.") == host.npos;
   if (!v4 && !parse_address("[" + host + "]:1")) return std::nullopt;
@@ -58,24 +59,14 @@ std::vector<std::string> allowed(const ImportResult& result) {
   return out;
 }
 
+// A stock Debian has no firewall, and nobody knows the tables of one that was set up later. So this
+// is a comment.
 void firewall(const ImportResult& result, std::vector<std::string>& out) {
-  const std::vector<std::string> allow = allowed(result);
-  for (const bool six : {false, true}) {
-    std::string list;
-    for (const std::string& item : allow)
-      if (const auto network = nft_network(item);
-          network && (item.find(':') != std::string::npos) == six)
-        list += (list.empty() ? "" : ", ") + *network;
-    if (!list.empty())
-      out.push_back(
-          fmt::format("nft add rule inet filter input {} saddr '{{ {} }}' udp dport {} accept",
-                      six ? "ip6" : "ip", list, kUdpPort));
-  }
-  for (const std::string& item : allow)
-    if (!nft_network(item))
-      out.push_back(
-          fmt::format("# hosts allow {}: put its address into a rule like these", printable(item)));
-  if (allow.empty()) out.push_back(fmt::format("# open UDP port {} between the servers", kUdpPort));
+  std::vector<std::string> allow = allowed(result);
+  for (std::string& item : allow) item = firewall_network(item).value_or(item);
+  out.push_back(printable(fmt::format(
+      "# If this server has a firewall, allow UDP port {} from {}", kUdpPort,
+      allow.empty() ? "the other servers" : fmt::format("{}", fmt::join(allow, ", ")))));
 }
 
 // Narrows the rule that the installer has made.
@@ -83,7 +74,7 @@ void windows_firewall(const ImportResult& result, std::vector<std::string>& out)
   std::vector<std::string> networks;
   for (const std::string& item : allowed(result)) {
     if (item == "*") return;
-    if (const auto network = nft_network(item))
+    if (const auto network = firewall_network(item))
       networks.push_back(*network);
     else
       out.push_back("rem hosts allow " + printable(item) +
@@ -94,14 +85,22 @@ void windows_firewall(const ImportResult& result, std::vector<std::string>& out)
                               fmt::join(networks, ",")));
 }
 
-// Appends, so that no rule that is there already gets lost.
-void write_ignore_file(const ImportFolder& folder, const std::string& path,
+// Every server needs the rules before its first scan, or it would replicate the files that they
+// exclude. All servers must end up with the same bytes, or the cluster begins with a conflict. The
+// old job may have copied the file meanwhile, so the command appends only the missing rules.
+void write_ignore_file(const ImportFolder& folder, const std::string& path, bool is_source,
                        std::vector<std::string>& out) {
   if (folder.rules.empty()) return;
+  // cmd.exe cannot look for a line reliably, and it ends lines differently.
+  if (!is_source && (has_drive(path) || has_drive(folder.path)))
+    return out.push_back(comment(
+        path, "First copy .synclineignore from the server that has the files into " + path));
   if (has_drive(path)) return cmd_append_lines(path + "\\.synclineignore", folder.rules, out);
-  std::string write = "printf '%s\\n'";
-  for (const std::string& rule : folder.rules) write += " " + shell_word(rule);
-  out.push_back(write + " >> " + shell_word(path + "/.synclineignore"));
+  std::string rules;
+  for (const std::string& rule : folder.rules) rules += " " + shell_word(rule);
+  out.push_back(fmt::format(
+      R"(f={}; for rule in{}; do grep -qsxFe "$rule" "$f" || printf '%s\n' "$rule" >> "$f"; done)",
+      shell_word(path + "/.synclineignore"), rules));
 }
 
 // The node is made with the first folder; the others are added to it.
@@ -109,13 +108,14 @@ void set_up(const ImportResult& result, const ImportFolder& folder, const std::s
             bool is_source, std::vector<std::string>& out) {
   const bool is_first = &folder == &result.folders.front(), is_cmd = has_drive(path);
   out.push_back(comment(
-      path, fmt::format("{}: on {}{}", folder.name,
-                        is_source ? "the server that has the files"
-                                  : "each server that has its copy in " + path,
-                        is_cmd ? ", in cmd.exe as administrator, after the installer" : "")));
+      path,
+      fmt::format(
+          "{}: {}on {}{}", folder.name, is_cmd ? "" : "as root ",
+          is_source ? "the server that has the files" : "each server that has its copy in " + path,
+          is_cmd ? ", in cmd.exe as administrator, after you have run the installer" : "")));
   if (is_first && is_cmd) windows_firewall(result, out);
   if (is_first && !is_cmd) firewall(result, out);
-  write_ignore_file(folder, path, out);
+  write_ignore_file(folder, path, is_source, out);
   if (!is_first)
     out.push_back("syncline folder add " + path_word(path) + " --name " +
                   (is_cmd ? cmd_word(folder.name) : shell_word(folder.name)));

@@ -37,8 +37,8 @@ Status add_filter(std::string_view rule, Rules& rules) {
   }
   if (rule == "!" || rule == "clear") return add_prefixed("", "!", rules);
   return fail(Error::Code::unsupported,
-              "of filter rules only \"- PATTERN\", \"+ PATTERN\" and \"!\", without modifiers, are "
-              "rules of .synclineignore, too");
+              "only the filter rules \"- PATTERN\", \"+ PATTERN\" and \"!\", without modifiers, "
+              "can be translated for .synclineignore");
 }
 
 Status add_file(std::string_view sign, const std::string& name, const ImportFiles& files,

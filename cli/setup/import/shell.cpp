@@ -8,7 +8,7 @@ namespace syncline {
 namespace {
 
 constexpr const char* kVariable = "has a variable or a command's output; write its value";
-constexpr const char* kWildcard = "has a wildcard that the shell fills in; quote it";
+constexpr const char* kWildcard = "has a wildcard that the shell would expand; put it in quotes";
 constexpr const char* kBraces = "has braces, which only some shells expand; write each word out";
 
 bool is_one_of(char c, std::string_view set) { return set.find(c) != set.npos; }

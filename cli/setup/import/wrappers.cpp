@@ -123,7 +123,7 @@ Result<std::vector<ShellCommand>> rsync_commands(std::string_view line) {
   if (const Status good = find_in_line(line, 0, found); !good) return tl::unexpected(good.error());
   if (found.empty())
     return fail(Error::Code::invalid,
-                "it runs no rsync; if it calls a script, give the script's rsync command");
+                "it does not run rsync; if it calls a script, give the script's rsync command");
   return found;
 }
 

@@ -136,16 +136,17 @@ std::string health_port_command(const std::vector<LbServer>& servers) {
 
 void advise_on_checks(const LbPlan& plan, std::vector<std::string>& lines) {
   if (plan.options.checks == LbChecks::app) {
-    lines.push_back("The balancer checks Syncline through the web servers, so install the part");
+    lines.push_back(
+        "The load balancer checks Syncline through the web servers, so install the part");
     lines.push_back("`checks` on each of them first.");
     return;
   }
   if (std::ranges::none_of(plan.servers, &LbServer::uses_health_port)) return;
   std::set<std::uint16_t> ports;
   for (const LbServer& server : plan.servers) ports.insert(server.check.port);
-  lines.push_back(
-      fmt::format("First let the balancer reach TCP port {} of each server, and run on one server:",
-                  fmt::join(ports, ", ")));
+  lines.push_back(fmt::format(
+      "First let the load balancer reach TCP port {} of each server, and run on one server:",
+      fmt::join(ports, ", ")));
   lines.push_back("    " + health_port_command(plan.servers));
 }
 
@@ -196,7 +197,8 @@ std::vector<LbPart> balancer_parts(const LbPlan& plan, bool explain) {
   auto whole = parts_named({"static", "whole"});
   CHECK(!whole.empty());
   whole.back().name = "balancer";
-  whole.front().notes.push_back("For a new balancer only. To add to yours, leave out --listen.");
+  whole.front().notes.push_back(
+      "Use this file only for a new load balancer. To extend an existing one, leave out --listen.");
   whole.front().notes.push_back("This is plain HTTP: add the lines for your certificate.");
   return whole;
 }

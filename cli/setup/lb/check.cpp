@@ -7,6 +7,7 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
+#include "cli/setup/lb/site.h"
 #include "protocol/control/text.h"
 
 namespace syncline {
@@ -39,6 +40,17 @@ std::string statuses_text(const std::map<int, std::size_t>& counts) {
   return counts_text(named);
 }
 
+// Returns the URL prefix under which uploads are read, as a value for `syncline lb --uri`. For a
+// script that delivers them, such as /lib/exe/fetch.php?media={name}, that is its directory.
+std::string read_prefix(const LbCheckOptions& o) {
+  const auto site = lb_site_of(o.url, {});
+  const std::string prefix = site ? site->prefix : "/";
+  std::string path = o.read_path.starts_with('/') ? o.read_path : prefix + o.read_path;
+  path = path.substr(0, path.find_first_of("?{"));
+  path = path.substr(0, path.rfind('/') + 1);
+  return path == "/" ? "/PREFIX/" : path;  // `lb` refuses the whole site as a prefix
+}
+
 std::vector<std::string> ready_web_peers(const LbCheckOptions& o) {
   std::vector<std::string> names;
   for (const PeerStatus& peer : o.member->status.peers) {
@@ -59,14 +71,14 @@ std::size_t count_opaque_labels(const StatusReply& status, const LbTurns& turns)
 // Judges which servers the balancer uses. Returns false if that leaves nothing to say of a drain.
 bool judge_rotation(const LbCheckOptions& o, const LbTurns& gets, Diagnostics& out) {
   if (!gets.others.empty()) {
-    out.push_back({bad, fmt::format("health checks: answers for {} did not name their server ({}); "
-                                    "use the URL that clients use, "
-                                    "install the lines of `syncline lb`, delete any rule for POST, "
-                                    "and see that the balancer "
-                                    "reaches the health port; behind a balancer of your own, give "
-                                    "the web servers the part "
-                                    "`checks` of `syncline lb haproxy --checks app`",
-                                    kLbHealthyPath, statuses_text(gets.others))});
+    out.push_back(
+        {bad,
+         fmt::format("health checks: the answers for {} did not name their server ({}). Use the "
+                     "URL that clients use, install the configuration from `syncline lb`, remove "
+                     "any rule for POST, and make sure that the load balancer can reach the health "
+                     "port. If you have configured the load balancer yourself, give the web "
+                     "servers the part `checks` of `syncline lb haproxy --checks app`",
+                     kLbHealthyPath, statuses_text(gets.others))});
     return false;
   }
   const std::vector<std::string> unused = unused_servers(o, gets);
@@ -76,11 +88,11 @@ bool judge_rotation(const LbCheckOptions& o, const LbTurns& gets, Diagnostics& o
   }
   out.push_back(
       {bad,
-       fmt::format(
-           "health checks: {} {} ready, but all requests went to {}; the balancer lacks a "
-           "server, cannot reach its health port, or that web server is down; if a member is no "
-           "web server, add --except NAME",
-           fmt::join(unused, ", "), unused.size() == 1 ? "is" : "are", counts_text(gets.nodes))});
+       fmt::format("health checks: {} {} ready, but all requests went to {}. Either the load "
+                   "balancer does not list that server, or it cannot reach its health port, or the "
+                   "web server is down. If the server runs no web server, add --except NAME",
+                   fmt::join(unused, ", "), unused.size() == 1 ? "is" : "are",
+                   counts_text(gets.nodes))});
   return std::ranges::count(unused, o.member->status.node) == 0;
 }
 
@@ -91,12 +103,14 @@ void judge_drain(const LbCheckOptions& o, const LbRotation& seen, Diagnostics& o
   if (status.ready && !reaches_member(o, seen.gets) && unused_servers(o, seen.gets).empty()) {
     out.push_back(
         {unknown,
-         fmt::format("health checks: {} is no web server; to test them, run this check on one",
-                     status.node)});
+         fmt::format(
+             "health checks: {} is not a web server; to test them, run this check on a web server",
+             status.node)});
   } else if (!has_stand_in(o, seen.gets)) {
-    out.push_back({unknown, fmt::format("health checks: no other server is ready and in use, so {} "
-                                        "cannot be taken out; check again when one is",
-                                        status.node)});
+    out.push_back(
+        {unknown, fmt::format("health checks: no other server is ready and in use, so {} cannot be "
+                              "drained; check again when another server is ready",
+                              status.node)});
   } else if (!without) {
     out.push_back(
         {unknown, fmt::format("health checks: {} could not be drained: {}", status.node,
@@ -105,8 +119,8 @@ void judge_drain(const LbCheckOptions& o, const LbRotation& seen, Diagnostics& o
     out.push_back(
         {bad,
          fmt::format(
-             "health checks: {} got requests while it was {} ({}); the balancer's checks do not "
-             "reach Syncline; follow the first lines of the output of `syncline lb`",
+             "health checks: {} got requests while it was {} ({}), so the load balancer's checks "
+             "do not reach Syncline; follow the first lines of the output of `syncline lb`",
              status.node, state, counts_text(without->nodes))});
   } else if (!without->others.empty()) {
     out.push_back({bad, fmt::format("health checks: requests failed while {} was {} ({})",
@@ -119,24 +133,26 @@ void judge_drain(const LbCheckOptions& o, const LbRotation& seen, Diagnostics& o
     out.push_back({bad, fmt::format("{} is still drained ({}); run: syncline resume", status.node,
                                     seen.resume_error)});
   else if (!seen.is_back)
-    out.push_back({unknown, fmt::format("health checks: {} is resumed, and the balancer has not "
-                                        "used it again yet; check again with a longer --timeout",
-                                        status.node)});
+    out.push_back(
+        {unknown, fmt::format("health checks: {} is back in service, but the load balancer has not "
+                              "used it again yet; check again with a longer --timeout",
+                              status.node)});
 }
 
 void judge_renamed(const LbCheckOptions& o, const LbProbe& probe, Diagnostics& out) {
   if (!probe.stored_as.empty())
-    out.push_back({good, fmt::format("an upload ({}) was taken, and stored as {}", o.method,
+    out.push_back({good, fmt::format("an upload ({}) was accepted, and stored as {}", o.method,
                                      probe.stored_as)});
   else if (o.member)
-    out.push_back({bad, fmt::format("an upload ({}) got status {}, but its bytes did not reach {}; "
-                                    "see --upload-path, --form, --header and --folder",
+    out.push_back({bad, fmt::format("an upload ({}) got status {}, but the file did not appear in "
+                                    "{}; check --upload-path, --form, --header and --folder",
                                     o.method, probe.upload_status, o.member->folder.path)});
   else
     out.push_back(
-        {unknown, fmt::format("an upload ({}) got status {}, but is not served as {}; the "
-                              "site may keep it under another name; run this check on a member",
-                              o.method, probe.upload_status, probe.name)});
+        {unknown,
+         fmt::format("an upload ({}) got status {}, but is not served as {}; the site may have "
+                     "stored it under another name; run this check on a server of the cluster",
+                     o.method, probe.upload_status, probe.name)});
 }
 
 void judge_uploads(const LbCheckOptions& o, const LbObservation& seen, Diagnostics& out) {
@@ -144,7 +160,8 @@ void judge_uploads(const LbCheckOptions& o, const LbObservation& seen, Diagnosti
   for (const LbProbe& p : seen.probes)
     if (!is_taken(p.upload_status)) ++failures[p.upload_status];
   if (failures.empty())
-    out.push_back({good, fmt::format("{} uploads ({}) were taken", seen.probes.size(), o.method)});
+    out.push_back(
+        {good, fmt::format("{} uploads ({}) were accepted", seen.probes.size(), o.method)});
   else
     out.push_back(
         {bad, fmt::format("uploads ({}) failed: {}; see --upload-path, --form and --header",
@@ -163,8 +180,8 @@ void judge_pinning(const LbCheckOptions& o, const LbObservation& seen, Diagnosti
   else
     known = std::max({known, seen.servers.size(), seen.readers.size()});
   if (takers.empty()) {
-    out.push_back({unknown, fmt::format("method pinning: which server takes a POST cannot be told: "
-                                        "no answer for {} named its server",
+    out.push_back({unknown, fmt::format("method pinning: cannot tell which server handles a POST, "
+                                        "because no answer for {} named its server",
                                         kLbHealthyPath)});
     return;
   }
@@ -178,8 +195,8 @@ void judge_pinning(const LbCheckOptions& o, const LbObservation& seen, Diagnosti
                                         method, first, count)});
   } else if (known > 1) {
     out.push_back(
-        {bad, fmt::format("method pinning: every {} went to {} ({} times), although there "
-                          "are {} servers: take the rule for {} out of the balancer",
+        {bad, fmt::format("method pinning: every {} went to {} ({} times), although there are {} "
+                          "servers; remove the rule for {} from the load balancer",
                           method, first, count, known, method)});
   } else {
     out.push_back({unknown, fmt::format("method pinning: only {} gets requests", first)});
@@ -213,13 +230,13 @@ void judge_first_reads(const LbCheckOptions& o, const LbObservation& seen, Diagn
     out.push_back(
         {seen.written_locally && !o.needs_fetch_on_miss ? unknown : bad,
          fmt::format(
-             "{} of {} uploads were not there when another client read them at once; if the "
-             "balancer can retry a 404, run `syncline lb` with --uri and this URL's prefix, and "
-             "otherwise with --fetch-on-miss",
-             missing, asked)});
+             "{} of {} uploads were not there when another client read them at once; run `syncline "
+             "lb` with --uri {}, and add --fetch-on-miss if the load balancer cannot retry a 404",
+             missing, asked, read_prefix(o))});
   if (wrong > 0)
-    out.push_back({bad, fmt::format("stale reads: {} of {} uploads came back with other bytes",
-                                    wrong, asked)});
+    out.push_back(
+        {bad, fmt::format("stale reads: {} of {} uploads came back with different content", wrong,
+                          asked)});
 }
 
 void judge_servers(const LbCheckOptions& o, const LbObservation& seen, Diagnostics& out) {
@@ -233,10 +250,11 @@ void judge_servers(const LbCheckOptions& o, const LbObservation& seen, Diagnosti
     }
     const std::string& name = seen.servers[i].name;
     if (late > 0)
-      out.push_back({bad, fmt::format("stale reads: {} lacked {} of {} uploads after {} ms", name,
-                                      late, asked, o.timeout_ms)});
+      out.push_back(
+          {bad, fmt::format("stale reads: {} was still missing {} of {} uploads after {} ms", name,
+                            late, asked, o.timeout_ms)});
     else if (asked > 0)
-      out.push_back({good, fmt::format("{} has every upload ({} of {} at the first look)", name,
+      out.push_back({good, fmt::format("{} has every upload ({} of {} at the first attempt)", name,
                                        first, asked)});
   }
 }
@@ -248,52 +266,68 @@ std::size_t requests_to(const LbObservation& seen, const std::string& name) {
   return n;
 }
 
+// A status such as 404 comes from a site that passes no health checks on, which is the default.
+bool is_in_service(const LbCheckServer& server) { return server.ready >= 0 && server.ready < 500; }
+
 // Judges the servers that were named with --server.
 void judge_health(const LbCheckOptions& o, const LbObservation& seen, Diagnostics& out) {
   for (const LbCheckServer& s : seen.servers) {
-    // Any other status comes from a site that passes no health checks on, which is the default.
-    if (s.ready >= 0 && s.ready < 500) continue;
+    if (is_in_service(s)) continue;
     const std::size_t n = requests_to(seen, s.name);
     if (n > 0)
-      out.push_back(
-          {bad,
-           fmt::format(
-               "missing health check: {} is not ready ({}), and the balancer sent it {} request{}",
-               s.name, s.ready < 0 ? "no answer" : std::to_string(s.ready), n, plural(n))});
+      out.push_back({bad, fmt::format("missing health check: {} is not ready ({}), and the load "
+                                      "balancer sent it {} request{}",
+                                      s.name, s.ready < 0 ? "no answer" : std::to_string(s.ready),
+                                      n, plural(n))});
     else if (seen.readers.empty())
-      out.push_back(
-          {unknown,
-           fmt::format(
-               "health checks: {} is not ready; whether it gets requests cannot be told without {}",
-               s.name, o.server_header)});
+      out.push_back({unknown, fmt::format("health checks: {} is not ready; without the header {}, "
+                                          "this check cannot tell whether it gets requests",
+                                          s.name, o.server_header)});
     else
       out.push_back(
           {good, fmt::format("health checks: {} is not ready and got no request", s.name)});
   }
 }
 
+// Without a member, only --server tells how many web servers the balancer should use.
+void judge_named_servers(const LbCheckOptions& o, const LbObservation& seen, Diagnostics& out) {
+  const auto expected =
+      static_cast<std::size_t>(std::ranges::count_if(seen.servers, [&](const LbCheckServer& s) {
+        return is_in_service(s) && std::ranges::count(o.not_web_servers, s.name) == 0;
+      }));
+  const std::size_t reached = std::max(seen.rotation.gets.nodes.size(), seen.readers.size());
+  if (reached == 0 || reached >= expected) return;
+  out.push_back(
+      {bad,
+       fmt::format("requests reached only {} of the {} ready servers that you named with --server; "
+                   "add the missing server to the load balancer, or name it with --except",
+                   reached, expected)});
+}
+
 void judge_fetch_on_miss(const LbCheckOptions& o, const LbObservation& seen, Diagnostics& out) {
   if (seen.misses_reach_node == true)
     out.push_back({good, "fetch on miss: this server asks Syncline for missing files"});
   else if (!seen.misses_reach_node)
-    out.push_back({unknown, "fetch on miss: to test it, run this check on a member that is ready"});
+    out.push_back(
+        {unknown,
+         "fetch on miss: to test it, run this check on a server of the cluster that is ready"});
   else if (!o.needs_fetch_on_miss)
     out.push_back({good, "fetch on miss: not in use (optional)"});
   else
-    out.push_back({bad,
-                   "fetch on miss: no request for a missing file reached Syncline here; run "
-                   "`syncline lb` with --fetch-on-miss, --uri and this URL's prefix"});
+    out.push_back(
+        {bad, fmt::format("fetch on miss: no request for a missing file reached Syncline on this "
+                          "server; run `syncline lb` with --fetch-on-miss --uri {}",
+                          read_prefix(o))});
 }
 
 // Some applications answer a missing file with a redirect or a page, which no balancer retries.
 void judge_missing_file(const LbObservation& seen, Diagnostics& out) {
   if (!seen.missing_status || *seen.missing_status == 404 || seen.misses_reach_node == true) return;
   out.push_back(
-      {unknown,
-       fmt::format(
-           "a missing upload gets {}, so the balancer cannot retry one that has not arrived "
-           "yet; let the web server answer 404 there, or use `syncline lb` with --fetch-on-miss",
-           status_text(*seen.missing_status))});
+      {unknown, fmt::format("a missing upload gets {}, so the load balancer cannot retry an upload "
+                            "that has not been replicated yet; let the web server answer 404 "
+                            "there, or run `syncline lb` with --fetch-on-miss",
+                            status_text(*seen.missing_status))});
 }
 
 // The node refuses the check with 409, but nginx and Caddy can only pass a refusal on as 403.
@@ -344,7 +378,7 @@ void judge_rest(const LbObservation& seen, Diagnostics& out) {
   if (seen.renamed && seen.renamed->removed == false && !seen.renamed->stored_as.empty())
     left.push_back(seen.renamed->stored_as);
   if (!left.empty())
-    out.push_back({unknown, fmt::format("{} probe{} could not be removed: {}", left.size(),
+    out.push_back({unknown, fmt::format("{} test file{} could not be removed: {}", left.size(),
                                         plural(left.size()), fmt::join(left, " "))});
 }
 
@@ -386,7 +420,10 @@ std::vector<LbDiagnostic> judge(const LbCheckOptions& options, const LbObservati
     is_used = judge_rotation(options, seen.rotation.gets, out);
     if (is_used) judge_drain(options, seen.rotation, out);
   } else {
-    out.push_back({unknown, "health checks: to test them, run this check as root on a member"});
+    out.push_back(
+        {unknown,
+         "health checks: to test them, run this check as root on a server of the cluster"});
+    judge_named_servers(options, seen, out);
   }
   judge_pinning(options, seen, out);
   if (seen.renamed) judge_renamed(options, *seen.renamed, out);

@@ -27,7 +27,7 @@ class RotationWatcher {
 
   Result<LbRotation> run() {
     if (const auto answer = balancer_.client().Get(fresh_path()); !answer)
-      return fail(Error::Code::io, fmt::format("nobody answers at {}: {}", balancer_.origin,
+      return fail(Error::Code::io, fmt::format("no answer from {}: {}", balancer_.origin,
                                                httplib::to_string(answer.error())));
     // A balancer that has just started may not have checked every server yet.
     poll_site(o_.timeout_ms, [&] {
@@ -115,7 +115,8 @@ class RotationWatcher {
         return !reaches_member(o_, *seen_.drained);
       });
     } else {
-      seen_.drain_error = drain ? "the others did not catch up in time" : drain.error().message;
+      seen_.drain_error =
+          drain ? "the other servers did not catch up in time" : drain.error().message;
     }
     if (const auto resumed = ask(home, ResumeRequest{}); !resumed)
       seen_.resume_error = resumed.error().message;

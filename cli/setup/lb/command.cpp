@@ -50,13 +50,13 @@ int print_lb_parts(const Context& context, const PrintLb& print_lb) {
   if (!print_lb.output_dir.empty()) {
     const auto written = write_lb_parts(parts, print_lb.output_dir);
     if (!written) return failed(written.error());
-    text = fmt::format("{}\nThe head of each file says how to install it.\n",
+    text = fmt::format("{}\nThe comment at the top of each file says how to install it.\n",
                        fmt::join(*written, "\n"));
     for (const std::string& line : lb_advice(*plan)) text += line + "\n";
   } else if (parts.size() > 1 && !context.json && writes_to_file()) {
     fmt::print(stderr,
-               "syncline: this output holds {} parts; for one of them add --part balancer, for all "
-               "--output-dir DIR\n",
+               "syncline: this output contains {} parts; to get only one, add --part balancer, or "
+               "write them all to files with --output-dir DIR\n",
                parts.size());
   }
   print(context.json ? lb_json(*plan, parts) + "\n" : text);
@@ -91,54 +91,60 @@ void declare_lb_print(Command command, LbProgram program) {
   LbOptions& o = lb.options;
   o.balancer = program;
   constexpr std::uint32_t kLastPort = 65535;
-  command.option("--app-port", o.app_port, "port of the app servers' web server")
+  command.option("--app-port", o.app_port, "the port on which the web servers listen")
       .between(1, kLastPort)
       .shows_default();
   command
       .option("--http-port", o.http_port,
-              "HTTP port of Syncline (default: as they report, else 7441)")
+              "Syncline's HTTP port (default: the port that each server reports, or 7441)")
       .between(1, kLastPort)
       .hidden();
   command
       .option("--agent-port", o.agent_port,
-              "haproxy: ask Syncline's agent as well (config.toml, [balancer])")
+              "for HAProxy: also use Syncline's agent check (see [balancer] in config.toml)")
       .between(1, kLastPort)
       .hidden();
-  command.option("--listen", o.listen, "print a whole file for a new balancer on this port")
+  command
+      .option("--listen", o.listen,
+              "generate a complete file for a new load balancer that listens on this port")
       .between(1, kLastPort);
   command.repeated("--uri", o.uris,
-                   "NAME=/prefix/: the URL prefix of a folder (default: guessed from its path); a "
-                   "bare /prefix/ selects the first folder alone");
-  command.repeated("--folder", o.paths,
-                   "[NAME=]PATH of a folder on the app servers (default: as on this server)");
-  command.option("--site", o.site, "host name of the site, if the balancer has several");
+                   "NAME=/prefix/: the URL prefix of a folder (default: guessed from its path); "
+                   "/prefix/ alone selects only the first folder");
+  command.repeated(
+      "--folder", o.paths,
+      "[NAME=]PATH: the folder's path on the web servers (default: the same as on this server)");
+  command.option("--site", o.site,
+                 "the site's host name, if the load balancer serves several sites");
   command.repeated("--server", o.servers,
-                   "NAME=HOST[:PORT]: where the balancer reaches a member's web server");
+                   "NAME=HOST[:PORT]: the address at which the load balancer reaches a web server");
   command
-      .option("--app-server", lb.app_server,
-              "web server of the app servers: nginx, apache, caddy, iis")
+      .option("--app-server", lb.app_server, "the web server software: nginx, apache, caddy or iis")
       .one_of({"nginx", "apache", "caddy", "iis"});
   const Option backend =
       command.option("--app-backend", o.app_backend,
-                     "HOST:PORT of the application: prints a whole site that proxies to it");
+                     "HOST:PORT of the application; generates a complete site that proxies to it");
   command
       .flag("--serve-files", o.serve_files,
-            "that site serves the folders itself, every file to everybody")
+            "let that site serve the folders directly, which makes every file public")
       .needs(backend);
   command.flag("--barrier", o.barrier,
-               "add the web servers' hook for appended chunks and file sessions");
-  command.flag("--fetch-on-miss", o.fetch_on_miss,
-               "let web servers fetch a missing upload, for a balancer that cannot retry");
+               "also generate the barrier, for sites with chunked uploads or sessions in files");
+  command.flag(
+      "--fetch-on-miss", o.fetch_on_miss,
+      "let the web servers fetch missing uploads, if the load balancer cannot retry a 404");
   command.flag("--no-affinity", o.no_affinity,
-               "do not keep a client on one server; implies --barrier");
-  command.option("--part", lb.part, "print one part only: balancer, route, snippet, ...");
-  command.option("--output-dir", lb.output_dir, "write each file below this directory");
+               "do not keep each client on one server; implies --barrier");
+  command.option("--part", lb.part, "generate only one part, such as balancer, route or snippet");
+  command.option("--output-dir", lb.output_dir, "write the generated files into this directory");
   command
-      .option(
-          "--checks", lb.checks,
-          "node: check Syncline's port (default, if the balancer can); app: through the web server")
+      .option("--checks", lb.checks,
+              "where health checks go: node (Syncline's port; the default if possible) or app (the "
+              "web server)")
       .one_of({"app", "node"});
-  command.flag("--explain", lb.explain, "say which line replaces which of a pinned set-up")
+  command
+      .flag("--explain", lb.explain,
+            "add comments that compare the result with a setup that pins POST to one server")
       .hidden();
   command.with_json().runs([&lb](const Context& context) {
     if (!lb.app_server.empty()) lb.options.app_server = lb_program(lb.app_server);
@@ -152,26 +158,31 @@ void declare_lb_check(Command command) {
   auto& lb = command.values<CheckLb>();
   LbCheckOptions& o = lb.options;
   command
-      .option("URL", o.url, "the balancer, with the uploads' prefix: http://HOST[:PORT]/uploads/")
+      .option("URL", o.url,
+              "the URL of the uploads on the load balancer: http://HOST[:PORT]/uploads/")
       .required();
   command.repeated("--server", o.servers,
-                   "URL of an app server, with the same prefix; once for each");
+                   "the URL of the uploads on one web server; repeat it for each server");
   command.repeated("--header", o.headers,
-                   "'NAME: VALUE' to send with every request, such as a Cookie");
-  command.option("--folder", lb.folder, "name of the folder at that URL (default: the first)");
-  command.repeated("--except", o.not_web_servers, "name of a member that is no web server");
-  command.flag("--barrier", o.needs_barrier, "fail if the web servers lack the barrier");
-  command.flag("--fetch-on-miss", o.needs_fetch_on_miss, "fail if this server lacks fetch on miss");
-  const Option method = command.option("--method", o.method, "HTTP method of an upload")
+                   "'NAME: VALUE': a header to send with every request, such as a Cookie");
+  command.option("--folder", lb.folder, "the folder that is served at URL (default: the first)");
+  command.repeated("--except", o.not_web_servers,
+                   "the name of a server that is not meant to get requests; may be repeated");
+  command.flag("--barrier", o.needs_barrier, "fail unless the web servers use the barrier");
+  command.flag("--fetch-on-miss", o.needs_fetch_on_miss,
+               "fail unless this server uses fetch on miss");
+  const Option method = command.option("--method", o.method, "the HTTP method for test uploads")
                             .one_of({"POST", "PUT"})
                             .shows_default();
-  const Option form = command.option("--form", o.form,
-                                     "POST a form with the file in this field, as a browser does");
-  const Option upload_path =
-      command.option("--upload-path", o.upload_path, "relative to URL, or absolute")
-          .shows_default();
+  const Option form = command.option(
+      "--form", o.form, "upload with a form that has the file in this field, as a browser does");
+  const Option upload_path = command
+                                 .option("--upload-path", o.upload_path,
+                                         "where to send test uploads; relative to URL, or absolute")
+                                 .shows_default();
   command
-      .option("--read-path", o.read_path, "where to read an upload; relative to URL, or absolute")
+      .option("--read-path", o.read_path,
+              "where to read a test upload; relative to URL, or absolute")
       .shows_default();
   command
       .option("--app-path", o.app_path, "a page that the application answers, to test the barrier")
@@ -179,7 +190,9 @@ void declare_lb_check(Command command) {
   command.option("--server-header", o.server_header, "response header that names the server")
       .shows_default()
       .hidden();
-  command.option("--ready-path", o.ready_path, "where an app server tells whether it is ready")
+  command
+      .option("--ready-path", o.ready_path,
+              "the path at which a web server reports whether it is ready")
       .shows_default()
       .hidden();
   command.option("--probes", o.probes, "number of test files")
@@ -187,7 +200,7 @@ void declare_lb_check(Command command) {
       .shows_default()
       .hidden();
   command.duration("--timeout", o.timeout_ms, "5s", limits::lb_check_timeout_ms,
-                   "how long every server may take to have a probe");
+                   "how long a test file may take to reach every server");
   command.with_json().runs([&lb, method, form, upload_path](const Context& context) {
     lb.options.upload_is_described =
         method.was_given() || form.was_given() || upload_path.was_given();
@@ -198,12 +211,15 @@ void declare_lb_check(Command command) {
 }  // namespace
 
 void add_lb_command(Command above) {
-  Command lb = above.add_group("lb", "print a balancer configuration, or check a running balancer");
+  Command lb = above.add_group(
+      "lb", "generate a load balancer configuration, or test a running load balancer");
   for (std::size_t i = 0; i < std::size(kLbPrograms); ++i) {
     const std::string name(kLbPrograms[i]);
-    declare_lb_print(lb.add(name, "print a configuration for " + name), static_cast<LbProgram>(i));
+    declare_lb_print(lb.add(name, "generate a configuration for " + name),
+                     static_cast<LbProgram>(i));
   }
-  declare_lb_check(lb.add("check", "test a balancer; takes this server out for a few seconds"));
+  declare_lb_check(
+      lb.add("check", "test a running load balancer; this drains this server for a few seconds"));
 }
 
 }  // namespace syncline

@@ -51,7 +51,8 @@ Result<LbPart> find_lb_part(const std::vector<LbPart>& parts, std::string_view n
   if (count > 1)
     return fail(
         Error::Code::invalid,
-        fmt::format("--part {}: it differs between the app servers; use --output-dir DIR", name));
+        fmt::format("--part {}: this part differs between the web servers; use --output-dir DIR",
+                    name));
   std::set<std::string> names;
   for (const LbPart& part : parts) names.insert(part.name);
   return fail(Error::Code::invalid, fmt::format("--part {}: no such part; choose one of: {}", name,

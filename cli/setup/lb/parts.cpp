@@ -36,7 +36,7 @@ LbValues common_values(const LbOptions& o, bool explain) {
       {"healthy_path", kLbHealthyPath},
       {"explain", explain},
       {"why_pin", "every server may take an upload"},
-      {"why_affinity", "a visitor may move to another server at any time"},
+      {"why_affinity", "a user may be sent to another server at any time"},
       {"why_check", "a server gets requests only while it is ready"},
       {"replaces_rsync",
        "replaces `* * * * * rsync -az app1::uploads/ ...`: Syncline sends each upload at once"}};

@@ -240,10 +240,10 @@ Result<std::vector<LbServer>> servers_of(const LbOptions& o, const MembersReply&
     out.push_back(std::move(server));
   }
   if (!told->empty())
-    return invalid(fmt::format("--server {}: no such member; see: syncline cluster members",
+    return invalid(fmt::format("--server {}: no such server; see: syncline cluster members",
                                printable(told->begin()->first)));
   if (out.empty())
-    return invalid("the cluster has no members that run a site; name one with --server NAME=HOST");
+    return invalid("no server of the cluster runs a site; name one with --server NAME=HOST");
   std::ranges::sort(out, {}, &LbServer::name);
   return out;
 }
@@ -254,13 +254,14 @@ std::string obstacle_to_direct_checks(const LbPlan& plan) {
   const LbProgram balancer = plan.options.balancer;
   const std::string_view name = kLbPrograms[static_cast<std::size_t>(balancer)];
   if (balancer == apache || balancer == iis)
-    return fmt::format("{} can only ask the port that it also sends requests to", name);
+    return fmt::format("{} can send health checks only to the port that it sends requests to",
+                       name);
   const bool asks_one_port = balancer == caddy || balancer == traefik;
   const LbServer& first = plan.servers.front();
   for (const LbServer& server : plan.servers) {
     if (asks_one_port &&
         (server.check.host != server.host || server.check.port != first.check.port))
-      return fmt::format("{} asks one port of every server itself; {} has Syncline at {}", name,
+      return fmt::format("{} checks the same port on every server, but {} has Syncline at {}", name,
                          server.name, server.check.text());
     // Behind one NAT address, for example, the health ports cannot be told apart.
     if (std::ranges::count(plan.servers, server.check, &LbServer::check) > 1)
@@ -319,9 +320,11 @@ Result<LbPlan> make_lb_plan(const LbOptions& options, const MembersReply& member
   o.folders = *std::move(folders);
   if (const Status good = check_words(o); !good) return tl::unexpected(good.error());
   if (o.agent_port != 0 && o.balancer != LbProgram::haproxy)
-    return invalid("--agent-port: only haproxy asks an agent");
+    return invalid("--agent-port: only HAProxy supports an agent check");
   if (o.is_whole() && o.balancer == LbProgram::iis)
-    return invalid("--listen: IIS gets no whole file; set the port in its site's bindings");
+    return invalid(
+        "--listen: a complete file cannot be generated for IIS; set the port in its site's "
+        "bindings");
   auto servers = servers_of(o, members);
   if (!servers) return tl::unexpected(servers.error());
   plan.servers = *std::move(servers);

@@ -20,7 +20,7 @@ Result<LbSite> lb_site_of(const std::string& url, const std::vector<std::string>
   const std::size_t slash = url.find('/', scheme.size());
   const std::string host = url.substr(scheme.size(), slash - scheme.size());
   if (!parse_address(host) && !parse_address(host + ":80"))
-    return bad("no HOST or HOST:PORT behind ://");
+    return bad("HOST or HOST:PORT is missing after ://");
   std::string prefix = slash == std::string::npos ? "/" : url.substr(slash);
   if (prefix.find_first_of(" ?#\r\n") != std::string::npos)
     return bad("the prefix must be a plain path");

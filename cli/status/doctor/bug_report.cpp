@@ -45,7 +45,7 @@ std::string log_text(const std::string& home) {
   const auto log = service_manages(home) ? run_process({"journalctl", "--unit=synclined", "--quiet",
                                                         "--lines=300", "--output=short-iso"})
                                          : fail(Error::Code::not_found, "");
-  if (!log) return "not in the journal; add its end yourself\n";
+  if (!log) return "the log is not in the journal; please add its last lines yourself\n";
   std::string text;
   std::istringstream lines(log->output);
   for (std::string line; std::getline(lines, line);)
@@ -78,8 +78,8 @@ std::string answer_text(const std::string& home, const Request& request, Render 
 
 std::string bug_report(const std::string& home, const Diagnostics& diagnostics) {
   std::string text =
-      "This report holds no keys, tokens or contents of files. It does name servers, addresses,\n"
-      "users and some files: read it before you send it.\n";
+      "This report contains no keys, tokens or file contents. It does name servers, addresses,\n"
+      "users and some files, so read it before you send it.\n";
   const auto add = [&text](const char* title, const std::string& body) {
     text += fmt::format("\n## {}\n{}", title, body);
   };

@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::size_t kProblemsShown = 10;
 constexpr std::uint64_t kClockNoiseMs = 3000;  // a busy node reads a report that late
-constexpr const char* kLookItUp = "look these words up in it-says.md in the manual";
+constexpr const char* kLookItUp = "search for this message in it-says.md in the manual";
 
 Diagnostic state_diagnostic(const StatusReply& s) {
   using enum Diagnostic::Grade;
@@ -69,7 +69,7 @@ Diagnostic link_diagnostic(const PeerStatus& peer, const std::string& word,
           {fmt::format("on {}, check the service and its port: syncline doctor", peer.name),
            open_port_cure(own_port),
            fmt::format("if it has moved: syncline cluster address {} HOST", word),
-           fmt::format("if it is gone for good: syncline cluster evict {}", word)}};
+           fmt::format("if it is permanently gone: syncline cluster evict {}", word)}};
 }
 
 // A server with a key is meant to find others, and so is one that knows of others.
@@ -82,8 +82,9 @@ Diagnostic lonely_diagnostic(const MembersReply& all, std::uint16_t own_port) {
     return {note, "UDP", "there is no other server", {"syncline invite"}};
   return {bad,
           "UDP",
-          "this server reaches no other server",
-          {"start the others, and check that `discover` lists them and that all have one key",
+          "this server cannot reach any other server",
+          {"start the other servers, and check that `discover` lists them and that all use the "
+           "same key",
            open_port_cure(own_port)}};
 }
 
@@ -123,7 +124,7 @@ Diagnostics check_copies(const StatusReply& s) {
       std::ranges::none_of(s.folders, is_scanning)) {
     found.push_back({bad,
                      "copies",
-                     "no server that this one reaches is fully synced, so it cannot become ready",
+                     "no reachable server is fully synced, so this server cannot become ready",
                      {"if another server has the files: start it, and let this one reach it",
                       "only in a new cluster, on the server with the files: syncline bootstrap"}});
   }
@@ -131,7 +132,7 @@ Diagnostics check_copies(const StatusReply& s) {
     found.push_back({bad,
                      "copies",
                      "all servers are ephemeral, so the files are lost when the last one stops",
-                     {"add a persistent server: SYNCLINE_EPHEMERAL=false, on a disk that stays"}});
+                     {"add a persistent server: SYNCLINE_EPHEMERAL=false, on a persistent disk"}});
   }
   return found;
 }

@@ -48,7 +48,7 @@ Diagnostics check_free_space(const std::string& directory) {
   for (Diagnostic& diagnostic : found) {
     if (diagnostic.grade == ok) continue;
     diagnostic.cures = {"enlarge the disk, or free space outside the synced folders",
-                        "to see what the history takes: syncline status"};
+                        "to see the size of the history: syncline folder list"};
   }
   return found;
 }
@@ -58,7 +58,7 @@ Result<Diagnostics> try_disk(const std::string& folder) {
   if (!tried) return tl::unexpected(tried.error());
   const auto list = nlohmann::json::parse(tried->output, nullptr, /*allow_exceptions=*/false);
   if (tried->status != 0 || !list.is_array())
-    return fail(Error::Code::io, "cannot try the disk of " + folder + ": " + tried->output);
+    return fail(Error::Code::io, "cannot test the disk of " + folder + ": " + tried->output);
   Diagnostics found;
   for (const auto& item : list) {
     Diagnostic& diagnostic =

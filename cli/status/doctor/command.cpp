@@ -18,18 +18,21 @@ int run_doctor(const Context& context, RunDoctor doctor) {
   print(context.json ? diagnostics_json(*diagnostics) : render(*diagnostics));
   if (std::ranges::count(*diagnostics, Diagnostic::Grade::bad, &Diagnostic::grade) == 0)
     return kDone;
-  return failed({Error::Code::refused, "something does not work; see the lines marked bad"});
+  return failed({Error::Code::refused, "some checks have failed; see the lines marked bad"});
 }
 
 }  // namespace
 
 void add_doctor_command(Command above) {
   Command command =
-      above.add("doctor", "check this server in one go, and say what to type").with_json();
+      above.add("doctor", "check this server for common problems, and suggest how to fix them")
+          .with_json();
   auto& options = command.values<RunDoctor>();
   command.option("FOLDER", options.folder, "check only this directory; works without the service");
-  command.option("--user", options.user, "the user that the site runs as (default: found)");
-  command.flag("--report", options.report, "print what a bug report needs, without secrets")
+  command.option("--user", options.user,
+                 "the user that the site runs as (default: detected automatically)");
+  command
+      .flag("--report", options.report, "print the information for a bug report, without secrets")
       .excludes("--json");
   command.runs([&options](const Context& context) { return run_doctor(context, options); });
 }

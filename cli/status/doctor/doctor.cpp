@@ -23,7 +23,7 @@ Diagnostics check_rsync(const std::string& folder) {
     found.push_back({Diagnostic::Grade::note, "rsync", job});
   if (found.empty()) return {{Diagnostic::Grade::ok, "rsync", "no job names " + folder}};
   found.back().cures = {
-      "unless that is a backup, comment it out or stop it: it can delete new uploads everywhere"};
+      "unless that job is a backup, disable it, because it can delete new uploads on all servers"};
   return found;
 }
 
@@ -34,7 +34,8 @@ Diagnostics check_disk_briefly(const std::string& folder, bool lists_all) {
   if (!tried) return {{bad, "disk", tried.error().message, {"as root: syncline doctor"}}};
   if (!lists_all) std::erase_if(*tried, [](const Diagnostic& f) { return f.grade == ok; });
   for (Diagnostic& diagnostic : *tried) diagnostic.text = folder + ": " + diagnostic.text;
-  if (tried->empty()) tried->push_back({ok, "disk", folder + " can do all that Syncline needs"});
+  if (tried->empty())
+    tried->push_back({ok, "disk", folder + " supports everything that Syncline needs"});
   return *tried;
 }
 
@@ -75,7 +76,7 @@ Diagnostics check_disposable(const std::string& home) {
         {Diagnostic::Grade::bad,
          "settings",
          "`disposable` is set for all folders, so " + setting.folder +
-             " keeps no conflicts and has no guard against mass deletion",
+             " keeps no conflicts and is not protected against mass deletion",
          {"for each folder of sessions: syncline config set disposable true --folder NAME",
           "then: syncline config unset disposable"}});
   }
@@ -96,7 +97,8 @@ Diagnostics examine_running(const std::string& home, const RunDoctor& options,
     return {{Diagnostic::Grade::bad,
              "service",
              s.reason,
-             {s.archive ? "to get the files back, see archive.md in the manual; keep its home"
+             {s.archive ? "to recover the files, see archive.md in the manual; do not delete the "
+                          "state directory"
                         : "to let it join again, see servers.md in the manual"}}};
   }
   Diagnostics found = check_node(s);

@@ -163,8 +163,8 @@ void check_server(const NginxDirective& server, bool asks_barrier, Diagnostics& 
   const auto guard = std::ranges::find_if(server.block, is_guard);
   if (guard == server.block.end()) {
     if (asks_barrier)
-      found.push_back(
-          nginx_fault(bad, server, "this server block lacks half of the barrier", cure));
+      found.push_back(nginx_fault(
+          bad, server, "this server block has only one of the barrier's two includes", cure));
     return;
   }
   const auto early = std::find_if(server.block.begin(), guard, [](const NginxDirective& each) {

@@ -138,7 +138,7 @@ Diagnostic ask_for_the_user(std::string why) {
 
 Diagnostic check_user(const std::string& folder, uid_t uid) {
   const auto obstacle = find_obstacle(folder, uid);
-  if (!obstacle) return ask_for_the_user("cannot try the rights of " + name_of_user(uid));
+  if (!obstacle) return ask_for_the_user("cannot test the permissions of " + name_of_user(uid));
   return describe(*obstacle, folder, name_of_user(uid));
 }
 

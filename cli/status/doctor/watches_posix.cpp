@@ -27,7 +27,7 @@ Diagnostics check_watches(const StatusReply& s) {
   if (directories > limit / 5 * 4) diagnostic.grade = note;
   if (directories > limit || ran_out) {
     diagnostic.grade = bad;
-    diagnostic.text += "; none is left, so changes are noticed late";
+    diagnostic.text += "; the limit is reached, so changes are noticed late";
   }
   if (diagnostic.grade != ok) {
     diagnostic.cures = {fmt::format("echo {}={} >> {file} && sysctl -p {file}", setting,

@@ -177,23 +177,26 @@ std::optional<Diagnostic> check_lines(const WebServer& server, std::optional<std
   if (misplaced && misplaced->grade == bad) return misplaced;
   if (!lines.ask_the_node) return std::nullopt;
   if (port && lines.lack_the_port) {
-    return Diagnostic{bad,
-                      kWebServer,
-                      fmt::format("the lines in {} do not name Syncline's port {}", name, *port),
-                      {kGenerateAgain, reload}};
+    return Diagnostic{
+        bad,
+        kWebServer,
+        fmt::format("the configuration in {} does not name Syncline's port {}", name, *port),
+        {kGenerateAgain, reload}};
   }
   if (misplaced) return misplaced;
   if (runs_since_before(server, lines.changed_s))
-    return Diagnostic{
-        note, kWebServer, name + " was not reloaded since the lines changed", {reload}};
+    return Diagnostic{note,
+                      kWebServer,
+                      name + " has not been reloaded since its configuration changed",
+                      {reload}};
   if (lines.are_from_1_2) {
     return Diagnostic{
         note,
         kWebServer,
-        "nginx has the lines of an earlier release, which still work",
-        {"to remove them or to replace them with fewer, see barrier.md in the manual"}};
+        "nginx has the configuration of an earlier release, which still works",
+        {"to remove it or to replace it with a shorter one, see barrier.md in the manual"}};
   }
-  return Diagnostic{ok, kWebServer, name + " has Syncline's lines"};
+  return Diagnostic{ok, kWebServer, name + " has Syncline's configuration"};
 }
 
 // Only looks where Debian and Red Hat keep the settings of PHP under a web server.
@@ -236,7 +239,8 @@ Diagnostic check_web_server(std::optional<std::uint16_t> port) {
        {Diagnostic::Grade::bad, Diagnostic::Grade::note, Diagnostic::Grade::ok})
     if (const auto at = std::ranges::find(found, grade, &Diagnostic::grade); at != found.end())
       return *at;
-  return {Diagnostic::Grade::ok, kWebServer, "no lines of Syncline found; most sites need none"};
+  return {Diagnostic::Grade::ok, kWebServer,
+          "no Syncline configuration found; most sites need none"};
 }
 
 }  // namespace syncline

@@ -65,7 +65,7 @@ static Result<Address> address_for(const Member& member, const std::string& text
   }
   if (address && (address->is_wildcard() || address->port == 0))
     return fail(Error::Code::invalid,
-                fmt::format("{} cannot be dialed; give an address of {}", text, member.name));
+                fmt::format("cannot connect to {}; give an address of {}", text, member.name));
   return address;
 }
 

@@ -66,11 +66,10 @@ void Discovery::read_key() {
   // This may be the copy of another cluster's server, made for staging.
   links_.set_closed(has_foreign_key_);
   if (has_foreign_key_)
-    return note(
-        file,
-        fmt::format("key file {}: the key belongs to another cluster than the server "
-                    "in {}, which opens no link; give it the right key, or a new home and folder",
-                    printable(file), printable(home_.path)));
+    return note(file, fmt::format("key file {}: the key belongs to a different cluster than the "
+                                  "server in {}, which therefore does not connect; give it the "
+                                  "right key, or a new state directory and folder",
+                                  printable(file), printable(home_.path)));
   const ClusterKey held = key_of(*key);
   if (std::exchange(key_, *key) != *key) members_.handle(HoldKey{*key});
   const bool known = members_.keys().find(held.admitter);
@@ -83,7 +82,8 @@ void Discovery::check_key_mode() {
   std::string problem;
   if (is_readable_by_all(file))
     problem = fmt::format(
-        "key file {0}: every user of this server can read it, and join with it; run: chmod o= {0}",
+        "key file {0}: every user of this server can read it, and could join the cluster with it; "
+        "run: chmod o= {0}",
         printable(file));
   if (std::exchange(mode_problem_, problem) != problem && !problem.empty()) spdlog::warn(problem);
 }
@@ -130,8 +130,8 @@ std::string Discovery::self_trouble(const std::string& name,
   if (found.empty() || !std::ranges::all_of(found, is_self)) return "";
   if (std::ranges::none_of(found, is_echo) && home_.config.discover.size() > 1) return "";
   return fmt::format(
-      "cannot discover servers: {} leads only to this server, at {}; if there are others, the name "
-      "must list the own address of each",
+      "cannot discover servers: {} resolves only to this server, at {}; if there are other "
+      "servers, the name must resolve to the address of each",
       name, *found.begin());
 }
 

@@ -249,7 +249,7 @@ void Links::link_up(const NodeId& peer) {
   failures_.erase(peer);
   reports_.erase(peer);
   const std::string address = transport_->stats(peer).address;
-  spdlog::info("linked to {} ({})", members_.name_of(peer), address);
+  spdlog::info("connected to {} ({})", members_.name_of(peer), address);
   remember_address(peer, address);
   // Ahead of the Hello: the peer knows every revocation before it can ask for a record or a file.
   if (const std::vector<Bytes>& proof = members_.trust().proof(); !proof.empty())
@@ -265,7 +265,7 @@ void Links::link_down(const NodeId& peer, const std::string& reason) {
   failures_[peer] = reason;
   const Member* member = members_.find(peer);
   if (is_closed_ || (member && member->state == MemberState::left)) members_.mark_dirty();
-  spdlog::info("link to {} is down: {}", members_.name_of(peer), reason);
+  spdlog::info("connection to {} is down: {}", members_.name_of(peer), reason);
   for (Incoming& incoming : inbox_)
     if (incoming.peer == peer) post(incoming);
   std::erase_if(inbox_, [&](const Incoming& incoming) { return incoming.peer == peer; });
@@ -277,7 +277,7 @@ void Links::link_down(const NodeId& peer, const std::string& reason) {
 void Links::dial_failed(const NodeId& peer, DialFailure how, const std::string& reason) {
   if (std::ranges::count(members_.peers(), peer) == 0) return;  // nobody expects an answer
   const std::string name = members_.name_of(peer);
-  spdlog::warn("no link to {}: {}", name, reason);
+  spdlog::warn("no connection to {}: {}", name, reason);
   failures_[peer] = reason;
   if (how == DialFailure::unreached) {
     failures_[peer] +=
@@ -286,12 +286,12 @@ void Links::dial_failed(const NodeId& peer, DialFailure how, const std::string& 
     return;
   }
   if (how != DialFailure::rejected) return;  // anybody could have sent that
-  driver_.replica().refused_by(peer, fmt::format("no link to {}: {}", name, reason), false);
+  driver_.replica().refused_by(peer, fmt::format("no connection to {}: {}", name, reason), false);
   driver_.post(Tick{});
 }
 
 void Links::caller_refused(const std::string& address, const std::string& reason) {
-  spdlog::info("refused a link from {}: that server {}", address, reason);
+  spdlog::info("refused a connection from {}: that server {}", address, reason);
 }
 
 std::optional<Key32> Links::token_secret(const TokenId& id) {

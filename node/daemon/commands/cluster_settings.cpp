@@ -178,8 +178,9 @@ Status ClusterSettings::check_retention(const LocalFolder& folder, const Texts& 
     const std::string what =
         days == 0 ? "the whole history"
                   : fmt::format("what was replaced over {} ago", counted(days, "day"));
-    return fail(Error::Code::refused,
-                fmt::format("{} would drop {} at once; to do that, add --yes", who, what));
+    return fail(
+        Error::Code::refused,
+        fmt::format("{} would immediately delete {}; to confirm that, add --yes", who, what));
   };
   const bool spares_archives = !members_.other_archives().empty();
   Status kept = home_.config.archive ? check("this archive", true) : Status();
@@ -210,9 +211,9 @@ Status ClusterSettings::change(const ConfigRequest& request, const SettingKey& k
     if (!values) return tl::unexpected(values.error());
     if (values->history.disposable && scope == kClusterFolder)
       return fail(Error::Code::invalid,
-                  "a disposable folder has no conflicts and no guard against mass deletion, so "
-                  "name the one with the sessions: syncline config set disposable true --folder "
-                  "NAME");
+                  "a disposable folder keeps no conflicts and is not protected against mass "
+                  "deletion, so name the folder that holds the sessions: syncline config set "
+                  "disposable true --folder NAME");
     value = next[path] = setting_text(*values, key);
   }
   if (home_.config.archive && !is_attribute_key(key)) set_own(next, scope, key, value);
@@ -235,7 +236,7 @@ Result<ConfigReply> ClusterSettings::carry_out(const ConfigRequest& request) {
     const auto key = find_setting_key(request.key);
     if (!key) return tl::unexpected(key.error());
     if (!key->is_per_folder && !request.folder.empty())
-      return fail(Error::Code::invalid, key->name + " counts for all folders; leave out --folder");
+      return fail(Error::Code::invalid, key->name + " applies to all folders; leave out --folder");
     keys = {*key};
   }
   ConfigReply reply;
@@ -266,7 +267,8 @@ void ClusterSettings::handle(const ConfigRequest& request, ControlAnswer answer)
   const bool is_change = request.action >= ConfigRequest::Action::set;
   driver_.defer([this, answer, is_change, reply = *reply] {
     if (const std::string& why = driver_.problem(); is_change && !why.empty())
-      return answer(fail(Error::Code::full, why + "; the other servers hear of the change later"));
+      return answer(
+          fail(Error::Code::full, why + "; the other servers will receive the change later"));
     answer(reply);
   });
 }

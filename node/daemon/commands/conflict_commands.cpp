@@ -57,8 +57,7 @@ Result<Conflict> ConflictCommands::find(const std::string& id) const {
       if (conflict_id(c.loser).rfind(id, 0) == 0) found.push_back(std::move(c));
   }
   if (found.size() > 1)
-    return fail(Error::Code::invalid,
-                id + " is the start of more than one conflict's id; give more digits");
+    return fail(Error::Code::invalid, id + " matches more than one conflict ID; give more digits");
   if (found.empty())
     return fail(Error::Code::not_found, "no open conflict " + id + "; see: syncline conflicts");
   return std::move(found.front());

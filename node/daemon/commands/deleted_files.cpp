@@ -100,7 +100,8 @@ void DeletedFiles::poll() {
   for (Client& client : std::exchange(clients_, {})) {
     const HistoryView* view = driver_.replica().history_state(client.run);
     if (!view)
-      client.answer(fail(Error::Code::not_found, "Syncline has lost track of it; try again"));
+      client.answer(
+          fail(Error::Code::not_found, "Syncline no longer knows this request; try again"));
     else if (view->over)
       client.answer(page_of(client.filter, *view));
     else

@@ -29,8 +29,8 @@ Result<HistoryCommands::Alarm> HistoryCommands::find_alarm(const std::string& fo
                 fmt::format("no mass change{} waits for a decision; see: syncline status",
                             server.empty() ? "" : " of " + server));
   return fail(Error::Code::invalid,
-              fmt::format("{} mass changes wait; choose one, such as `{}` or `{}`", found.size(),
-                          choices[0], choices[1]));
+              fmt::format("{} mass changes are waiting; choose one, such as `{}` or `{}`",
+                          found.size(), choices[0], choices[1]));
 }
 
 Result<HistoryOrder> HistoryCommands::order_of(const RewindRequest& request) const {
@@ -155,7 +155,7 @@ void HistoryCommands::confirm_purge(const std::string& place, ControlAnswer answ
   const auto unfinished =
       fail(Error::Code::refused,
            fmt::format("the purge was sent, but the archive {} still has these versions; run this "
-                       "there: syncline history purge {}",
+                       "on the archive: syncline history purge {}",
                        fmt::join(archives, " and the archive "), shell_word(place)));
   driver_.post(Tick{});
   driver_.defer([answer, unfinished] { answer(unfinished); });
@@ -272,7 +272,7 @@ void HistoryCommands::poll() {
   for (Client& client : std::exchange(clients_, {})) {
     const HistoryView* view = driver_.replica().history_state(client.run);
     if (!view)
-      client.answer(fail(Error::Code::io, "Syncline has lost track of it; see its log"));
+      client.answer(fail(Error::Code::io, "Syncline no longer knows this request; see its log"));
     else if (!view->over && Clock::now() < client.deadline &&
              !(view->order.lists_all && view->has_many_lines()))
       clients_.push_back(std::move(client));

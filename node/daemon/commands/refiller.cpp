@@ -16,7 +16,8 @@ void Refiller::refill(const RefillRequest& request, ControlAnswer answer) {
   const auto folder = folders_.named_or_only(request.name);
   if (!folder) return answer(tl::unexpected(folder.error()));
   if (request.run != 0 && request.run != run_.reply.run)
-    return answer(fail(Error::Code::not_found, "Syncline has lost track of it; run it again"));
+    return answer(fail(Error::Code::not_found,
+                       "Syncline no longer knows this request; run the command again"));
   if (request.run == 0 && run_.phase == Phase::over) {
     if (const Status started = start(**folder); !started)
       return answer(tl::unexpected(started.error()));
@@ -36,10 +37,10 @@ bool Refiller::has_source(FolderId folder) const {
 
 Status Refiller::start(const LocalFolder& folder) {
   if (folder.home.settings.mode == FolderMode::send_only)
-    return fail(Error::Code::refused, "this folder only sends; change its `mode` in config.toml");
+    return fail(Error::Code::refused, "this folder is send-only; change its `mode` in config.toml");
   if (!has_source(folder.id()))
     return fail(Error::Code::refused,
-                "no fully synced server with this folder is linked; see: syncline status");
+                "no fully synced server with this folder is connected; see: syncline status");
   // The application may have replaced the folder by a symlink to any directory.
   if (const Status safe = check_writable_directory(folder.path()); !safe) return safe;
   if (const auto paused = folders_.pause({folder.home.name}); !paused)
@@ -78,7 +79,7 @@ void Refiller::open_tree() {
                                       fmt::format("refill-{}", run_.reply.run));
   if (!tree) return stay_paused(tree.error());
   run_.tree = *tree;
-  spdlog::info("refilling {}; what differs from the cluster's files goes to {}",
+  spdlog::info("refilling {}; files that differ from the cluster's are moved to {}",
                folders_.name_of(run_.folder), run_.tree->aside_path());
   run_.phase = Phase::cleaning;
   inspect("");
@@ -160,7 +161,8 @@ void Refiller::check_filling() {
     run_.least_pending = std::min(run_.least_pending, pending);
     run_.deadline = Clock::now() + kFillTimeout;
   } else if (is_due) {
-    const std::string lack = fmt::format("this server still lacks {}", counted(pending, "path"));
+    const std::string lack =
+        fmt::format("this server is still missing {}", counted(pending, "path"));
     end(fail(Error::Code::timed_out,
              (stopped.empty() ? lack : stopped) + "; see: syncline status"));
   }

@@ -14,18 +14,26 @@ void Verifier::verify(const VerifyRequest& request, ControlAnswer answer) {
   const bool running = runs_ > 0 && !run_.reply.done;
   if (request.run != 0 && request.run != runs_)
     return answer(fail(Error::Code::not_found, "that run has ended; run `syncline verify` again"));
-  if (request.run == 0 && running && run_.reply.repair != request.repair)
-    return answer(fail(Error::Code::busy, fmt::format("a verify {} repair is running; try later",
-                                                      request.repair ? "without" : "with")));
+  if (const auto f = folders_.named(request.folder); !f) return answer(tl::unexpected(f.error()));
+  if (request.run == 0 && running &&
+      (run_.reply.repair != request.repair || run_.only_folder != request.folder))
+    return answer(fail(Error::Code::busy,
+                       "another `syncline verify` is running with different options; try again "
+                       "when it has finished"));
   if (request.run == 0 && !running) {
     run_ = {};
     run_.reply.run = ++runs_;
     run_.reply.repair = request.repair;
+    run_.only_folder = request.folder;
     for (const auto& f : folders_.all())
-      if (f->runner) run_.folders.push_back(f->id());
+      if (f->runner && covers(*f)) run_.folders.push_back(f->id());
     read_more();
   }
   clients_.add(std::move(answer), request.timeout_ms);
+}
+
+bool Verifier::covers(const LocalFolder& folder) const {
+  return run_.only_folder.empty() || folder.home.name == run_.only_folder;
 }
 
 void Verifier::read_more() {
@@ -184,7 +192,8 @@ void Verifier::compare_with_peers(VerifyReply& reply) const {
     if (linked && comparison_result == ComparisonResult::diverged)
       reply.diverged.push_back(members_.name_of(node));
   }
-  for (const auto& f : folders_.all()) reply.pending += driver_.index().counts(f->id()).pending;
+  for (const auto& f : folders_.all())
+    if (covers(*f)) reply.pending += driver_.index().counts(f->id()).pending;
 }
 
 }  // namespace syncline

@@ -28,6 +28,7 @@ class Verifier {
   enum class Phase : std::uint8_t { reading, repairing, comparing };
   struct Run {
     VerifyReply reply;
+    std::string only_folder;          // its name; empty: all
     std::deque<FolderId> folders;     // still to read, the current one first
     std::string cursor;               // the last path taken from the current folder
     std::vector<Conflict> conflicts;  // losing versions still to read
@@ -39,6 +40,7 @@ class Verifier {
     Clock::time_point deadline = Clock::time_point::max();  // of the phase
     std::string error;
   };
+  bool covers(const LocalFolder& folder) const;
   void read_more();
   void read_batch(FolderId id, const std::shared_ptr<OpenFolder>& folder);
   template <class Read, class Take>

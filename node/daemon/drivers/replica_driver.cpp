@@ -60,7 +60,7 @@ Status ReplicaDriver::open(const Home& home, const KvOptions& options) {
   }
   if (!opened && opened.error().code == Error::Code::unsupported)
     opened.error().message += fmt::format(
-        "; install that one again, or move {} away: Syncline then rebuilds its index from the "
+        "; reinstall that version, or move {} away so that Syncline rebuilds its index from the "
         "folder and the other servers",
         options.directory);
   if (!opened) return opened;

@@ -56,7 +56,7 @@ Result<Folders::Location> CommandPaths::locate(const std::string& name,
   if (!name.empty() || !named || !is_known(*named)) return relative;
   if (!is_known(*relative)) return named;
   return fail(Error::Code::invalid,
-              fmt::format("{} has two meanings; write {} or {}", shell_word(path),
+              fmt::format("{} is ambiguous; write {} or {}", shell_word(path),
                           shell_word(named->folder->path() + '/' + named->path),
                           shell_word(relative->folder->path() + '/' + relative->path)));
 }

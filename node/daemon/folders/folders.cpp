@@ -228,7 +228,8 @@ Result<HomeFolder> Folders::validate(const FolderAddRequest& request) const {
     return fail(Error::Code::refused,
                 add.name + " has the same id as " + taken->name + "; use --name");
   if (others.size() >= limits::folders)
-    return fail(Error::Code::full, "too many folders; make room with: syncline folder remove NAME");
+    return fail(Error::Code::full,
+                "too many folders; remove one with: syncline folder remove NAME");
   const auto settings = read_folder_settings(home_.path, add.name);
   if (!settings) return tl::unexpected(settings.error());
   const auto mode = request.mode.empty() ? settings->mode : mode_named(request.mode);
@@ -314,8 +315,8 @@ static Status prepare_resume(Index& index, const FolderRunner& runner,
                                                : tree_origin(index, **fs, options);
   if (!origin && origin.error().code == Error::Code::not_found)
     return fail(Error::Code::refused,
-                "its marker is missing and the index does not recognise its files: mount its file "
-                "system; or, if this is a new disk or a backup, add --refill");
+                "its marker file is missing, and the index does not recognize its files; mount its "
+                "file system, or add --restored if this is a new disk or a backup");
   if (!origin) return tl::unexpected(origin.error());
   if (request.accept_deletions &&
       (origin == TreeOrigin::unverified || origin == TreeOrigin::copied))
@@ -353,7 +354,8 @@ Result<ControlReply> Folders::resume(const FolderResumeRequest& request) {
   runner.resume(request.accept_deletions && prepared);
   if (!prepared) return refusal(prepared.error());
   constexpr const char* kRefilling =
-      "Missing files now come from the other servers. Follow it with: syncline status --watch";
+      "Missing files are now fetched from the other servers. To follow the progress, run: syncline "
+      "status --watch";
   return FolderReply{(*f)->home.name, (*f)->path(), false, request.refill ? kRefilling : ""};
 }
 

@@ -60,8 +60,8 @@ std::string LostStore::problem(Index& index, const OpenFolder& folder) const {
   if (!lacks_all(index, folder)) return {};
   const bool has_moved = !former_store_.empty() && former_store_ != store_;
   return fmt::format(
-      "the store lacks this server's past versions: bring them along with `cp -a {}/history {}`, "
-      "or give them up with `syncline folder resume`",
+      "this server's old versions are missing from the history directory; copy them with `cp -a "
+      "{}/history {}`, or discard them with `syncline folder resume`",
       has_moved ? shell_word(former_store_) : "OLD-STORE", shell_word(store_));
 }
 

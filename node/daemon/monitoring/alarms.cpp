@@ -35,16 +35,16 @@ std::string alarm_text(const AlarmStatus& alarm, const std::string& folder,
   if (alarm.over_quota) text += "; keeping the old versions has put the history over its quota";
   if (!alarm.held_on.empty())
     text += fmt::format("; its changes are held on {}", fmt::join(alarm.held_on, ", "));
-  text += fmt::format("; run `syncline rewind {} --to {}` to undo that", shell_word(folder),
+  text += fmt::format("; to undo that, run `syncline rewind {} --to {}`", shell_word(folder),
                       iso8601(alarm.since));
   if (!alarm.over_quota && alarm.held_on.empty())
-    return text + ". If it was intended, do nothing: the alarm ends in a day";
-  text += ", or `syncline approve` to accept it";
+    return text + ". If it was intended, you need not do anything, because the alarm ends in a day";
+  text += "; to accept it, run `syncline approve`";
   constexpr std::size_t kLongestName = 200;  // an application chooses it, and status has a limit
   if (directory.empty() || directory.size() > kLongestName) return text;
   return text + fmt::format(
-                    ". Most old versions are from {}/: if that has only backups, logs or caches, "
-                    "add the line `{}/` to .synclineignore before you approve",
+                    ". Most old versions are from {}/. If that directory contains only backups, "
+                    "logs or caches, add the line `{}/` to .synclineignore before you approve",
                     printable(directory), printable(literal_pattern(directory)));
 }
 

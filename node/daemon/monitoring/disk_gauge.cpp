@@ -58,7 +58,7 @@ std::string DiskGauge::problem() const {
     if (std::ranges::count(latest_.full, folder->id()) > 0) paths.push_back(folder->path());
   if (paths.empty()) return "";
   return fmt::format(
-      "the disk is full, so the site's writes to {} may fail; free space outside the folder",
+      "the disk is full, so the site's writes to {} may fail; free some space outside the folder",
       fmt::join(paths, ", "));
 }
 

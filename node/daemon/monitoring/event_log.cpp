@@ -107,7 +107,7 @@ EventsReply EventLog::read(std::uint64_t since) const {
     reply.events.push_back({.cursor = reply.cursor,
                             .time = {current_time().wall_ms},
                             .type = "lost",
-                            .text = "events after this cursor are not kept any more"});
+                            .text = "the events after this cursor are no longer kept"});
   for (const Journal::Item& item :
        journal_->read(reply.cursor, limits::events_listed - reply.events.size())) {
     Reader r(item.bytes);
@@ -128,7 +128,7 @@ void EventLog::follow(const EventsRequest& request, ControlAnswer answer) {
       request.since.value_or(cursor() - std::min(request.tail, cursor() - journal_->floor()));
   if (since > cursor())
     return answer(fail(Error::Code::invalid,
-                       "this server has not given out that cursor; 0 lists all its events"));
+                       "this server has not issued that cursor; use 0 to list all its events"));
   EventsReply reply = read(since);
   if (!reply.events.empty() || request.timeout_ms == 0) return answer(std::move(reply));
   if (followers_.size() >= kMaxFollowers)

@@ -2,6 +2,8 @@
 
 #include <spdlog/spdlog.h>
 
+#include <sstream>
+
 #include "node/home/old_names.h"
 #include "protocol/control/hook_log.h"
 
@@ -96,10 +98,20 @@ void Hook::call(const NodeEvent& event) {
   alarm_.set(Clock::now() + std::chrono::seconds(config_.timeout_seconds));
 }
 
-// The program's `errors` may hold secrets. They go to the log only: everybody can read the status.
+// The program's `errors` may hold secrets. They go to the log only, because everybody can read the
+// status. Each line is marked, so that `doctor --report` can remove it.
+void Hook::log_errors(const NodeEvent& event, const std::string& errors) {
+  if (std::exchange(logged_errors_, errors) == errors) return;  // a retry that fails the same way
+  std::istringstream lines(errors);
+  for (std::string line; std::getline(lines, line);)
+    spdlog::warn("the hook wrote to standard error at event {}:{}{}", event.cursor,
+                 kHookOutputField, line);
+}
+
 void Hook::on_ended(const Status& outcome, const std::string& errors) {
   child_.reset();
   const NodeEvent& event = queue_.front();
+  log_errors(event, errors);
   const bool gives_up =
       !outcome && timed_out_ && !event.path.empty() && ++timeouts_ == kMaxHookTimeouts;
   if (gives_up) {
@@ -110,6 +122,7 @@ void Hook::on_ended(const Status& outcome, const std::string& errors) {
     save(queue_.size() == 1 ? read_upto_ : event.cursor);
     queue_.pop_front();
     problem_.clear();
+    logged_errors_.clear();
     pause_ = {};
     timeouts_ = 0;
     return;
@@ -117,8 +130,7 @@ void Hook::on_ended(const Status& outcome, const std::string& errors) {
   const std::string problem =
       fmt::format("the hook fails at event {}, and later events wait: {}", event.cursor,
                   timed_out_ ? "it took longer than timeout_seconds" : outcome.error().message);
-  if (std::exchange(problem_, problem) != problem)
-    spdlog::warn("{}{}{}", problem, errors.empty() ? "" : kHookOutputField, errors);
+  if (std::exchange(problem_, problem) != problem) spdlog::warn("{}", problem);
   pause_ = std::clamp(2 * pause_, kMinHookPause, kMaxHookPause);
   pausing_ = true;
   alarm_.set(Clock::now() + pause_);

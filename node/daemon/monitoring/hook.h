@@ -25,6 +25,7 @@ class Hook {
   bool wants(const NodeEvent& event) const;
   void call(const NodeEvent& event);
   void on_ended(const Status& outcome, const std::string& errors = {});
+  void log_errors(const NodeEvent& event, const std::string& errors);
   void save(std::uint64_t cursor);
 
   const Lane lane_;
@@ -42,6 +43,7 @@ class Hook {
   std::chrono::seconds pause_{0};
   bool pausing_ = false, timed_out_ = false;
   std::string problem_, given_up_;
+  std::string logged_errors_;  // of the latest call for the first event in the queue
 };
 
 }  // namespace syncline

@@ -19,22 +19,21 @@ static std::uint64_t seconds_since(Clock::time_point time) {
 static std::string held_text(const FolderStatus& f) {
   if (f.unpublished > 0)
     return fmt::format(
-        "receive-only, and differs from the other servers in paths that were changed here: {}; "
-        "see `syncline folder list` and `syncline folder revert` on this server",
+        "receive-only, and paths that were changed on this server differ from the other servers: "
+        "{}; see `syncline folder list` and `syncline folder revert` on this server",
         f.unpublished);
   if (f.unapplied == 0 || f.mode != mode_name(FolderMode::send_only)) return "";
   return fmt::format(
-      "send-only, and differs from the other servers in paths that were changed there: {}; see "
+      "send-only, and paths that were changed on other servers differ from this one: {}; see "
       "`syncline folder list` on this server",
       f.unapplied);
 }
 
 static std::string restore_text(const std::string& folder, WallTime undo) {
   return fmt::format(
-      "an older marker has appeared, so a backup may have been restored here, and all servers have "
-      "followed it; to undo that, run `syncline rewind {0} --to {1} --remove-new`, which first "
-      "lists "
-      "what it would change; if it was intended, run `syncline folder resume {0}`",
+      "an older marker file has appeared, so a backup may have been restored here and replicated "
+      "to all servers; to undo that, run `syncline rewind {0} --to {1} --remove-new`, which first "
+      "lists what it would change; if it was intended, run `syncline folder resume {0}`",
       shell_word(folder), iso8601(undo));
 }
 
@@ -142,7 +141,7 @@ FolderStatus StatusReporter::folder_status(const LocalFolder& local, bool thorou
   else if (local.runner->scanning())
     is(FolderState::scanning, "comparing the folder with the index");
   else if (c.pending > 0)
-    is(FolderState::catching_up, fmt::format("files on their way: {}", c.pending));
+    is(FolderState::catching_up, fmt::format("files still to be replicated: {}", c.pending));
   return f;
 }
 
@@ -198,7 +197,7 @@ void StatusReporter::describe(PeerStatus& p) const {
   if (!p.linked) {
     p.behind = driver_.replica().behind_of_absent(p.id);
     p.state = "down";
-    p.reason = "no link to it";
+    p.reason = "no connection to it";
     if (const std::string why = links_.failure(p.id); !why.empty()) p.reason += ": " + why;
     return;
   }
@@ -271,12 +270,14 @@ void StatusReporter::add_folder_problems(StatusReply& s, LocalFolder& folder, bo
   for (LongWait& wait : driver_.replica().long_waits(folder.id(), now_ms, to_ms(kLongWait))) {
     add(ProblemKind::unread_file, std::move(wait.path),
         wait.is_open
-            ? "it has been open for writing for over a minute, and is synced when it is closed"
-            : "it changed over a minute ago, and this server is too busy to read it");
+            ? "the file has been open for writing for over a minute, and will be synced when it is "
+              "closed"
+            : "the file changed over a minute ago, but this server has been too busy to read it");
     s.problems.back().since = {(s.now.ms / 1000 - (now_ms - wait.since_ms) / 1000) * 1000};
   }
   for (const std::string& path : runner.elsewhere())
-    add(ProblemKind::other_mount, path, "it is on another file system: nothing in it is synced");
+    add(ProblemKind::other_mount, path,
+        "this directory is on another file system, so nothing in it is synced");
 }
 
 // The worst come first, because every reader cuts the list somewhere.
@@ -304,14 +305,14 @@ std::vector<NodeProblem> StatusReporter::member_problems() const {
   out.push_back({ProblemKind::membership, members_.rivalry()});
   if (members_.is_flooded())
     out.push_back({ProblemKind::flooded_trust,
-                   "a server has flooded the list of revocations, so new ones may not hold: "
-                   "restore what you need, and create a new cluster"});
+                   "a server has flooded the list of revocations, so new revocations may have no "
+                   "effect; restore the files that you need, and create a new cluster"});
   for (const Member& m : members_.all()) {
     if (m.state != MemberState::joined) continue;
     if (const std::string at = links_.transport().stats(m.node).second_address; !at.empty())
       out.push_back({ProblemKind::cloned_server,
                      "two servers run with " + m.name + "'s keys, one of them at " + at +
-                         ": stop the copy, remove its home and join it again"});
+                         "; stop the clone, delete its state directory, and let it join again"});
   }
   return out;
 }

@@ -128,7 +128,7 @@ Status Availability::check_promise(Promise promise) const {
   return check_published(folders_, driver_, promise).map_error([](Error error) {
     error.message +=
         "; fix, move or ignore them (see `syncline status`) and try again; this server is out of "
-        "service until `syncline resume`";
+        "service until you run `syncline resume`";
     return error;
   });
 }
@@ -162,7 +162,8 @@ std::string Availability::missing_folders() const {
     });
     if (missing == folders_.all().end()) return "";
     if (lacks.size() < kMaxNamed)
-      lacks.push_back(members_.name_of(peer) + " lacks the folder " + (*missing)->home.name);
+      lacks.push_back(members_.name_of(peer) + " does not sync the folder " +
+                      (*missing)->home.name);
   }
   return fmt::format("{}", fmt::join(lacks, ", "));
 }
@@ -174,8 +175,8 @@ void Availability::refuse_drain(const std::string& why) {
   const auto refusal = [&]() -> Result<ControlReply> {
     return fail(Error::Code::refused,
                 "no other server can take over: " + why +
-                    "; run `syncline folder add` there, or `syncline folder pause` here to go "
-                    "without that folder");
+                    "; run `syncline folder add` on that server, or `syncline folder pause` on "
+                    "this one to continue without that folder");
   };
   drains_.answer(true, refusal);
   leaves_.answer(true, refusal);

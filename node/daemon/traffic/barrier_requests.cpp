@@ -50,7 +50,7 @@ void BarrierRequests::count(const BarrierResult& result) {
     case BarrierResult::Outcome::stale:
       ++status_.stale;
       status_.last_failure = result.reason;
-      return log_failure("a request went on without the latest files", result.reason,
+      return log_failure("a request was answered with possibly stale files", result.reason,
                          stale_logged_at_);
     case BarrierResult::Outcome::refused:
       ++status_.refused;

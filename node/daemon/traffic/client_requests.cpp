@@ -133,7 +133,7 @@ void ClientRequests::end_wait(std::uint64_t id) {
   if (view.over) return wait.mapped().answer(std::move(reply));
   if (path.empty()) {
     const std::string& unready = driver_.replica().readiness().reason;
-    reply.reasons = {unready.empty() ? "files are still on their way; see: syncline status"
+    reply.reasons = {unready.empty() ? "files are still being replicated; see: syncline status"
                                      : "this server is not ready: " + unready};
     return wait.mapped().answer(std::move(reply));
   }
@@ -174,7 +174,7 @@ void ClientRequests::expire_waits() {
 
 Result<std::unique_ptr<File>> ClientRequests::open(const std::string& name, std::string& path) {
   const auto known = folders_.id_of(name);
-  if (!known) return fail(Error::Code::refused, "no folder of this name");
+  if (!known) return fail(Error::Code::refused, "there is no folder with this name");
   const FolderId id = *known;
   const auto folder = folders_.slots()->get(id);
   if (!folder) return fail(Error::Code::busy, "the folder is not available; see: syncline status");

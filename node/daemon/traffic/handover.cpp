@@ -38,7 +38,7 @@ void Handover::on_stop_signal(Loop::StopSignal signal) {
     return take_over();
   }
   phase_ = Phase::handing_over;
-  spdlog::info("handing over to a server that stays, for at most {} s", home_.config.grace_s);
+  spdlog::info("handing the files over to another server, for at most {} s", home_.config.grace_s);
   members_.handle(HandOver{});
 }
 
@@ -153,7 +153,7 @@ void Handover::give_up() {
     else if (lacking.empty())
       spdlog::warn("stopping, although an ephemeral server may not have handed over yet");
     else
-      spdlog::warn("stopping, although {} may lack this server's latest files until it is back",
+      spdlog::warn("stopping, although {} may not get this server's latest files until it is back",
                    fmt::join(lacking, ", "));
     return end();
   }
@@ -168,7 +168,7 @@ void Handover::give_up() {
   const DrainView view = driver_.replica().drain_view();
   if (view.phase == DrainView::Phase::drained && view.keeps_history)
     result_ = fail(Error::Code::timed_out,
-                   "not handed over: another server has the files, but none has taken all past "
+                   "not handed over: another server has the files, but none has received all old "
                    "versions; those that exist only here are lost with this server's disk");
   end();
 }

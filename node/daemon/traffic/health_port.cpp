@@ -35,7 +35,7 @@ void HealthPort::open() {
     server_ = *std::move(server);
     server_->set_web_port(setting_.web_port);
     problem_.clear();
-    return spdlog::info("health checks for balancers are on TCP {}", address.text());
+    return spdlog::info("health checks for load balancers are on TCP {}", address.text());
   }
   report(server.error().code == Error::Code::busy
              ? fmt::format("another program listens on TCP {}; stop that program", address.text())
@@ -44,7 +44,7 @@ void HealthPort::open() {
 }
 
 void HealthPort::report(const std::string& cause) {
-  const std::string problem = "the balancer's health checks fail: " + cause;
+  const std::string problem = "the load balancer's health checks fail: " + cause;
   if (problem_.empty()) spdlog::warn("{}", problem);
   problem_ = problem;
 }

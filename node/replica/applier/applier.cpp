@@ -414,8 +414,8 @@ void Applier::finish(Task& task, const ApplyResult& result) {
     case Outcome::blocked:
       if (!parent_path(path).empty()) folder_.table.mark(parent_of(path));
       on_obstacle(path,
-                  "cannot be written here: something in the place of its directory is not synced, "
-                  "or keeps changing");
+                  "cannot be written on this server, because something in the place of its "
+                  "directory is not synced, or keeps changing");
       break;
     case Outcome::no_content:
       retries.add(path);
@@ -460,7 +460,9 @@ void Applier::on_changed(const Task& task) {
   folder_.table.mark(path);
   std::string problem(folder_.problems.text(path));
   if (problem.empty())
-    problem = "cannot be written here: something at this path is not synced, or keeps changing";
+    problem =
+        "cannot be written on this server, because something at this path is not synced, or keeps "
+        "changing";
   on_obstacle(path, std::move(problem), folder_.problems.kind(path));
 }
 
@@ -532,7 +534,8 @@ void Applier::on_not_empty(const std::string& path) {
   if (failures >= kFailuresUntilScan) folder_.scan(path);
   if (failures < kFailuresUntilStuck || !folder_.policy.has_only_held(path))
     return on_obstacle(
-        path, "deleted on another server, but here it still holds files that are not synced");
+        path,
+        "deleted on another server, but on this server it still holds files that are not synced");
   folder_.paths.hold(path, Held::kept);  // as rsync keeps a directory with excluded files
   folder_.problems.clear(path);
   folder_.env.info(

@@ -80,12 +80,12 @@ bool Health::judge_caught_up(DrainView::Phase drain) {
   gossip_.announcer.role.halted = verdict || scans;
   if (!verdict && is_stopping_) verdict = {State::drained, "Syncline is stopping"};
   if (!verdict && drain >= Phase::leaving)
-    verdict = {State::drained, "out of service until `syncline resume`"};
+    verdict = {State::drained, "out of service until you run `syncline resume`"};
   if (!verdict && scans) verdict = {State::starting, "first scan in progress"};
   if (!verdict) verdict = find_isolation();
   if (!verdict) verdict = find_lag();
   if (!verdict && drain == Phase::spreading)
-    verdict = {State::draining, "waiting until another server has everything"};
+    verdict = {State::draining, "waiting until another server has all files"};
   std::tie(readiness_.state, readiness_.reason) = verdict.value_or(Verdict{State::ready, ""});
   return readiness_.takes_readers();
 }
@@ -132,12 +132,12 @@ std::optional<Health::Verdict> Health::find_isolation() {
     return Verdict{State::starting, kSearching};
   if (!gossip_.announcer.role.fully_synced && !peers.has_source())
     return Verdict{State::starting,
-                   "it is not fully synced yet, and reaches no server that is; if this is the "
+                   "it is not fully synced yet, and cannot reach a server that is; if this is the "
                    "first server, put your files into the folder and run `syncline bootstrap`"};
   // Two members may go on without each other, but not a founder with a new index.
   if (is_alone && members_.ids().size() >= 2 && !has_caught_up_once_)
     return Verdict{State::starting,
-                   "it has not caught up with the cluster yet, and reaches no other server"};
+                   "it has not caught up with the cluster yet, and cannot reach any other server"};
   const auto is_reached = [&](const NodeId& member) {
     return member == env_.options.self || peers.greeted(member) != nullptr;
   };

@@ -25,7 +25,8 @@ Result<std::uint64_t> Histories::start(HistoryOrder order) {
   if (!history) return fail(Error::Code::not_found, "this server does not have the folder");
   FolderScope& folder = history->folder;
   if (order.writes() && folder.policy.receive_only())
-    return fail(Error::Code::refused, "this server only receives: run the command on another one");
+    return fail(Error::Code::refused,
+                "this server is receive-only; run the command on another server");
   if (order.writes() && (folder.stopped() || !trusts_clock_))
     return fail(Error::Code::refused, "the folder is not in service here; see: syncline status");
   if (order.writes() && writing_ != 0)
@@ -34,7 +35,7 @@ Result<std::uint64_t> Histories::start(HistoryOrder order) {
     return fail(Error::Code::invalid, "--as must name a path outside of what is restored");
   // Files of a private directory must not be copied into a public one.
   if (!order.as.empty() && exists(folder.peek(order.as)))
-    return fail(Error::Code::exists, order.as + " is there already; choose another path");
+    return fail(Error::Code::exists, order.as + " already exists; choose another path");
   if (runs_.size() >= kMaxRuns) {
     const auto old = std::ranges::find_if(runs_, [](auto& run) { return run.second.view().over; });
     if (old == runs_.end()) return fail(Error::Code::full, "too many requests; try again");
@@ -68,7 +69,7 @@ void Histories::resume() {
   if (!in.done()) return;
   const FolderHistory* history = find(order.folder);
   if (!history || history->folder.policy.receive_only()) return env_.save(kRewindKey, "");
-  env_.info("going on with the rewind that was interrupted");
+  env_.info("continuing the rewind that was interrupted");
   add_run(std::move(order), began, true);
 }
 
@@ -96,7 +97,7 @@ void Histories::end_writing() {
   env_.save(kRewindKey, "");
   if (view.error)
     return env_.warn("nothing restored: " + env_.shown(view.order.folder, view.error->message));
-  env_.info(fmt::format("from the history: {} back, {} changed back, {} removed, {} failed",
+  env_.info(fmt::format("from the history: {} restored, {} reverted, {} removed, {} failed",
                         counted(view.restored, "file"), view.reverted, view.removed, view.failed));
 }
 

@@ -6,7 +6,7 @@ namespace syncline::core {
 // sender repeats it.
 constexpr std::uint64_t kOfferRecheckMs = 100, kOfferTimeoutMs = kRequestTimeoutMs / 2;
 constexpr const char* kNoSpaceForVersions =
-    "no room for the past versions of other servers; free some disk space";
+    "not enough disk space for the old versions of other servers; free some disk space";
 
 OfferReceiver::OfferReceiver(FolderScope& folder, Contents& contents, const ArchiveClock& dates,
                              const Purges& purges, Retention& retention)

@@ -58,7 +58,8 @@ void OfferSender::choose_heirs() {
   if (has_heir || staying.empty() || handover_ != Handover::awaited) return;
   handover_ = Handover::done;
   if (store_.table.totals().kept.bytes > 0)
-    folder_.env.warn("no other server takes this server's past versions; they go with its disk");
+    folder_.env.warn(
+        "no other server accepts this server's old versions, so they will be lost with its disk");
 }
 
 void OfferSender::tick(Exit exit) {

@@ -12,7 +12,7 @@ void Restorer::restore(FoundVersion version) {
   const Content& content = version.record.content;
   if (!order_.as.empty()) {
     if (content.kind == Kind::deleted && path == order_.path)
-      report_failure(path, "it did not exist then");
+      report_failure(path, "it did not exist at that time");
     if (content.kind == Kind::deleted) return;
     path = order_.as + path.substr(order_.path.size());
   }
@@ -72,7 +72,7 @@ std::string Restorer::find_obstacle(const FoundVersion& version, const PathEntry
   const Content& content = version.record.content;
   if (folder_.policy.ignores(path, content.kind) || folder_.policy.ignores(path, entry))
     return "it is ignored by " + std::string(kIgnoreFile);
-  if (!order_.as.empty() && exists(entry)) return "it is there already; choose another path";
+  if (!order_.as.empty() && exists(entry)) return "it already exists; choose another path";
   if (entry.live && entry.live->hlc > began_ && live_kind(entry) != Kind::directory)
     return "it has changed again meanwhile";
   if (!version.is_restorable() && folder_.path_with(content.hash).empty())
@@ -139,7 +139,7 @@ void Restorer::count(const Record& version, const PathEntry& entry) {
     add(view_.removed, "removed");
   } else {
     if (exists(entry)) {
-      add(view_.reverted, "changed back");
+      add(view_.reverted, "reverted");
     } else {
       add(view_.restored, "back");
     }
@@ -166,9 +166,8 @@ void Restorer::report_estimate(const HistoryView::SpaceEstimate& space) {
 void Restorer::count_permissions(const Record& directory, const Content& live) {
   ++view_.reverted;
   const std::uint32_t mode = directory.content.mode;
-  std::string what = mode == live.mode
-                         ? "owner or attributes changed back"
-                         : fmt::format("mode {:o} changed back to {:o}", live.mode, mode);
+  std::string what = mode == live.mode ? "owner or attributes reverted"
+                                       : fmt::format("mode {:o} reverted to {:o}", live.mode, mode);
   if (view_.changes.size() == limits::history_listed) view_.changes.pop_back();
   view_.changes.insert(view_.changes.begin(), {directory.path + '/', std::move(what)});
 }

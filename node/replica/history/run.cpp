@@ -139,7 +139,7 @@ void Run::check_ignore_rules() {
   if (exists(rules) && rules.live->cause != Cause::restore &&
       arrival_ms(*rules.live, history_.folder.env.now.wall_ms) > order.at_ms)
     view_.add_unverified(rules.live->path,
-                         "newer rules may hide changes; once they have gone, rewind again");
+                         "newer ignore rules may hide changes; remove them, and rewind again");
 }
 
 void Run::list(FoundVersion version) {
@@ -194,7 +194,7 @@ bool Run::prefers(const FoundVersion& version) {
   if (order.what == Action::version) {
     if (!conflict_id(record).starts_with(order.match)) return false;
     if (choice_ && choice_->record.dot != record.dot)
-      end(Error{Error::Code::invalid, "several versions have such an id; give more digits"});
+      end(Error{Error::Code::invalid, "several versions match this ID; give more digits"});
     return true;
   }
   return !exists(folder.peek(record.path)) && (!choice_ || !choice_->is_restorable());
@@ -280,7 +280,7 @@ void Run::end_survey() {
   if (order.what == Action::undelete)
     end(Error{Error::Code::not_found,
               "no deleted path in the history matches " + order.match +
-                  "; for an earlier version of a file that is there, add --at TIME"});
+                  "; to restore an earlier version of an existing file, add --at TIME"});
   else if (has_pattern(order))
     end(Error{Error::Code::not_found, "no path of that time matches " + order.match});
   else if (!order.path.empty())

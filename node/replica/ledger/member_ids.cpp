@@ -35,7 +35,7 @@ const MemberIds::Roll& MemberIds::roll() const {
     if (RULE(departed_member_is_not_counted, gone->node != env_.options.self)) continue;
     departure = gone->state == MemberState::left
                     ? "this server has left the cluster"
-                    : "this server was evicted from the cluster; to come back, delete its home "
+                    : "this server was evicted from the cluster; to rejoin, delete its state "
                       "directory and the folder's .syncline/, and join again";
     if (env_.options.archive)
       departure = "this archive is out of the cluster, and keeps its history; see archive.md";

@@ -40,9 +40,10 @@ void write_from_kept(FolderScope& folder, KeptVersions& kept, Draft draft) {
     return folder.ledger.write(std::move(draft), folder.get(path));
   folder.problems.report(
       path,
-      "another server's version replaced a local change, and this folder only receives; " +
-          (hash.is_zero() ? "the local link is gone"
-                          : "the bytes are kept in the store, as versions/" + to_hex(hash)),
+      "another server's version replaced a local change, because this folder is receive-only; " +
+          (hash.is_zero()
+               ? "the local symlink is gone"
+               : "the local content is kept in the history directory, as versions/" + to_hex(hash)),
       ProblemKind::one_way);
 }
 

@@ -23,8 +23,8 @@ std::int64_t ClockGuard::lead_ms(const Peer& peer) const {
 
 std::string_view ClockGuard::problem() const {
   if (accusers_ < kPeersToOutvote) return {};
-  return "this server's clock is more than a minute ahead of every linked server's; set the clocks "
-         "(chrony or ntpd)";
+  return "this server's clock is more than a minute ahead of all connected servers; synchronize "
+         "the clocks with chrony or ntpd";
 }
 
 bool ClockGuard::refuses(const ActorId& actor, std::uint64_t grace_ms) const {
@@ -88,7 +88,7 @@ void ClockGuard::compare_clocks() {
   const std::uint64_t own_ms = env_.now.wall_ms;
   disagreement_ = fmt::format(
       "two clocks differ by {} s: {} showed {} when {} showed {}; the server that is behind cannot "
-      "take the other's changes until you set the wrong clock (chrony or ntpd)",
+      "accept the other's changes until you correct the wrong clock with chrony or ntpd",
       (std::abs(lead) + 500) / 1000, env_.options.name, iso8601({own_ms}), peer.name,
       iso8601({own_ms + static_cast<std::uint64_t>(lead)}));
   env_.warn(disagreement_);
@@ -98,7 +98,7 @@ void ClockGuard::on_refusal(const Peer& peer, const ClockRefusal& refusal) {
   if (refusal.actor != env_.options.actor || !disagreement_.empty()) return;
   problems_.report("",
                    fmt::format("{} refuses this server's changes, because they are dated {} s in "
-                               "its future; set the clocks (chrony or ntpd)",
+                               "its future; synchronize the clocks with chrony or ntpd",
                                peer.name, refusal.ahead_ms / 1000),
                    ProblemKind::wrong_clock);
 }
@@ -117,7 +117,7 @@ bool ClockGuard::admit(const Peer& peer, const Entries& entries) {
     if (disagreement_.empty())
       problems_.report("",
                        fmt::format("changes from {} are refused, because they are dated {} s in "
-                                   "the future; set the clocks (chrony or ntpd)",
+                                   "the future; synchronize the clocks with chrony or ntpd",
                                    peer.name, ahead_ms / 1000),
                        ProblemKind::wrong_clock);
     env_.send(peer.node, Lane::control, ClockRefusal{entries.actor, ahead_ms});

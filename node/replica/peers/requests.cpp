@@ -48,7 +48,8 @@ void Requests::on_link_down(const NodeId& peer) {
   for (const auto& [id, open] : open_) {
     if (open.node == peer) lost.push_back(id);
   }
-  for (const std::uint64_t id : lost) fail_with(id, fail(Error::Code::io, "the link has ended"));
+  for (const std::uint64_t id : lost)
+    fail_with(id, fail(Error::Code::io, "the connection was lost"));
 }
 
 void Requests::tick() {

@@ -171,7 +171,7 @@ void Barriers::on_link_down(const NodeId& node) {
   debts_.erase(node);
   for (auto& [id, barrier] : barriers_) {
     if (barrier.peers.erase(node) > 0)
-      barrier.unverified_reason = "the link to " + name_of(node) + " has ended";
+      barrier.unverified_reason = "the connection to " + name_of(node) + " was lost";
   }
 }
 
@@ -207,7 +207,7 @@ bool Barriers::may_be_lost(const Barrier& barrier, const Upload& upload) const {
 void Barriers::note_lost_upload(Barrier& barrier, const NodeId& server) const {
   barrier.raise_role(ClientRole::uploader);
   barrier.is_conclusive = false;
-  barrier.breach = name_of(server) + " failed right after it took an upload of this client";
+  barrier.breach = name_of(server) + " failed right after it accepted an upload from this client";
 }
 
 std::string Barriers::describe(const NodeId& node, const Asked& asked) const {
@@ -216,7 +216,7 @@ std::string Barriers::describe(const NodeId& node, const Asked& asked) const {
 }
 
 std::string Barriers::describe(const Obstacle& obstacle, Tree& tree) const {
-  if (obstacle.path.empty()) return "many files are still on their way to this server";
+  if (obstacle.path.empty()) return "many files are still being replicated to this server";
   const std::string path(obstacle.path);
   const std::optional<Record> live = tree.folder().get(path).live;
   const NodeId writer = live ? members_.node_of(origin_of(*live).dot.actor) : NodeId{};

@@ -18,7 +18,7 @@ Drain::Drain(Env& env, const Ledger& ledger, Gossip& gossip, Trees& trees, Posit
 Status Drain::start(bool for_good) {
   const auto is_self = [&](const NodeId& member) { return member == env_.options.self; };
   if (std::ranges::all_of(ledger_.members.ids(), is_self))
-    return fail(Error::Code::refused, "this is the only server: no other one has its files");
+    return fail(Error::Code::refused, "this is the only server, so no other server has its files");
   bool& leaving = gossip_.announcer.role.leaving;
   leaving |= for_good;
   if (!leaving || !env_.options.ephemeral) env_.save(kDrainKey, "1");
@@ -61,7 +61,9 @@ void Drain::on_settled(const Peer& peer) {
     phase_ = Phase::leaving;
     unready_ms_ = env_.now.mono_ms;
     round_ = Round::none;
-    env_.info(peer.name + " has everything that is here; no longer ready, until `syncline resume`");
+    env_.info(peer.name +
+              " has all files of this server; this server is no longer ready, until you run "
+              "`syncline resume`");
   } else if (phase_ == Phase::leaving && ledger_.log.last_seq() > asked_seq_) {
     round_ = Round::none;  // more uploads have come: another round
   } else if (RULE(last_answer_ends_drain, phase_ == Phase::leaving)) {

@@ -19,11 +19,11 @@ std::string Waits::find_refusal(const FolderScope& folder, const std::string& pa
   if (!gossip_.clock.problem().empty()) return std::string(gossip_.clock.problem());
   if (std::string why = gossip_.exclusion(); !why.empty()) return why;
   if (needs_second_copy() && !gossip_.peers.any(stays))
-    return "this server is ephemeral or leaving, and reaches no server that stays";
+    return "this server is ephemeral or leaving, and cannot reach a server that stays";
   if (folder.policy.ignores(path, Kind::file))
     return path + ": is ignored by " + std::string(kIgnoreFile);
   if (folder.peek(path).held == Held::unpublished)
-    return path + ": was changed here, and this folder only receives";
+    return path + ": was changed on this server, but this folder is receive-only";
   return {};
 }
 

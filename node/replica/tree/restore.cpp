@@ -12,12 +12,12 @@ static std::string find_obstacle(const Index& index, const Record& loser,
   };
   for (auto above = parent_of(target); !above.empty(); above = parent_of(above)) {
     if (kind_at(above) != Kind::deleted && kind_at(above) != Kind::directory)
-      return above + " is no directory; choose another path with --as";
+      return above + " is not a directory; choose another path with --as";
   }
   if (kind_at(target) == Kind::directory && index.has_live_child(loser.folder, target))
     return target + " is a directory with files in it; choose another path with --as";
   if (kind_at(target) != Kind::deleted && target != loser.path)
-    return target + " is there already; choose another path";
+    return target + " already exists; choose another path";
   return {};
 }
 
@@ -27,7 +27,8 @@ Status restore_conflict(const Index& index, Ledger& ledger, Tree* tree, const Co
   if (!is_canonical_path(target) || target == kRootPath)
     return fail(Error::Code::invalid, "not a path inside the folder: " + target);
   if (tree && tree->folder().policy.receive_only())
-    return fail(Error::Code::refused, "this server only receives: restore it on another one");
+    return fail(Error::Code::refused,
+                "this server is receive-only; restore the file on another server");
   if (tree && tree->folder().policy.ignores(target, loser.content.kind))
     return fail(Error::Code::refused, target + " is ignored by " + std::string(kIgnoreFile));
   if (std::string why = find_obstacle(index, loser, target); !why.empty())

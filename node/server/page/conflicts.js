@@ -69,7 +69,7 @@ function conflictCard(conflict) {
   return el("details.card", {ontoggle, identity: JSON.stringify(conflict)},
     el("summary", el("div.grow", el("code", `${conflict.folder}/${conflict.path}`),
                      el("p.quiet", `changed on both ${winner.node} and ${loser.node}`))),
-    el("div.stack", el("div.sides", head("good", "live", winner), head("warn", "kept", loser)),
+    el("div.stack", el("div.sides", head("good", "current", winner), head("warn", "kept", loser)),
        versions, conflictButtons(conflict)));
 }
 

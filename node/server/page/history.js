@@ -1,6 +1,13 @@
 // The past: events, the versions of a path, and mass-change alarms.
 
 const LATEST_EVENTS = 6;
+// `syncline lb check` writes and deletes dozens of test files, which would hide the real events.
+// Only this page leaves them out: a hook must see every file, whatever an uploader calls it.
+const PROBE = /(^|\/)syncline-check-[0-9a-f]{8}(-\d+)?\.bin$/;
+const FETCHED_EVENTS = 300;
+const EVENT_LABELS = new Map([
+  ["well", "healthy"], ["unwell", "unhealthy"], ["mass_change", "alarm"],
+]);
 const EVENT_MOODS = new Map([
   ["arrived", "info"], ["written", "info"], ["conflict", "warn"], ["well", "good"],
   ["unwell", "bad"], ["mass_change", "bad"],
@@ -38,7 +45,7 @@ function versionRow(place, version) {
        el("p.quiet", `on ${version.node}`,
           version.replaced && `; ${end} on ${version.replaced_on} at ${moment(version.replaced)}`)),
     version.conflict && pill("warn", "conflict"),
-    version.live ? pill("good", "now")
+    version.live ? pill("good", "current")
       : version.kind !== "deleted" && (version.restorable ? restore() : pill("calm", "not kept")));
 }
 
@@ -64,7 +71,7 @@ async function showVersions(place) {
     ...versions.map((version) => versionRow(place, version)),
     versions.length === 0 && note("No server has a version of this path."),
     more && note("Older versions are not listed."),
-    absent.length > 0 && note(`No answer from ${absent.join(", ")}, which may have more.`),
+    absent.length > 0 && note(`No answer from ${absent.join(", ")}, which may have more versions.`),
   ], (error) => [note(error.message)]);
   if (shownPlace === place) show("versions", rows);
 }
@@ -81,7 +88,8 @@ function eventRow({cursor, time, type, folder, path, path_hex, server, text}) {
     $("lookup").querySelector("button").focus();
     showVersions({folder, path, path_hex});
   };
-  return el("li.line", {identity: cursor}, pill(EVENT_MOODS.get(type) ?? "calm", type),
+  return el("li.line", {identity: cursor},
+    pill(EVENT_MOODS.get(type) ?? "calm", EVENT_LABELS.get(type) ?? type),
     el("div.grow", path ? el("button.link", {onclick}, el("code", path)) : server,
        el("p.quiet", path ? `${type === "arrived" ? "from" : "on"} ${server}` : text)),
     el("time.quiet", moment(time)));
@@ -93,8 +101,9 @@ async function showEvents(folders) {
     $(id).hidden = folders.length < 2;
   }
   if ($("events").querySelector("button:hover, button:focus")) return;  // somebody is choosing
-  const {events} = await ask("events", {tail: LATEST_EVENTS});
-  show("events", events.reverse().map(eventRow));
+  const {events} = await ask("events", {tail: FETCHED_EVENTS});
+  const latest = events.filter(({path}) => !PROBE.test(path)).slice(-LATEST_EVENTS);
+  show("events", latest.reverse().map(eventRow));
 }
 
 async function rejectChanges(alarm) {

@@ -62,9 +62,9 @@ function serverCard(server) {
       el("div.line", el("h3.grow", server.name), pill(mood, server.state)),
       el("p.quiet", server.address, server.ephemeral && " · ephemeral",
          server.archive && " · archive",
-         server.self && " · this one")),
+         server.self && " · this server")),
     facts({
-      Lacks: server.lacks === null ? "?" : server.lacks ? number(server.lacks) : "nothing",
+      Backlog: server.lacks === null ? "?" : server.lacks ? number(server.lacks) : "none",
       [server.state === "down" ? "Down" : "Up"]: duration(server.since_seconds),
       Ping: server.linked && latency(server.rtt_us),
     }),
@@ -187,12 +187,12 @@ function barrierRow({current, stale, refused, off, waited_ms, last_failure, last
   const all = current + stale + refused + off;
   return all > 0 && el("li.line.folder",
     el("div.grow",
-      el("h3", `${number(all)} since this server started`),
+      el("h3", `${counted(all, "request")} since this server started`),
       last_failure && el("p.quiet", `Last failure: ${last_failure}`),
       last_delay && el("p.quiet", `Last slow request: ${last_delay}`)),
     facts({
-      "Saw the latest files": number(current),
-      "Went on without them": number(stale + off),
+      "Up to date": number(current),
+      "Possibly stale": number(stale + off),
       "Refused with 503": number(refused),
       "Average wait": latency(waited_ms * 1000 / all),
     }));

@@ -8,7 +8,7 @@ function deletedRow({folder, path, path_hex, id, size: bytes, time, server}, nam
        el("p.quiet", `${size(bytes)} · deleted on ${server} at ${moment(time)}`)),
     action("button", "Undelete", {
       question: `Bring back ${path}?`,
-      consequence: "The file comes back on all servers.",
+      consequence: "The file is restored on all servers.",
       act: () => rewind({folder, path, path_hex, action: "restore", version: id})
         .then(() => `Restored ${path}`),
     }));
@@ -24,7 +24,8 @@ async function showDeleted(folders) {
   const note = (text) => el("li.quiet", withCommands(text));
   show("deleted", [
     ...files.slice(0, DELETED_SHOWN).map((file) => deletedRow(file, folders.length > 1)),
-    files.length === 0 && note("No file was deleted recently. `syncline deleted` looks further."),
+    files.length === 0 &&
+      note("No file was deleted recently. `syncline deleted` lists older deletions."),
     files.length > DELETED_SHOWN && note("There are more: `syncline deleted` lists all."),
   ]);
   deletedAsOf = asOf;
@@ -41,20 +42,23 @@ function rewindPreview(order, reply) {
     consequence: "This happens on all servers. Newer files stay. First stop the program that made the changes.",
     act: async () => {
       show("preview", [el("p.quiet", `Rewinding ${what}…`)]);
-      const done = await rewind(order).finally(() => show("preview", [el("p.quiet", "Ended.")]));
+      const done = await rewind(order)
+        .finally(() => show("preview", [el("p.quiet", "The rewind has ended.")]));
       const checked = await followRewind({...order, action: "check", dry_run: true});
       const [doubt] = [...done.doubts, ...checked.doubts];
-      if (doubt) throw new Error(`Not all is known to be back. ${doubt.path}: ${doubt.what}`);
-      return `${counted(done.restored, "file")} back, ${number(done.reverted)} changed back`;
+      if (doubt)
+        throw new Error(`Some files may not have been restored. ${doubt.path}: ${doubt.what}`);
+      return `${counted(done.restored, "file")} restored, ${number(done.reverted)} reverted`;
     },
   });
   button.identity = JSON.stringify(order);
   return [
     facts({
-      "Come back": number(restored), "Change back": number(reverted),
-      "Newer, stay": number(kept), "Cannot be restored": failed > 0 && number(failed),
+      "To restore": number(restored), "To revert": number(reverted),
+      "Newer files that stay": number(kept), "Cannot be restored": failed > 0 && number(failed),
     }),
-    absent.length > 0 && el("p.note.warn", `No answer from ${absent.join(", ")}, which may have more.`),
+    absent.length > 0 &&
+      el("p.note.warn", `No answer from ${absent.join(", ")}, which may have more versions.`),
     ...(reply.room ?? []).filter((room) => room.needed_bytes > room.free_bytes).map((room) =>
       el("p.note.warn", `${room.server} may run out of disk space: it needs up to ${size(room.needed_bytes)}, ` +
                         `and has ${size(room.free_bytes)} free.`)),
@@ -63,7 +67,7 @@ function rewindPreview(order, reply) {
          unlisted > 0 && el("li.quiet", withCommands(
            `And ${number(unlisted)} more: \`syncline rewind --dry-run\` lists all.`))),
     restored + reverted + directories > 0 ? el("div.buttons", button)
-                                          : el("p.quiet", "There is nothing to put back."),
+                                          : el("p.quiet", "There is nothing to restore."),
   ];
 }
 

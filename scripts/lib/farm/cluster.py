@@ -72,9 +72,10 @@ class Node:
 
     def store(self):
         """The directory of the first folder's working files and history, as the log names it."""
-        named = f"{self.folder.resolve()}: the store is /"
-        lines = [line for line in self.log.read_text(errors="replace").splitlines() if named in line]
-        return pathlib.Path("/" + lines[-1].split(named)[1]) if lines else self.folder / ".syncline"
+        # Releases before 1.3 call it the store.
+        named = rf"{re.escape(str(self.folder.resolve()))}: the (?:history directory|store) is (/.*)"
+        paths = re.findall(named, self.log.read_text(errors="replace"))
+        return pathlib.Path(paths[-1]) if paths else self.folder / ".syncline"
 
     # Commands.
 

@@ -46,6 +46,13 @@ TEST(ParseDuration, TakesUnitsWordsFractionsAndSums) {
     EXPECT_EQ(parse_duration_ms(text), std::nullopt) << text;
 }
 
+TEST(LocalTimes, ReplaceTheTimesOfAMessageButNotThoseOfACommandOrAName) {
+  const std::string utc = "2026-05-04T12:00:00.000Z", rest = "; run `--to " + utc + "` for a" + utc;
+  EXPECT_EQ(with_local_times("since " + utc + rest),
+            "since " + local_time(*parse_iso8601(utc)) + rest);
+  EXPECT_EQ(parsed(local_time(*parse_iso8601(utc)).c_str()), utc);
+}
+
 TEST(ParseTime, RefusesEverythingElse) {
   for (const char* text :
        {"", "10", "todays", "yesterday 25:00", " ago", "25:00", "10:4", "10:42+2", "10:42Z02:00",

@@ -47,7 +47,7 @@ TEST(Token, every_cut_and_every_wrong_character_is_named_as_damage) {
   for (std::size_t size = 9; size < text.size(); ++size) {
     const auto cut = parse_token(text.substr(0, size));
     ASSERT_FALSE(cut) << size;
-    EXPECT_THAT(cut.error().message, HasSubstr("damaged or cut off"));
+    EXPECT_THAT(cut.error().message, HasSubstr("damaged or truncated"));
   }
   for (std::size_t at = 9; at < text.size(); ++at) {
     std::string changed = text;

@@ -11,9 +11,9 @@ TEST(RenderRewind, PromisesSpaceOnlyWhereItIsFreeAlready) {
     reply.space = {{"web1", 100, free_bytes, replaced_bytes}};
     return render_rewind(reply, false);
   };
-  EXPECT_THAT(text_for(100, 0), ::testing::HasSubstr("there is room"));
-  EXPECT_THAT(text_for(60, 40), ::testing::HasSubstr("little room on web1"));
-  EXPECT_THAT(text_for(60, 39), ::testing::HasSubstr("NO ROOM on web1"));
+  EXPECT_THAT(text_for(100, 0), ::testing::HasSubstr("has enough disk space"));
+  EXPECT_THAT(text_for(60, 40), ::testing::HasSubstr("low disk space on web1"));
+  EXPECT_THAT(text_for(60, 39), ::testing::HasSubstr("NOT ENOUGH DISK SPACE on web1"));
 }
 
 }  // namespace

@@ -108,8 +108,8 @@ TEST_F(HomeTest, init_refuses_and_leaves_nothing) {
   refused(options("home", "missing"), "missing: No such file");
   put((root_ / "file").string(), "x");
   refused(options("home", "file"), "is not a directory");
-  refused(options("uploads/home"), "must not be inside it: its secrets would be synced");
-  refused(options("uploads"), "must not be inside it: its secrets would be synced");
+  refused(options("uploads/home"), "must not be inside it, because its secrets would be synced");
+  refused(options("uploads"), "must not be inside it, because its secrets would be synced");
   refused(options("file/home"), "cannot be created");
   SetupOptions o = options();
   o.listen = "127.0.0.1";
@@ -128,14 +128,14 @@ TEST_F(HomeTest, init_refuses_and_leaves_nothing) {
   fs::create_directory(root_ / "foreign");
   put((root_ / "foreign/file").string(), "x");
   ::chmod((root_ / "foreign").c_str(), 0755);
-  refused(options("foreign"), "is not empty and others may enter it");
+  refused(options("foreign"), "is not empty, and other users can enter it");
 }
 
 TEST_F(HomeTest, a_home_or_a_folder_in_use_is_refused_untouched) {
   ASSERT_TRUE(init_home(options()));
   const std::string identity = get(home("identity"));
   fs::create_directory(root_ / "other");
-  refused(options("home", "other"), "is set up already");
+  refused(options("home", "other"), "is already set up");
   refused(options("home2"), "already belongs to a cluster");
   EXPECT_EQ(get(home("identity")), identity);
   EXPECT_TRUE(load_home(home()));

@@ -163,7 +163,8 @@ TEST_F(JoinTest, bad_tokens_are_named_and_no_link_is_made) {
     return fail(Error::Code::io, "none");
   };
   refused(join_cluster("nonsense", options(), none), "this is not a join token");
-  refused(join_cluster(token_.substr(0, token_.size() - 5), options(), none), "damaged or cut off");
+  refused(join_cluster(token_.substr(0, token_.size() - 5), options(), none),
+          "damaged or truncated");
   refused(join_cluster(token_text(inviter_.issue()), options(), none), "SYNCLINE_KEY_FILE");
   auto old = *parse_token(token_);
   old.expires = {1000};
@@ -190,7 +191,7 @@ TEST_F(JoinTest, nobody_answers) {
 TEST_F(JoinTest, a_refusal_is_passed_on) {
   SetupOptions o = options();
   o.name = "web1";
-  refused(join_cluster(token_, o, factory()), "a server named web1 is known already");
+  refused(join_cluster(token_, o, factory()), "a server named web1 already exists");
   EXPECT_EQ(inviter_.members.size(), 1u);
 }
 
@@ -217,7 +218,8 @@ TEST_F(JoinTest, an_answer_that_does_not_fit_is_refused) {
       return encode_join_reply(reply);
     };
     invite();
-    refused(join_cluster(token_, options(), factory(answer)), "bad answer from the inviter");
+    refused(join_cluster(token_, options(), factory(answer)),
+            "bad answer from the inviting server");
   }
   refused(join_cluster(token_, options(),
                        factory([](const auto&, const auto&, BytesView) { return Bytes("junk"); })),

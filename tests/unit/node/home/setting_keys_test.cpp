@@ -49,7 +49,8 @@ TEST(SettingKeys, what_belongs_to_one_server_is_no_key) {
        {"path", "mode", "durability", "name", "listen", "http", "advertise", "discover", "key_file",
         "ephemeral", "bootstrap", "begin", "hook", "command", "agent"})
     EXPECT_EQ(find_setting_key(name).error().message,
-              std::string(name) + " belongs to one server; set it in that server's config.toml");
+              std::string(name) +
+                  " is a setting of a single server; set it in that server's config.toml");
 }
 
 }  // namespace

@@ -170,7 +170,7 @@ TEST_F(TransportTest, ANodeStaysLinkedWhenACopyOfItCalls) {
   ASSERT_TRUE(until([&] { return !copy.dial_reason.empty(); }));
   EXPECT_THAT(copy.dial_reason, HasSubstr("a second server with this server's keys"));
   EXPECT_EQ(copy.dial_failure, DialFailure::rejected);
-  EXPECT_THAT(a_.refused_reason, HasSubstr("keys of a server that is linked already"));
+  EXPECT_THAT(a_.refused_reason, HasSubstr("keys of a server that is already connected"));
   const int ups = a_.ups[b_.id()];
   skip(seconds(10));
   EXPECT_EQ(a_.ups[b_.id()], ups);

@@ -67,12 +67,12 @@ TEST_F(AdmitTest, admit_takes_nobody_whose_keys_do_not_fit) {
   const TokenId id = key_of(token_).id();
   JoinRequest r = request(newcomer);
   EXPECT_THAT(inviter_.answer(encode_join_request(r), founder_.link.public_key, id).reply.refusal,
-              HasSubstr("do not fit"));
+              HasSubstr("do not match"));
   r.member = make_member(newcomer, ClusterId{}, "web2", {}, {});
-  EXPECT_THAT(refusal(r), HasSubstr("do not fit"));
+  EXPECT_THAT(refusal(r), HasSubstr("do not match"));
   Identity twin = newcomer;
   twin.link = founder_.link;
-  EXPECT_THAT(refusal(request(twin, "web9")), HasSubstr("do not fit"));
+  EXPECT_THAT(refusal(request(twin, "web9")), HasSubstr("do not match"));
   r = request(newcomer);
   r.version = r.oldest_version = kProtocolVersion + 1;
   EXPECT_THAT(refusal(r), HasSubstr("protocol version"));

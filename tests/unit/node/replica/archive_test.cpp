@@ -208,7 +208,8 @@ TEST_F(ArchiveTest, ItSaysThatItLacksSpaceAndTriesAgain) {
   pass(kHourMs);
   relink(1);
   EXPECT_EQ(kept(), "");
-  EXPECT_THAT(replica(1).problems().at(0).text, ::testing::HasSubstr("no room for the past"));
+  EXPECT_THAT(replica(1).problems().at(0).text,
+              ::testing::HasSubstr("disk space for the old versions"));
   disk().space_left(50 * kFileBytes);
   pass(kHourMs);
   pass(kHourMs);

@@ -138,7 +138,7 @@ TEST_F(Ready, one_of_two_goes_on_alone_but_does_not_begin_alone) {
   farm_.feed(1, ScanFinished{1});
   for (int i = 0; i < 10; ++i) farm_.advance(1'000);
   EXPECT_EQ(of(1).state, State::starting);
-  EXPECT_THAT(of(1).reason, HasSubstr("reaches no other server"));
+  EXPECT_THAT(of(1).reason, HasSubstr("cannot reach any other server"));
   start();
   ASSERT_EQ(of(1).state, State::ready) << of(1).reason;
   farm_.restart(1);

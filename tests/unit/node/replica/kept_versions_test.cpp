@@ -93,9 +93,9 @@ TEST(KeptTest, ALoserIsRestoredOverNothingThatNobodyWouldFindAgain) {
     farm.run();
     return done ? "restored" : done.error().message;
   };
-  EXPECT_THAT(restore("other"), HasSubstr("is there already"));
-  EXPECT_THAT(restore("other/p"), HasSubstr("other is no directory"));
-  EXPECT_THAT(restore("p/p"), HasSubstr("p is no directory"));
+  EXPECT_THAT(restore("other"), HasSubstr("already exists"));
+  EXPECT_THAT(restore("other/p"), HasSubstr("other is not a directory"));
+  EXPECT_THAT(restore("p/p"), HasSubstr("p is not a directory"));
   EXPECT_EQ(farm.shown(0, "other"), "of somebody else");
 
   farm.machines[1].disk->app_remove("p");

@@ -55,7 +55,7 @@ TEST_F(RequestsTest, ALostLinkFailsOnlyItsOwnRequests) {
   const core::Request lost = ping(a_);
   const core::Request other = ping(b_);
   requests_.on_link_down(a_);
-  EXPECT_EQ(outcomes_, std::vector{"the link has ended"s});
+  EXPECT_EQ(outcomes_, std::vector{"the connection was lost"s});
   EXPECT_TRUE(other.is_open());
 }
 

@@ -44,9 +44,9 @@ TEST_F(WindowsMemberTest, ANameThatItCannotHoldIsNamedAndStaysElsewhere) {
   expect_never_there("10:42.jpg");
   observe(1, "10:42.jpg");
   pass(20);
-  EXPECT_EQ(
-      status(),
-      "10:42.jpg: Windows cannot hold this name: it contains ':'; rename it on another server\n");
+  EXPECT_EQ(status(),
+            "10:42.jpg: Windows does not support this name: it contains ':'; rename it on another "
+            "server\n");
   EXPECT_EQ(shown(0, "10:42.jpg"), "x");
   EXPECT_TRUE(machines[1].replica->readiness().takes_readers());
 }

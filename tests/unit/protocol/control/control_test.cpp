@@ -37,7 +37,7 @@ TEST(ControlRequest, every_request_survives_the_wire) {
   round_trip(RevertRequest{"uploads", "a/b.jpg"});
   round_trip(DrainRequest{5});
   round_trip(LeaveRequest{6});
-  round_trip(VerifyRequest{true, 7, 8});
+  round_trip(VerifyRequest{true, 7, 8, "media"});
   round_trip(EvictRequest{"web3"});
   round_trip(AddressRequest{"web3", "[2001:db8::7]:7440"});
   round_trip(ResumeRequest{});

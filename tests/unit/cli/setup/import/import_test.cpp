@@ -35,13 +35,13 @@ Verdict verdict(const ImportResult& result, const std::string& option) {
   return found ? found->verdict : Verdict::unknown;
 }
 
-TEST(Import, netmasks_become_prefix_lengths_for_nft) {
+TEST(Import, netmasks_become_prefix_lengths) {
   const std::string text =
       render(import_rsync("[up]\npath = /srv/up\nhosts allow = 192.168.18.0/255.255.255.0 "
                           "10.0.0.0/255.0.255.0 10.0.0.0/33\n",
                           "rsyncd.conf", {}));
-  EXPECT_THAT(text, HasSubstr("saddr '{ 192.168.18.0/24 }'"));
-  EXPECT_THAT(text, HasSubstr("# hosts allow 10.0.0.0/255.0.255.0"));
+  EXPECT_THAT(text, HasSubstr("port 7440 from 192.168.18.0/24, "));
+  EXPECT_THAT(text, HasSubstr(", 10.0.0.0/255.0.255.0, 10.0.0.0/33\n"));
 }
 
 TEST(Import, a_line_with_typographic_quotes_is_named_and_not_read) {
@@ -202,7 +202,7 @@ TEST(Import, a_job_that_is_not_understood_gets_a_reason_and_no_command) {
            {"* * * * * rsync -a /srv/up/* web2:/srv/up/", "leaves out hidden files"},
            {"rsync -a 'web1:/srv/up/*' /srv/up/", "leaves out hidden files"},
            {"rsync -a --exclude={cache,tmp} /a/ w1:/a/", "braces"},
-           {"rsync -a --exclude *.tmp /a/ w1:/a/", "quote it"},
+           {"rsync -a --exclude *.tmp /a/ w1:/a/", "put it in quotes"},
            {"rsync -a $OPTIONS /a/ w1:/a/", "write its value"},
            {"rsync -a /a/ \"w1:/a/$(date +\"%F %T\")\"", "write its value"},
            {"rsync -a ~/a/ w1:/a/", "write its value"},
@@ -212,8 +212,8 @@ TEST(Import, a_job_that_is_not_understood_gets_a_reason_and_no_command) {
            {"rsync -a / w1:/", "whole disk"},
            {"rsync -a /a/ /mnt/a/", "exactly one side"},
            {"rsync -a /a /b w1:/", "one source"},
-           {"rsync -t /a/ w1:/a/", "copies no tree"},
-           {"rsync -a --no-r /a/ w1:/a/", "copies no tree"},
+           {"rsync -t /a/ w1:/a/", "does not copy directories"},
+           {"rsync -a --no-r /a/ w1:/a/", "does not copy directories"},
            {"rsync -aR /a/ w1:/", "-R"},
            {"rsync -an /a/ w1:/a/", "copies nothing"},
            {"rsync -aC /a/ w1:/a/", ".cvsignore"},
@@ -227,7 +227,7 @@ TEST(Import, a_job_that_is_not_understood_gets_a_reason_and_no_command) {
            {"rsync -a '/a/ w1:/a/", "quote is not closed"},
            {"* * * * * root docker exec web rsync -a /a/ w1:/a/", "another program"},
            {"ssh web1 'rsync -a /a/ w1:/a/'", "another program"},
-           {"/usr/local/bin/sync-uploads", "runs no rsync"},
+           {"/usr/local/bin/sync-uploads", "does not run rsync"},
            {"rsync -a /a/ w1:/a/; rsync -a /a/b/ w1:/a/b/", "share files"},
            {"rsync -a w1:/a/ /b/; rsync -a w2:/a/ /c/", "share files"},
            {"rsync -a /a/ w1:/a/; rsync -a --exclude=x /a/ w2:/a/", "share files"}}) {
@@ -262,10 +262,14 @@ TEST(Import, rsync_is_found_behind_what_starts_it) {
 }
 
 TEST(Import, a_refusal_gives_its_reason) {
-  for (const std::string option : {"-L", "--copy-unsafe-links", "--existing"}) {
+  const std::pair<std::string, const char*> refusals[] = {
+      {"-L", "runs as root"},
+      {"--copy-unsafe-links", "runs as root"},
+      {"--existing", "all servers have the same files"}};
+  for (const auto& [option, reason] : refusals) {
     const ImportResult result = client("rsync " + option + " a b");
     ASSERT_EQ(verdict(result, option), Verdict::unsupported);
-    EXPECT_THAT(answer(result, option)->text, HasSubstr("refused: "));
+    EXPECT_THAT(answer(result, option)->text, HasSubstr(reason));
   }
 }
 
@@ -296,22 +300,25 @@ TEST(Import, modules_become_folders) {
       "[media]\n path=/srv/media\"x\n hostsallow = *.example.org 2001:db8::/32\n exclude = - a + "
       "b\n",
       "f", {});
-  const std::string
-      nft4 = "nft add rule inet filter input ip saddr '{ 192.0.2.0/24 }' udp dport 7440 accept",
-      nft6 = "nft add rule inet filter input ip6 saddr '{ 2001:db8::/32 }' udp dport 7440 accept",
-      by_name = "# hosts allow *.example.org: put its address into a rule like these",
-      first_rules = "printf '%s\\n' '- *.bak' >> '/srv/up loads/.synclineignore'",
-      second_rules = "printf '%s\\n' '- a' '+ b' >> '/srv/media\"x/.synclineignore'",
-      add = "syncline folder add '/srv/media\"x' --name 'media\"x'";
-  EXPECT_EQ(
-      import_commands(result),
-      (std::vector<std::string>{
-          "# up loads: on the server that has the files", nft4, nft6, by_name, first_rules,
-          "syncline init '/srv/up loads'",
-          "# up loads: on each server that has its copy in /srv/up loads", nft4, nft6, by_name,
-          first_rules, "syncline cluster join - '/srv/up loads'   # paste the token",
-          "# media\"x: on the server that has the files", second_rules, add,
-          "# media\"x: on each server that has its copy in /srv/media\"x", second_rules, add}));
+  const std::string append =
+      R"(do grep -qsxFe "$rule" "$f" || printf '%s\n' "$rule" >> "$f"; done)";
+  const std::string firewall =
+                        "# If this server has a firewall, allow UDP port 7440 from 192.0.2.0/24, "
+                        "*.example.org, 2001:db8::/32",
+                    first_rules =
+                        "f='/srv/up loads/.synclineignore'; for rule in '- *.bak'; " + append,
+                    second_rules =
+                        "f='/srv/media\"x/.synclineignore'; for rule in '- a' '+ b'; " + append,
+                    add = "syncline folder add '/srv/media\"x' --name 'media\"x'";
+  EXPECT_EQ(import_commands(result),
+            (std::vector<std::string>{
+                "# up loads: as root on the server that has the files", firewall, first_rules,
+                "syncline init '/srv/up loads'",
+                "# up loads: as root on each server that has its copy in /srv/up loads", firewall,
+                first_rules, "syncline cluster join - '/srv/up loads'   # paste the token",
+                "# media\"x: as root on the server that has the files", second_rules, add,
+                "# media\"x: as root on each server that has its copy in /srv/media\"x",
+                second_rules, add}));
   EXPECT_THAT(result.notes, ::testing::Contains(HasSubstr("--exclude=/.syncline/")));
 }
 

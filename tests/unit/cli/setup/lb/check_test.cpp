@@ -70,7 +70,7 @@ TEST(LbCheck, writes_that_all_land_on_one_server_are_pinned) {
   EXPECT_EQ(bad_lines(seen), "") << "one server may be all there is";
   for (LbProbe& p : seen.probes) p.taken_by = "";
   EXPECT_THAT(render(judge({}, seen)),
-              HasSubstr("unclear  method pinning: which server takes a POST cannot be told"));
+              HasSubstr("unclear  method pinning: cannot tell which server handles a POST"));
 }
 
 TEST(LbCheck, missing_and_stale_reads_are_problems) {
@@ -80,19 +80,19 @@ TEST(LbCheck, missing_and_stale_reads_are_problems) {
   EXPECT_THAT(bad_lines(seen), HasSubstr("1 of 6 uploads were not there"));
   seen = healthy();
   seen.probes[1].first_right = false;
-  EXPECT_THAT(bad_lines(seen), HasSubstr("1 of 6 uploads came back with other bytes"));
+  EXPECT_THAT(bad_lines(seen), HasSubstr("1 of 6 uploads came back with different content"));
   seen = healthy();
   seen.probes[2].at_once[1] = false;
   EXPECT_EQ(bad_lines(seen), "") << "a moment later is good enough";
   seen.probes[2].in_the_end[1] = false;
-  EXPECT_THAT(bad_lines(seen), HasSubstr("web2 lacked 1 of 6 uploads"));
+  EXPECT_THAT(bad_lines(seen), HasSubstr("web2 was still missing 1 of 6 uploads"));
 }
 
 TEST(LbCheck, a_server_that_is_not_ready_must_get_nothing) {
   LbObservation seen = healthy();
   seen.servers[2].ready = 503;
   EXPECT_THAT(bad_lines(seen),
-              HasSubstr("web3 is not ready (503), and the balancer sent it 4 requests"));
+              HasSubstr("web3 is not ready (503), and the load balancer sent it 4 requests"));
   for (LbProbe& p : seen.probes) {
     p.taken_by = "web1";
     p.read_from = "web2";
@@ -103,6 +103,28 @@ TEST(LbCheck, a_server_that_is_not_ready_must_get_nothing) {
   EXPECT_EQ(bad_lines(seen), "") << "a web server need not pass health checks on";
 }
 
+TEST(LbCheck, the_advice_names_the_prefix_under_which_uploads_are_read) {
+  LbObservation seen = healthy();
+  seen.probes[1].first_right = false;
+  seen.probes[1].first_read = 404;
+  LbCheckOptions options;
+  options.url = "http://example.com/data/media/";
+  EXPECT_THAT(render(judge(options, seen)), HasSubstr("--uri /data/media/,"));
+  options.read_path = "/lib/exe/fetch.php?media=a/{name}";
+  EXPECT_THAT(render(judge(options, seen)), HasSubstr("--uri /lib/exe/,"));
+  options.read_path = "2026/{name}";
+  EXPECT_THAT(render(judge(options, seen)), HasSubstr("--uri /data/media/2026/,"));
+}
+
+TEST(LbCheck, off_a_member_every_named_server_must_get_requests) {
+  LbObservation seen = healthy();
+  seen.readers = {"web1", "web2"};
+  EXPECT_THAT(bad_lines(seen), HasSubstr("requests reached only 2 of the 3 ready servers"));
+  LbCheckOptions options;
+  options.not_web_servers = {"web3"};
+  EXPECT_THAT(render(judge(options, seen)), ::testing::Not(HasSubstr("reached only")));
+}
+
 TEST(LbCheck, failed_uploads_are_counted_by_their_status_and_leftovers_named) {
   LbObservation seen = healthy();
   seen.probes[0].upload_status = 502;
@@ -110,7 +132,7 @@ TEST(LbCheck, failed_uploads_are_counted_by_their_status_and_leftovers_named) {
   seen.probes[2].removed = false;
   const std::string text = render(judge({}, seen));
   EXPECT_THAT(text, HasSubstr("problem  uploads (POST) failed: no answer: 1, status 502: 1"));
-  EXPECT_THAT(text, HasSubstr("1 probe could not be removed: p2"));
+  EXPECT_THAT(text, HasSubstr("1 test file could not be removed: p2"));
 }
 
 // The check runs on web1, and everything is as it should be.
@@ -206,7 +228,7 @@ TEST(LbCheck, off_a_member_a_renamed_upload_is_no_problem) {
   LbObservation seen;
   seen.renamed.emplace().upload_status = 200;
   EXPECT_EQ(bad_lines(seen), "");
-  EXPECT_THAT(render(judge({}, seen)), HasSubstr("may keep it under another name"));
+  EXPECT_THAT(render(judge({}, seen)), HasSubstr("may have stored it under another name"));
 }
 
 TEST(LbCheck, a_removal_follows_no_link_out_of_the_folder) {

@@ -111,7 +111,7 @@ TEST(Lb, bad_options_are_refused_with_a_line_that_says_what_to_do) {
   EXPECT_THAT(refusal(with([](auto& o) { o.site = "a b"; })), HasSubstr("--site"));
   EXPECT_THAT(refusal(with([](auto& o) { o.app_backend = "8080"; })), HasSubstr("--app-backend"));
   EXPECT_THAT(refusal(with([](auto& o) { o.servers = {"web1"}; })), HasSubstr("NAME=HOST"));
-  EXPECT_THAT(refusal(with([](auto& o) { o.servers = {"web9=h"}; })), HasSubstr("no such member"));
+  EXPECT_THAT(refusal(with([](auto& o) { o.servers = {"web9=h"}; })), HasSubstr("no such server"));
   EXPECT_THAT(refusal(with([](auto& o) { o.servers = {"web1=10.0.0.2"}; })),
               HasSubstr("both be 10.0.0.2:80"));
   EXPECT_THAT(refusal(with([](auto& o) { o.app_server = LbProgram::haproxy; })),
@@ -120,9 +120,9 @@ TEST(Lb, bad_options_are_refused_with_a_line_that_says_what_to_do) {
                 o.checks = LbChecks::node;
                 o.balancer = LbProgram::apache;
               })),
-              HasSubstr("can only ask the port"));
+              HasSubstr("health checks only to the port"));
   EXPECT_THAT(refusal({}, {{member("web1", {})}}), HasSubstr("--server web1=HOST"));
-  EXPECT_THAT(refusal({}, {}), HasSubstr("no members"));
+  EXPECT_THAT(refusal({}, {}), HasSubstr("no server of the cluster runs a site"));
 }
 
 StatusReply two_folders() {
@@ -249,7 +249,7 @@ TEST(Lb, checks_node_still_means_an_http_port_that_is_open) {
   EXPECT_THAT(all, HasSubstr("server b 10.0.0.2:80 cookie b check addr 10.1.0.2 port 7444"));
   EXPECT_THAT(all, Not(HasSubstr("health_port")));
   o.balancer = LbProgram::caddy;
-  EXPECT_THAT(refusal(o, members), HasSubstr("asks one port of every server itself"));
+  EXPECT_THAT(refusal(o, members), HasSubstr("checks the same port on every server"));
   all = render(make_lb_parts(plan(o, {{members.members[0]}}), false));
   EXPECT_THAT(all, HasSubstr("health_port 7441"));
 }
@@ -279,7 +279,7 @@ TEST(Lb, haproxy_may_ask_the_agent_as_well) {
   o.agent_port = 7442;
   EXPECT_THAT(text(o), HasSubstr(" agent-check agent-port 7442 agent-inter 1s\n"));
   o.balancer = LbProgram::nginx;
-  EXPECT_THAT(refusal(o), HasSubstr("only haproxy"));
+  EXPECT_THAT(refusal(o), HasSubstr("only HAProxy"));
 }
 
 TEST(Lb, json_has_every_part) {

@@ -60,7 +60,7 @@ TEST(NginxBarrier, an_auth_request_inside_the_application_skips_the_barrier) {
 TEST(NginxBarrier, each_server_block_needs_both_includes_in_their_places) {
   const std::string application = " location / { " + kAsk + " }";
   EXPECT_THAT(verdict(in_server(application) + "\nserver {" + application + "}"),
-              StartsWith("bad site:2: this server block lacks"));
+              StartsWith("bad site:2: this server block has only one"));
   EXPECT_THAT(verdict("server { listen 80;\nrewrite ^ /a last;" + kFirst + application + "}"),
               StartsWith("bad site:2: this line also runs"));
   EXPECT_THAT(verdict(in_server("")), StartsWith("note site:1: no location"));
