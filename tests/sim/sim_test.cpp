@@ -135,13 +135,11 @@ INSTANTIATE_TEST_SUITE_P(Sim, MembersSeedTest,
                          testing::Range<std::uint64_t>(1, 1 + kBlock, kBlock));
 
 TEST(WindowsSeedTest, EveryInvariantHolds) {
-  constexpr std::uint64_t kRotInARetiredFile = 148;  // an expected failure: see KNOWN.md
   constexpr std::array profiles{make_schedule, make_requests_schedule, make_held_schedule,
                                 make_bad_disk_schedule, make_members_schedule};
   for (std::uint64_t seed = 1; seed <= kBlock; ++seed) {
     const Schedule schedule = make_fair(with_windows(profiles[seed % profiles.size()](seed)));
-    ASSERT_EQ(simulate(schedule).violations.empty(), seed != kRotInARetiredFile)
-        << report(schedule);
+    ASSERT_TRUE(simulate(schedule).violations.empty()) << report(schedule);
   }
 }
 
