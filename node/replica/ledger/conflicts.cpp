@@ -158,8 +158,9 @@ void Conflicts::accept(const Conflict& conflict) {
   }
 }
 
-void Conflicts::remember_overwritten(const Dot& version, const Hash128& bytes) {
-  overwritten_.emplace_back(version, bytes);
+void Conflicts::remember_overwritten(const std::string& path, const Dot& version,
+                                     const Hash128& bytes) {
+  overwritten_.push_back({path, version, bytes});
   if (overwritten_.size() > kMaxOverwritten) overwritten_.pop_front();
 }
 
@@ -170,7 +171,7 @@ bool Conflicts::knows_a_twin_of(const Record& version) const {
     if (origin.dot == version.dot && !version.revision && origin.hlc != version.hlc) return true;
   }
   return std::ranges::any_of(overwritten_, [&](const auto& overwritten) {
-    return overwritten.first == version.dot && overwritten.second != version.content.hash;
+    return overwritten.origin == version.dot && overwritten.bytes != version.content.hash;
   });
 }
 
@@ -180,8 +181,10 @@ bool Conflicts::is_in_history(const Record& version) const {
 }
 
 bool Conflicts::was_overwritten_here(const Record& version) const {
-  const std::pair key(origin_of(version).dot, version.content.hash);
-  return std::ranges::find(overwritten_, key) != overwritten_.end();
+  const Dot origin = origin_of(version).dot;
+  return std::ranges::any_of(overwritten_, [&](const Overwritten& each) {
+    return each.origin == origin && each.bytes == version.content.hash && each.path == version.path;
+  });
 }
 
 }  // namespace syncline::core

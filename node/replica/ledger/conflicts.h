@@ -38,13 +38,20 @@ class Conflicts {
 
   // Notes that a local application has overwritten `version`. The successor may be overwritten in
   // turn before a peer hears of it. Then only this node knows that `version` is no conflict.
-  void remember_overwritten(const Dot& version, const Hash128& bytes);
+  void remember_overwritten(const std::string& path, const Dot& version, const Hash128& bytes);
   // True if this node has had another version under the dot of `version`, as far as it remembers.
   bool knows_a_twin_of(const Record& version) const;
   // True if this node's history has `version` itself, and not only a twin.
   bool is_in_history(const Record& version) const;
 
  private:
+  // A machine that was reverted uses a dot twice. The bytes or the path tell the two entries apart.
+  struct Overwritten {
+    std::string path;
+    Dot origin;
+    Hash128 bytes;
+  };
+
   bool overwrites(const Record& version, const Record& loser) const;
   bool was_overwritten_here(const Record& version) const;
   bool has_known_bytes(const Record& loser, const Record& winner) const;
@@ -56,8 +63,7 @@ class Conflicts {
   Index& index_;
   OwnLog& log_;
   const MemberIds& members_;
-  // Origins, the latest last. The bytes tell the two entries of a forked dot apart.
-  std::deque<std::pair<Dot, Hash128>> overwritten_;
+  std::deque<Overwritten> overwritten_;  // the latest last
 };
 
 }  // namespace syncline::core

@@ -85,7 +85,7 @@ void Ledger::write(Draft draft, PathEntry entry) {
   const bool wins = merge_into(entry, record);
   if (shows_version(entry) && !record.revision && !record.base.is_zero() &&
       record.base == entry.disk->state.content.hash)
-    conflicts.remember_overwritten(origin_of(*entry.disk).dot, record.base);
+    conflicts.remember_overwritten(record.path, origin_of(*entry.disk).dot, record.base);
   // The next write must not follow a revision that has lost. Example: we have restored A:5, and the
   // disk shows A:3 until that is applied. A chmod now becomes A:6, and loses to A:5. An edit that
   // followed A:6 would claim to have seen A:5, and replace it without a conflict. So the disk's
