@@ -10,7 +10,7 @@ add_subdirectory(memory_disk)
 
 # These depend on deadlines in real time: their own, or those of the links and the HTTP server.
 string(JOIN : alone FailureDetection.* *RateTest.* TransportTest.ACallerFarAway* TransportTest.AKilledPeer*
-            HttpBarrierTest.* *.a_connection_goes_on_after_a_long_answer*)
+            TransportTest.ABurstOfSmall* HttpBarrierTest.* *.a_connection_goes_on_after_a_long_answer*)
 
 # tests/unit mirrors the folders of the product. Each layer has one test program.
 foreach(layer protocol storage node cli)
