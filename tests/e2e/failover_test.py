@@ -72,8 +72,8 @@ class Failover(e2e_case.ClusterTest):
         self.assertEqual(504, misses[0][0], "only the missing member can say that it lacks a file")
         for node in self.farm.nodes[:2]:
             log = node.log.read_text()
-            self.assertRegex(log, f"link to web3 is down: .*{reason}")
-            self.assertNotRegex(log, "link to web[12] is down: .*(pings|port)", "a false alarm")
+            self.assertRegex(log, f"connection to web3 is down: .*{reason}")
+            self.assertNotRegex(log, "connection to web[12] is down: .*(pings|port)", "a false alarm")
         self.wait_equal()
 
 

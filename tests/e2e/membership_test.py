@@ -149,7 +149,7 @@ class MixedUp(e2e_case.ClusterTest):
         (copy.folder / "upload").write_text("reaches nobody")
         self.assert_refused(copy.cli("wait", "upload"), 1, "stop the clone")
         self.assertEqual([True, True], [first.ready(), second.ready()])
-        self.assertLess(first.log.read_text().count("link to web2 is down"), 10)
+        self.assertLess(first.log.read_text().count("connection to web2 is down"), 10)
 
     def test_two_have_one_name(self):
         first, second = self.farm.nodes
