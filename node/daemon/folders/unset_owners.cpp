@@ -49,12 +49,14 @@ void UnsetOwners::on_entry(FolderId folder, std::string_view, const PathEntry& w
                            const PathEntry& is) {
   if (folder == kClusterFolder || same_rights(was, is)) return;
   State& state = states_[folder];
-  const auto is_unset_directory = [&](const PathEntry& entry) {
+  const auto may_be_unset_directory = [&](const PathEntry& entry) {
     if (!entry.disk || entry.disk->state.content.kind != Kind::directory) return false;
     const auto ownership = ownership_of(entry);
-    return ownership && state.unset.contains(*ownership);
+    // A running check may find that the pair is unset, and its survey may have missed this entry.
+    return ownership && (running_ > 0 || state.unset.contains(*ownership));
   };
-  if (!state.unset.empty()) state.stale |= is_unset_directory(was) || is_unset_directory(is);
+  if (running_ > 0 || !state.unset.empty())
+    state.stale |= may_be_unset_directory(was) || may_be_unset_directory(is);
   const auto ownership = ownership_of(is);
   if (!ownership || state.seen.size() >= kMaxOwnerships || !state.seen.insert(*ownership).second)
     return;
