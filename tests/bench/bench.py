@@ -113,7 +113,8 @@ class Bench:
             contestant = self.contestant(name, row.stage)
             contestant.now_measured = f"{row.name}-{name}-{run}"
             contestant.trace = self.tracer if name == "syncline" else None
-            with time_limit(min(self.sizes.row_s + GRACE_S, self._left() + 20), "the measurement"):
+            limit = min(row.time_factor * self.sizes.row_s + GRACE_S, self._left() + 20)
+            with time_limit(limit, "the measurement"):
                 figures = row.measure(self, contestant, f"{row.name}-{run}")
             results.add(name, run, figures | {"took_s": time.monotonic() - began})
         except Exception as error:  # whatever it is, the others are measured

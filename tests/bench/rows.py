@@ -105,6 +105,7 @@ class Row:
     beside = None  # another stage that it plays on as well
     key = "s"  # the figure that the plot shows and ratios are about
     goals = ()
+    time_factor = 1  # one measurement may take so many times `Sizes.row_s`
 
     def __init__(self, sizes):
         self.sizes = sizes

@@ -132,6 +132,7 @@ def longest_upload(contestant, directory, is_over, timeout):
 class JoinWithCopy(Row):
     name = "million-join"
     stage = "million-join"
+    time_factor = 5  # the measurement includes the first server's scan, and the whole join
     goals = (Goal("an upload arrives in <= 1 s", at_most("s", 1)), Goal("CPU <= 2 first scans", at_most("first_scans", 2)),
              Goal("<= 211 MiB beside the index", at_most("rss", 211 * MIB)))
 
