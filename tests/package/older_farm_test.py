@@ -168,7 +168,7 @@ class OlderFarm(containers.ServerTest):
         self.addCleanup(self.visitors.stop.set)
 
     def start_nodes(self):
-        # The README links to cli/manual/from-rsync.md for this. Its step 2:
+        # The README sends a live site to cli/manual/tutorial.md. Its step 2:
         edit(self.web[1], CRONTAB, "--delete", "--exclude=/.syncline/")
         # The output is not the README's, because the visitors add files.
         self.reader.follow((name, command, []) for name, command, _ in install_test.FIRST_STEPS)
