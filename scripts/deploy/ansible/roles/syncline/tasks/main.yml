@@ -15,7 +15,8 @@
   check_mode: false
 
 # Another key or folder would stop the sync on every server. A key starts with "syncline-", one
-# byte for its version, and the cluster's id, which is no secret.
+# byte for its version, and the cluster's id, which is no secret. Both paths are resolved, because
+# the node reports its folder with the symlinks that it was given.
 - name: Check that the key and the folder are those of that node
   vars:
     node: "{{ syncline_status.stdout | from_json }}"
@@ -27,7 +28,7 @@
       exit 1
     fi
     folder={{ node.folders[0].path | quote }}
-    if [ "$(realpath -m {{ syncline_folder | quote }})" != "$folder" ]; then
+    if [ "$(realpath -m {{ syncline_folder | quote }})" != "$(realpath -m "$folder")" ]; then
       echo "syncline_folder is not this server's; set it to $folder" >&2
       exit 1
     fi
