@@ -4,7 +4,7 @@ set -euo pipefail
 
 # Change these for your farm.
 discover=archive.internal # names or addresses of members, separated by commas
-folder=/srv/uploads       # below /srv or /var/www
+folder=/srv/uploads       # not below /etc or /usr, which are read-only for Syncline
 owner=www-data
 site=(nginx.service php8.2-fpm.service)
 web_port=80
