@@ -77,6 +77,14 @@ bool is_path_of(const ConflictEntry& c, const std::string& path, const StatusRep
                                      error);
 }
 
+bool exists_in_a_folder(const std::string& path, const StatusReply& status) {
+  std::error_code error;
+  return std::ranges::any_of(status.folders, [&](const FolderStatus& folder) {
+    // An absolute `path` replaces the folder's.
+    return std::filesystem::exists(std::filesystem::path(folder.path) / path, error);
+  });
+}
+
 // Returns the ID of the open conflict that `typed` names: by its whole ID, else by its path, else
 // by the start of its ID. Looks only in `folder`, unless that is empty.
 Result<std::string> find_conflict(const Context& context, const std::string& folder,
@@ -90,10 +98,12 @@ Result<std::string> find_conflict(const Context& context, const std::string& fol
   std::string path = with_slashes(typed);
   if (const Status read = TypedPaths(context, folder).resolve(path); !read)
     return tl::unexpected(read.error());
+  // A name such as "d" or "2026" must not select the conflict of another file by chance.
+  const bool may_be_id = !exists_in_a_folder(path, *status);
   std::vector<std::string> by_path, by_prefix;
   for (const ConflictEntry& c : open->conflicts) {
     if (is_path_of(c, path, *status)) by_path.push_back(c.id);
-    if (c.id.starts_with(typed)) by_prefix.push_back(c.id);
+    if (may_be_id && c.id.starts_with(typed)) by_prefix.push_back(c.id);
   }
   const std::vector<std::string>& found = by_path.empty() ? by_prefix : by_path;
   if (found.size() == 1) return found.front();
@@ -102,7 +112,7 @@ Result<std::string> find_conflict(const Context& context, const std::string& fol
                 fmt::format("{} matches {} open conflicts; choose one by its ID: {}", typed,
                             found.size(), fmt::join(found, ", ")));
   // The list has a limit, but the node finds any conflict by its ID.
-  if (open->total > open->conflicts.size()) return typed;
+  if (may_be_id && open->total > open->conflicts.size()) return typed;
   return fail(
       Error::Code::not_found,
       fmt::format("no open conflict has the path or ID {}; see: syncline conflicts", typed));

@@ -90,6 +90,11 @@ class Conflicts(e2e_case.ClusterTest):
         self.assertIn("+first\n", second.cli("conflicts", "diff", "./page.html", cwd=second.folder).stdout)
         for path in ("age.html", self.farm.directory / "page.html"):
             self.assert_refused(second.cli("conflicts", "restore", path), 1, "no open conflict")
+        # A path without a conflict is not taken for the first digits of an ID.
+        lookalike = second.folder / conflict["id"][:2]
+        lookalike.mkdir()
+        self.assert_refused(second.cli("conflicts", "drop", lookalike.name), 1, "no open conflict")
+        lookalike.rmdir()
 
         self.edit_apart("page.html", "first again\n", "third again\n")
         ids = [each["id"] for each in self.wait_conflicts(2)]
