@@ -12,7 +12,7 @@ namespace syncline {
 std::string render_members(const MembersReply& reply) {
   Table table({{"member", kLeft},
                {"state", kLeft},
-               {"link", kLeft},
+               {"connection", kLeft},
                {"addresses", kLeft},
                {"admitted by", kLeft},
                {"id", kLeft}});
