@@ -11,6 +11,9 @@ namespace syncline::core {
 constexpr std::size_t kBurstReads = 32;
 // A round gives up after so many reads that have to wait. The end of a claim starts the next one.
 constexpr std::size_t kMaxPassedOver = 256;
+// After so many, the old name of a renamed file gives its turn to the new name. Otherwise old names
+// could fill every round, and the new names that they wait for would never be reached.
+constexpr std::size_t kMaxOldNamesPassedOver = kMaxPassedOver / 2;
 
 PathTable::PathTable(Env& env, FolderId folder, std::size_t paths_max)
     : env_(env), folder_(folder), paths_max_(paths_max), changes_(SIZE_MAX) {}
@@ -68,7 +71,11 @@ void PathTable::enqueue(PendingRead& read) {
         above && !above->flow.empty() ? std::string_view(above->flow).substr(1) : directory;
     is_in_burst = ++flows_[read.flow] > kBurstReads;
   }
-  if (read.busy_reads == 0 && !request.moved_from.empty()) old_names_.insert(request.moved_from);
+  // An old name that waits for a burst must not stand in the way of the uploads meanwhile.
+  if (const PendingRead* renamed = read_of_new_name(read))
+    is_in_burst |= renamed->priority == Priority::bulk;
+  if (read.busy_reads == 0 && !request.moved_from.empty())
+    renames_.emplace(request.moved_from, request.path);
   read.priority = priority_of(read, is_in_burst);
   queue_.emplace(slot_of(read), &read);
 }
@@ -77,7 +84,7 @@ void PathTable::dequeue(PendingRead& read) {
   const std::size_t erased = queue_.erase(slot_of(read));
   CHECK(erased == 1, read.request.path);
   if (read.busy_reads == 0 && !read.request.moved_from.empty())
-    old_names_.erase(old_names_.find(read.request.moved_from));
+    renames_.erase(std::pair(read.request.moved_from, read.request.path));
   if (read.flow.empty()) return;
   if (const auto flow = flows_.find(read.flow); --flow->second == 0) flows_.erase(flow);
   read.flow.clear();
@@ -147,6 +154,13 @@ const PendingRead& PathTable::first_new_directory(const PendingRead& read) const
   return *first;
 }
 
+// Returns null unless `read` is of the old name of a renamed file whose new name is still waiting.
+const PendingRead* PathTable::read_of_new_name(const PendingRead& read) const {
+  if (!read.request.missing || renames_.empty()) return nullptr;
+  const auto at = renames_.lower_bound(std::pair(read.request.path, std::string()));
+  return at != renames_.end() && at->first == read.request.path ? waiting(at->second) : nullptr;
+}
+
 std::string_view PathTable::usable_old_name(const ReadRequest& request) const {
   const bool is_usable = !request.moved_from.empty() &&
                          known_kind(request.moved_from) != Kind::deleted &&
@@ -160,11 +174,13 @@ const PendingRead* PathTable::next_read(Priority priority, Cursor& cursor) const
        at->first.due_ms <= env_.now.mono_ms && cursor.passed_over < kMaxPassedOver;
        ++at, ++cursor.passed_over) {
     cursor.after = at->first;
-    const PendingRead& read = first_new_directory(*at->second);
-    const ReadRequest& request = read.request;
+    const PendingRead* read = &first_new_directory(*at->second);
     // Peers can move their copy of a renamed file only while its old name has not been deleted.
-    if (request.missing && old_names_.contains(request.path)) continue;
-    if (!blocker_of(request.path, usable_old_name(request))) return &read;
+    if (const PendingRead* renamed = read_of_new_name(*read)) {
+      if (cursor.passed_over < kMaxOldNamesPassedOver) continue;
+      read = &first_new_directory(*renamed);
+    }
+    if (!blocker_of(read->request.path, usable_old_name(read->request))) return read;
   }
   return nullptr;
 }

@@ -2,7 +2,6 @@
 #include <map>
 #include <set>
 #include <unordered_map>
-#include <unordered_set>
 
 #include "node/replica/api/views.h"
 #include "node/replica/base/env.h"
@@ -69,8 +68,9 @@ class PathTable {
   // ---- Reads
 
   // Returns the first due read of this priority that no claim is in the way of. If a new directory
-  // above it has not been read yet, returns that directory's read instead. `cursor` must be empty
-  // for the first call of a round. Null if there is none; valid until the table changes.
+  // above it has not been read yet, returns that directory's read instead. For the old name of a
+  // renamed file, it may return the read of the new name. `cursor` must be empty for the first call
+  // of a round. Null if there is none; valid until the table changes.
   struct Cursor;
   const PendingRead* next_read(Priority priority, Cursor& cursor) const;
   // Claims the path of a read that next_read() has returned. Returns false if the job has to wait
@@ -155,6 +155,7 @@ class PathTable {
   void collapse();
   void expedite(std::string_view path);
   const PendingRead& first_new_directory(const PendingRead& read) const;
+  const PendingRead* read_of_new_name(const PendingRead& read) const;
   std::string_view usable_old_name(const ReadRequest& request) const;
   bool end_changes(const std::string& path, ChangeTicket upto, ReadEnd end);
 
@@ -169,11 +170,11 @@ class PathTable {
   const std::size_t paths_max_;
 
   Waiting waiting_;
-  std::map<Slot, const PendingRead*> queue_;            // all of `waiting_`
-  std::unordered_map<std::string, std::size_t> flows_;  // how many of them each flow has
-  std::unordered_multiset<std::string> old_names_;      // of the renames among them
-  Claims claims_;                                       // bounded by tasks and has_capacity()
-  std::map<Priority, std::uint64_t> load_;              // see has_capacity()
+  std::map<Slot, const PendingRead*> queue_;               // all of `waiting_`
+  std::unordered_map<std::string, std::size_t> flows_;     // how many of them each flow has
+  std::set<std::pair<std::string, std::string>> renames_;  // among them: old and new name
+  Claims claims_;                                          // bounded by tasks and has_capacity()
+  std::map<Priority, std::uint64_t> load_;                 // see has_capacity()
   ChangeQueue<Change> changes_;
   std::map<std::string, ChangeTicket> scans_;  // ordered, and not known to have ended
   std::size_t running_reads_ = 0, publishing_ = 0, scan_backlog_ = 0;

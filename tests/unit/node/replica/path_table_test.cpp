@@ -120,6 +120,33 @@ TEST_F(PathTableTest, TheOldNameOfARenameDoesNotPassTheNewOneInABurst) {
   EXPECT_THAT(Paths(order.end() - 2, order.end()), ElementsAre("d/new", "old"));
 }
 
+// After a chmod and a rename of many files, each old name keeps its earlier place in the queue.
+TEST_F(PathTableTest, ManyOldNamesAheadOfTheirNewOnesDoNotBlockTheQueue) {
+  const auto name = [](const char* directory, int n) { return directory + std::to_string(n); };
+  for (int n = 0; n < 600; ++n) {
+    know(name("old/", n));
+    hear({chmod(name("old/", n))});
+  }
+  pass(100);
+  for (int n = 0; n < 600; ++n) hear({moved(name("old/", n), name("new/", n))});
+  const Paths order = read_all();
+  ASSERT_EQ(order.size(), 1200u);
+  const auto place_of = [&](const std::string& path) {
+    return std::ranges::find(order, path) - order.begin();
+  };
+  for (int n = 0; n < 600; ++n) ASSERT_LT(place_of(name("new/", n)), place_of(name("old/", n)));
+}
+
+TEST_F(PathTableTest, AnUploadPassesFilesThatAreMovedFromManyDirectoriesIntoOne) {
+  for (int n = 0; n < 600; ++n) {
+    const std::string number = std::to_string(n);
+    know(number + "/a.jpg");
+    hear({moved(number + "/a.jpg", "all/" + number)});
+  }
+  hear({closed("upload")});
+  EXPECT_LE(reads_before("upload"), 2 * 32);
+}
+
 TEST_F(PathTableTest, AFlushWaitsUntilTheChangesBeforeItAreVersions) {
   hear({closed(".session.tmp"), closed("video", 40 << 20), chmod("photo"),
         file(EventKind::created, "open", 0)});
