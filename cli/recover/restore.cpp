@@ -8,6 +8,7 @@
 #include "cli/recover/rewind_report.h"
 #include "cli/recover/rewind_verification.h"
 #include "cli/recover/selection.h"
+#include "protocol/control/rewind_change.h"
 
 namespace syncline {
 namespace {
@@ -45,7 +46,7 @@ class RestoreTotal {
   // In a dry run, two arguments may select the same file.
   void add_change(const RewindReply::Line& line) {
     if (!sum_.dry_run || listed_.insert(line.path).second) return sum_.changes.push_back(line);
-    --(line.what == "back" ? sum_.restored : sum_.reverted);
+    --(line.what == kChangeRestored ? sum_.restored : sum_.reverted);
   }
   void add_estimate(const RewindReply::SpaceEstimate& space) {
     const auto known =

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "protocol/control/rewind_change.h"
 #include "protocol/rule.h"
 #include "storage/index/codec.h"
 
@@ -141,7 +142,7 @@ void Restorer::count(const Record& version, const PathEntry& entry) {
     if (exists(entry)) {
       add(view_.reverted, "reverted");
     } else {
-      add(view_.restored, "back");
+      add(view_.restored, kChangeRestored);
     }
   }
 }
