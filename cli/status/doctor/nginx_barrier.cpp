@@ -158,7 +158,7 @@ void check_server(const NginxDirective& server, bool asks_barrier, Diagnostics& 
       "make this the first line of the server block: include "
       "snippets/syncline-barrier-server.conf;";
   const auto is_guard = [](const NginxDirective& each) {
-    return each.is("if", std::string(kBarrierUri) + ")");
+    return each.is("if", fmt::format("{})", kBarrierUri));
   };
   const auto guard = std::ranges::find_if(server.block, is_guard);
   if (guard == server.block.end()) {
