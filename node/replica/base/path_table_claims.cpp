@@ -9,7 +9,7 @@ namespace syncline::core {
 constexpr std::uint64_t kFirstBusyPauseMs = 200, kMaxBusyPauseMs = 5'000;
 
 // Reads count by their size, so that a priority has about 64 short ones running, or one long one.
-// Uploads may have two long ones, which still leaves a worker and some capacity for short ones.
+// Uploads may have two long ones, which still leaves them some capacity for short ones.
 constexpr std::uint64_t kMinReadLoad = 128 << 10, kMaxReadLoad = 7 << 20;
 // A stat is cheap, but its version costs every peer an apply. With 64 at a time, the slowest
 // uploads beside `chown -R` took twice as long as with 32.
