@@ -10,15 +10,23 @@ namespace syncline::core {
 
 // A larger content is fetched in turns with the others, so that no photo waits for a whole video.
 inline constexpr std::uint64_t kMaxInOneGoBytes = 16 << 20;
+// Until its first scan has ended, a node marks every version as found, also that of a new upload.
+// The upload is told from what the scan finds by an mtime that is at most this much earlier.
+inline constexpr std::uint64_t kFoundAtOnceMs = 2'000;
 
 // Classifies a version by the record alone, so that its writer and every receiver agree. `now_ms`
 // is the wall clock. A renamed file is told from an upload by its old mtime.
 inline Priority priority_of(const Record& version, std::uint64_t now_ms) {
-  if (version.revision || found_ms(version)) return Priority::background;
+  if (version.revision) return Priority::background;
   const Content& content = version.content;
-  if (content.kind != Kind::file) return Priority::ordinary;
   const auto written_ms =
       static_cast<std::uint64_t>(std::max<std::int64_t>(content.mtime_ns, 0)) / 1'000'000;
+  if (const auto found = found_ms(version)) {
+    const bool is_upload =
+        content.kind == Kind::file && written_ms <= *found && *found - written_ms <= kFoundAtOnceMs;
+    if (!is_upload) return Priority::background;
+  }
+  if (content.kind != Kind::file) return Priority::ordinary;
   return written_ms + limits::clock_ahead_ms >= now_ms ? Priority::awaited : Priority::bulk;
 }
 
