@@ -2,6 +2,7 @@
 #include <sys/types.h>
 
 #include <cstddef>
+#include <ctime>
 #include <deque>
 #include <memory>
 #include <optional>
@@ -70,6 +71,7 @@ class DirectoryWatches {
   void starve(Id id, WatchTree::Walk walk, int error);
   posix::Fd open_verified(Id id);
   bool has_no_directory(const posix::Fd& directory) const;
+  bool has_changed_since_start(int directory, const char* name) const;
   void recheck_in(const Name& at, WatchTree::Walk walk, const Sink& sink);
   void attach(const Name& at, const posix::Fd& directory, WatchTree::Walk walk, const Sink& sink);
   bool take_over(Id known, const Name& at, const Sink& sink);
@@ -87,6 +89,7 @@ class DirectoryWatches {
   const dev_t device_;
   // The device, if the link count of a directory on it reveals the number of subdirectories.
   const std::optional<dev_t> counted_;
+  timespec start_time_{};  // of start(), by the clock that dates files
   WatchTree tree_;
   std::deque<Id> queue_;      // to be listed; an id may be stale: its node's `walk` decides
   std::deque<Id> new_queue_;  // the same for new directories, which go first: they hold uploads

@@ -11,6 +11,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <tuple>
 #include <vector>
 
 #include "protocol/limits.h"
@@ -109,6 +110,7 @@ struct DirectoryWatches::Listing {
   Walk walk;
   std::uint32_t number;
   DIR* dir;
+  bool has_news = false;  // of the initial walk: the directory has changed since start()
   Listing(Id id_, Walk walk_, std::uint32_t number_, DIR* dir_)
       : id(id_), walk(walk_), number(number_), dir(dir_) {}
   Listing(const Listing&) = delete;
@@ -123,6 +125,7 @@ DirectoryWatches::DirectoryWatches(Fd root, InotifyCalls& calls)
 DirectoryWatches::~DirectoryWatches() = default;
 
 Status DirectoryWatches::start() {
+  clock_gettime(CLOCK_REALTIME, &start_time_);
   const int watch = calls_.add(root_.get(), true);
   if (watch == -ENOENT)
     return fail(Error::Code::unsupported, "cannot watch the folder: /proc is not mounted");
@@ -183,6 +186,14 @@ bool DirectoryWatches::has_no_directory(const Fd& directory) const {
          found.st_nlink == 2;
 }
 
+// An empty name means `directory` itself. Goes by the ctime, which an application cannot set.
+bool DirectoryWatches::has_changed_since_start(int directory, const char* name) const {
+  struct stat found {};
+  return fstatat(directory, name, &found, AT_SYMLINK_NOFOLLOW | AT_EMPTY_PATH) == 0 &&
+         std::tie(found.st_ctim.tv_sec, found.st_ctim.tv_nsec) >
+             std::tie(start_time_.tv_sec, start_time_.tv_nsec);
+}
+
 // Watches `directory`, which is now at `at`. Queues a listing if it is new there.
 void DirectoryWatches::attach(const Name& at, const Fd& directory, Walk walk, const Sink& sink) {
   const std::string path = join(tree_.path(at.parent), at.name);
@@ -215,7 +226,8 @@ void DirectoryWatches::attach(const Name& at, const Fd& directory, Walk walk, co
   if (watch < 0) return cannot_watch(at, -watch, walk, sink);
   const Id added = tree_.add(at.parent, at.name);
   tree_.set_watch(added, watch);
-  if (walk != Walk::initial || !has_no_directory(directory))
+  if (walk != Walk::initial || !has_no_directory(directory) ||
+      has_changed_since_start(directory.get(), ""))
     queue_walk(added, walk == Walk::again ? Walk::fresh : walk);
 }
 
@@ -359,6 +371,10 @@ void DirectoryWatches::open_next(const Sink& sink) {
   // Reports the directory together with its entries, so that peers can create all in one batch.
   if (walk == Walk::fresh && id != WatchTree::root)
     sink(event(EventKind::arrived, tree_.path(id), true));
+  // An upload that came before its directory's watch would wait for the whole first scan.
+  active_->has_news =
+      walk == Walk::initial && id != WatchTree::root && has_changed_since_start(dirfd(dir), "");
+  if (active_->has_news) sink(event(EventKind::attributes, tree_.path(id), true));
 }
 
 void DirectoryWatches::list_entry(const std::string& directory, const char* name, FileType type,
@@ -371,7 +387,8 @@ void DirectoryWatches::list_entry(const std::string& directory, const char* name
     recheck_in({id, name, dirfd(active_->dir)}, walk, sink);
     const Id child = tree_.find(id, name);
     if (child != WatchTree::none) tree_.set_seen(child, number);
-  } else if (walk == Walk::fresh) {
+  } else if (walk == Walk::fresh ||
+             (active_->has_news && has_changed_since_start(dirfd(active_->dir), name))) {
     WatchEvent found = event(EventKind::arrived, join(directory, name), false);
     found.file = type == FileType::file;
     sink(std::move(found));

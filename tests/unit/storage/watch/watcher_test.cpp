@@ -30,6 +30,27 @@ TEST(Watcher, WhatIsThereAtTheStartIsLeftToTheFirstScan) {
   folder.expect_all_watched();
 }
 
+TEST(Watcher, AnUploadBeforeItsDirectoryIsWatchedIsNotLeftToTheFirstScan) {
+  WatchedFolder folder;
+  folder.make("a/b");
+  folder.write("a/b/old");
+  folder.watcher = open_watcher(folder.path("")).value();
+  // The kernel dates files by a clock that lags by up to a tick.
+  const auto opened = fs::file_time_type::clock::now();
+  do folder.write("../clock");
+  while (fs::last_write_time(folder.path("../clock")) <= opened);
+  folder.write("a/b/upload");
+  folder.make("a/new");
+  folder.write("a/new/upload");
+
+  ASSERT_TRUE(folder.pump_until([&] { return folder.watcher->settled(); }));
+  EXPECT_TRUE(folder.has(EventKind::arrived, "a/b/upload"));
+  EXPECT_TRUE(folder.has(EventKind::attributes, "a/new"));
+  EXPECT_TRUE(folder.has(EventKind::arrived, "a/new/upload"));
+  EXPECT_FALSE(folder.has(EventKind::arrived, "a/b/old"));
+  folder.expect_all_watched();
+}
+
 TEST(Watcher, AFileIsSeenFromCreationToDeletion) {
   WatchedFolder folder;
   folder.make("d");
