@@ -17,6 +17,9 @@ def size(value):
 # key: (label, how to print it, whether more is better), in the order of the table
 FIGURES = {
     "s": ("time", seconds, False),
+    "cold_join_s": ("with a cold cache", seconds, False),
+    "restart_s": ("after a restart", seconds, False),
+    "cold_restart_s": ("with a cold cache", seconds, False),
     "delay_s": ("delay", seconds, False),
     "photo_s": ("photo", seconds, False),
     "idle_photo_s": ("when idle", seconds, False),

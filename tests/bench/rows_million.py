@@ -2,6 +2,7 @@
 import datetime
 import json
 import os
+import pathlib
 import time
 
 import judge
@@ -12,6 +13,7 @@ from rows import Goal, Row, at_least, at_most
 
 MISSED = 100
 YEARS_AGO = 1_600_000_000
+UPLOADS = "uploads/2026/12"  # a node that starts reaches it after the ten thousand other directories
 
 
 def status_of(node):
@@ -116,10 +118,10 @@ def is_at_rest(node):
             and not any(peer["behind"] for peer in status["peers"]))
 
 
-def longest_upload(contestant, directory, is_over, timeout):
+def longest_upload(contestant, directory, is_over, timeout, at_least_uploads=10):
     """Uploads five times a second, and returns how long the slowest one took to the second server."""
     seconds = []
-    while len(seconds) < 10 or not is_over():
+    while len(seconds) < at_least_uploads or not is_over():
         name = f"{directory}/upload-{time.time_ns()}"
         started = time.perf_counter()
         write(contestant.folders[0] / name, name.encode() * 200)
@@ -129,30 +131,62 @@ def longest_upload(contestant, directory, is_over, timeout):
     return max(seconds)
 
 
+def forget_cached_files():
+    """Empties the kernel's page, inode and dentry caches, as a reboot does. Needs root."""
+    os.sync()
+    pathlib.Path("/proc/sys/vm/drop_caches").write_text("3")
+
+
 class JoinWithCopy(Row):
     name = "million-join"
     stage = "million-join"
-    time_factor = 5  # the measurement includes the first server's scan, and the whole join
-    goals = (Goal("an upload arrives in <= 1 s", at_most("s", 1)), Goal("CPU <= 2 first scans", at_most("first_scans", 2)),
+    time_factor = 6  # the measurement includes the first scan, the whole join and three restarts
+    goals = (Goal("an upload arrives in <= 1 s", at_most("s", 1)),
+             Goal("also with a cold cache", at_most("cold_join_s", 1)),
+             Goal("also after a restart", at_most("restart_s", 1)),
+             Goal("also after a restart with a cold cache", at_most("cold_restart_s", 1)),
+             Goal("CPU <= 2 first scans", at_most("first_scans", 2)),
              Goal("<= 211 MiB beside the index", at_most("rss", 211 * MIB)))
 
     def title(self):
-        return f"slowest upload while a server joins with a copy of {self.sizes.million:,} files"
+        return (f"slowest upload while a server joins with a copy of {self.sizes.million:,} files, "
+                "and after a restart")
 
     def measure(self, bench, contestant, run):
         first, second = contestant.cluster.nodes
-        (first.folder / "uploads").mkdir()
+        (first.folder / UPLOADS).mkdir(parents=True)
         contestant.start_first()
         contestant.settle(self.sizes.row_s)
         scan_cpu = usage.cpu_seconds([first.process.pid])
+
+        self._restart_first(contestant, is_cold=True)
         contestant.join_others()
-        wait_until(lambda: linked(second), "the link", self.sizes.row_s)
-        figures = {"s": longest_upload(contestant, "uploads", lambda: is_at_rest(second), 3 * self.sizes.row_s)}
+        figures = {"cold_join_s": self._longest_of_first_uploads(contestant)}
+        figures["s"] = longest_upload(contestant, UPLOADS, lambda: is_at_rest(second),
+                                      3 * self.sizes.row_s)
         contestant.settle(self.sizes.row_s)
         figures["cpu"] = usage.cpu_seconds([second.process.pid])
-        figures |= {"first_scans": figures["cpu"] / scan_cpu, "rss": max(usage.anonymous_bytes(node.process.pid) for node in (first, second))}
+        figures["first_scans"] = figures["cpu"] / scan_cpu
+        figures["rss"] = max(usage.anonymous_bytes(node.process.pid) for node in (first, second))
+
+        for key, is_cold in (("restart_s", False), ("cold_restart_s", True)):
+            contestant.settle(self.sizes.row_s)
+            self._restart_first(contestant, is_cold)
+            figures[key] = self._longest_of_first_uploads(contestant)
         bench.stages.drop(contestant.name, self.stage)
         return figures
+
+    def _restart_first(self, contestant, is_cold):
+        node = contestant.cluster.nodes[0]
+        contestant.stop_node(node)
+        if is_cold:
+            forget_cached_files()
+        contestant.start_node(node)
+        wait_until(node.ready, "the first server is ready", self.sizes.row_s, interval=0.005)
+
+    def _longest_of_first_uploads(self, contestant):
+        wait_until(lambda: linked(contestant.cluster.nodes[1]), "the connection", self.sizes.row_s)
+        return longest_upload(contestant, UPLOADS, lambda: True, self.sizes.row_s, 40)
 
 
 class RenameBesideUploads(Row):
