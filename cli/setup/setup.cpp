@@ -41,9 +41,8 @@ void warn_of_rsync_jobs(const std::string& folder) {
   if (!jobs.empty())
     fmt::print(
         stderr,
-        "  Disable that job on every server before they join, because it can delete new uploads\n"
-        "  on all servers. To keep it running for now, follow the migration steps in the "
-        "manual.\n");
+        "  With --delete, such a job can delete new uploads on all servers. If you have not\n"
+        "  done so yet, disable it or make it harmless, as the manual's tutorial shows.\n");
 }
 
 Result<StatusReply> await_first_sync(const std::string& home) {

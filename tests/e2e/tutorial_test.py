@@ -111,6 +111,12 @@ class Tutorial(e2e_case.ClusterTest):
                     for name in WEB_SERVERS}
         self.assertEqual(1, len(listings), listings)
 
+    def test_the_plugin_is_the_one_that_is_tested_with_wordpress(self):
+        def functions(page):
+            plugin = re.search(r"(?s)function syncline_unique_name.*?```", page.read_text())
+            return plugin[0].split()
+        self.assertEqual(functions(PAGE.with_name("wordpress.md")), functions(PAGE))
+
 
 if __name__ == "__main__":
     e2e_case.main()
