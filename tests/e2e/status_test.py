@@ -114,7 +114,10 @@ class Status(WatchingTest):
         second.start()
         for node in (second, first):
             self.says(node, r"\[[#.]{20}\] +[1-9]\d? % +1,0\d\d +\d+[sm].* changes for web2")
-        (first.folder / "film.mp4").write_bytes(os.urandom(50 << 20))
+        film = self.farm.directory / "film.mp4"
+        film.write_bytes(os.urandom(50 << 20))
+        os.utime(film, (1e9, 1e9))  # a new upload would pass the small files
+        film.rename(first.folder / film.name)
         first.stop()
         configure(first, upload="5 MiB/s")
         first.start()
