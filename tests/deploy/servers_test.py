@@ -149,6 +149,7 @@ class Servers(containers.ServerTest):
 
     def test_the_role_takes_over_a_cluster_that_exists(self):
         archive, web1 = servers = [self.boot("archive"), self.boot("web1")]
+        archive.run("mv /srv /data; ln -s data /srv")  # a symlink does not make it another folder
         archive.run(f"{FILES}; apt install -y /root/syncline_*.deb; syncline init /srv/uploads")
         listing = archive.run(LISTING)
         self.assertRaisesRegex(AssertionError, '"stderr": "syncline_key is of another cluster',
