@@ -1,6 +1,7 @@
 #include "node/replica/history/mass_change_guard.h"
 
 #include "protocol/arrival.h"
+#include "protocol/rule.h"
 
 namespace syncline::core {
 
@@ -13,14 +14,21 @@ MassChangeGuard::MassChangeGuard(FolderScope& folder, HistoryStore& store, Alarm
 }
 
 // Returns zero if the version does not count. An approved program may still be running.
+//
+// Changes do not arrive in the order of their dates, because the writer's node reads several paths
+// at once. So a change that is dated before an open alarm's start still counts: it may move that
+// start back. Otherwise a reject, and the rewind that the alarm names, would leave it out.
 NodeId MassChangeGuard::writer_to_watch(const Record& version, std::uint64_t at_ms) {
   if (store_.policy.mass_change == MassChangeMode::off || version.cause == Cause::restore ||
       version.cause == Cause::repeat)
     return {};
   const NodeId writer = folder_.ledger.members.node_of(author_of(version).actor);
   const auto [judged, approves] = book_.last_verdict(writer);
-  const bool counts = writer != folder_.env.options.self && !book_.own(writer).is_mass &&
-                      at_ms > judged.last_ms + (approves ? DamageMeter::kWindowMs : 0);
+  if (writer == folder_.env.options.self ||
+      at_ms <= judged.last_ms + (approves ? DamageMeter::kWindowMs : 0))
+    return {};
+  const MassChange own = book_.own(writer);
+  const bool counts = !own.is_mass || RULE(late_change_moves_alarm, at_ms <= own.period.first_ms);
   return counts ? writer : NodeId{};
 }
 
@@ -36,10 +44,9 @@ void MassChangeGuard::on_replaced(const PastVersion& past, const Record& success
   DamageMeter& meter = meters_[writer];
   meter.add(past.until_ms, past.record, successor.content, folder_bytes);
   const auto change = meter.judge(store_.policy, store_.space.quota());
-  if (!change) return;
   MassChange own = book_.own(writer);
+  if (!change || (own.is_mass && change->period.first_ms >= own.period.first_ms)) return;
   own.merge(*change);
-  meters_.erase(writer);
   report(own);  // before the rest of this message is applied
 }
 

@@ -44,7 +44,7 @@ class MassChangeGuard {
   HistoryStore& store_;
   AlarmBook& book_;
   Retention& retention_;
-  std::map<NodeId, DamageMeter> meters_;
+  std::map<NodeId, DamageMeter> meters_;  // by writer; only a verdict resets one
   std::optional<Census> census_;
   std::string main_directory_;
   std::array<std::uint64_t, 4> counted_state_{};  // at the start of the last census

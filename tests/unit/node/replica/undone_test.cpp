@@ -20,6 +20,14 @@ struct UndoneTest : HistoryTest {
     EXPECT_EQ(run({.what = What::rewind, .path = path, .at_ms = before_ms}).failed, 0u);
     pass(10);
   }
+  // Deletes a file now. Returns what node 0 will find when it gets round to reading the path.
+  Observation remove_unread(const std::string& path) {
+    farm.machines[0].disk->app_remove(path);
+    Observation absence = farm.machines[0].folder->observe(path, {});
+    absence.removed_ms = farm.now().wall_ms;
+    farm.advance(10);
+    return absence;
+  }
   // Returns the files of each node's alarm, or 0 for none.
   std::vector<std::uint64_t> counts() {
     std::vector<std::uint64_t> files;
@@ -52,6 +60,38 @@ TEST_F(UndoneTest, ARewindEndsAHoldAndTheNextMassChangeIsANewAlarm) {
   for (const char* path : {"p0", "p1", "p2"}) remove(path);
   EXPECT_THAT(counts(), Each(3u));
   EXPECT_EQ(farm.shown(1, "p2"), bytes('c'));
+}
+
+TEST_F(UndoneTest, TheRewindThatTheAlarmNamesUndoesDeletionsThatArriveOutOfOrder) {
+  start({.mass_change = MassChangeMode::hold, .mass_change_files = 2});
+  write_old("abcd");
+  std::vector<Observation> absences;
+  for (const char* path : {"p0", "p1", "p2", "p3"}) absences.push_back(remove_unread(path));
+  for (; !absences.empty(); absences.pop_back()) farm.tell(0, absences.back());
+  pass(10);
+  EXPECT_THAT(counts(), Each(4u));
+  before_ms = summary().alarms.at(0).period.first_ms;
+  rewind();
+  EXPECT_THAT(counts(), Each(0u));
+  for (std::size_t n = 0; n < farm.machines.size(); ++n)
+    EXPECT_TRUE(farm.shown(n, "p0") == bytes('a') && farm.shown(n, "p1") == bytes('b')) << n;
+}
+
+TEST_F(UndoneTest, ARejectUndoesALateDeletionOfTheBurstButNoneFromBeforeAPause) {
+  start({.mass_change_files = 3});
+  write_old("abcde");
+  const Observation everyday = remove_unread("p0");
+  pass(10'000);
+  const Observation first_of_burst = remove_unread("p1");
+  for (const char* path : {"p2", "p3", "p4"}) farm.tell(0, remove_unread(path));
+  pass(10);
+  ASSERT_THAT(counts(), Each(3u));
+  farm.tell(0, everyday);
+  farm.tell(0, first_of_burst);
+  pass(10);
+  EXPECT_EQ(reject().restored, 4u);
+  EXPECT_EQ(farm.shown(1, "p0"), "(nothing)");
+  EXPECT_TRUE(farm.shown(1, "p1") == bytes('b'));
 }
 
 TEST_F(UndoneTest, AnApplicationCannotEndTheAlarmByPuttingTheFilesBack) {
