@@ -120,6 +120,12 @@ void ReadRunner::finish(Batch& batch) {
       if (!is_drained) is_drained = listener_.drain_events();
       if (!*is_drained) seen.state = State::busy;
     }
+    // A read can be ahead of the watcher. If an older event dated the removal, a rewind to a time
+    // between the two would not bring the file back.
+    if (RULE(removal_awaits_its_event, !is_drained && seen.state == State::absent &&
+                                           order.known.present() &&
+                                           removals_->is_time_inferred(seen.path)))
+      is_drained = listener_.drain_events();
     // Without the marker, only the full scan that has begun since may report an absence.
     const bool is_of_scan = order.request.scan_generation == condition_.scan_generation;
     const bool is_believed = seen.state != State::absent ||

@@ -14,12 +14,15 @@ void Removals::on_event(const WatchEvent& event, std::uint64_t now_ms) {
   } else if (event.kind == EventKind::vanished || event.kind == EventKind::moved) {
     const std::string& gone = event.kind == EventKind::moved ? event.from : event.path;
     (event.subtree ? subtrees_ : paths_)[gone] = now_ms;
+    returns_.erase(gone);
   }
-  if (event.kind == EventKind::created || event.kind == EventKind::arrived ||
-      event.kind == EventKind::moved)
-    paths_.erase(event.path);
-  if (paths_.size() + subtrees_.size() + lost_events_.size() <= paths_max_) return;
+  const bool appears = event.kind == EventKind::created || event.kind == EventKind::arrived ||
+                       event.kind == EventKind::moved;
+  if (appears && paths_.erase(event.path) > 0) returns_[event.path] = now_ms;
+  if (paths_.size() + returns_.size() + subtrees_.size() + lost_events_.size() <= paths_max_)
+    return;
   paths_.clear();
+  returns_.clear();
   subtrees_.clear();
   lost_events_ = {{"", now_ms}};
 }
@@ -35,25 +38,35 @@ std::optional<std::uint64_t> Removals::at_or_above(const Times& times, std::stri
   return latest;
 }
 
-std::optional<std::uint64_t> Removals::reported(std::string_view path) const {
-  const auto own = paths_.find(path);
-  return own != paths_.end() ? std::optional(own->second) : at_or_above(subtrees_, path);
+// A path that has come back was still there after all older events, so none of them dates it.
+std::optional<std::uint64_t> Removals::inferred_time(std::string_view path) const {
+  const auto back = returns_.find(path);
+  for (const Times* times : {&subtrees_, &lost_events_}) {
+    const auto time = at_or_above(*times, path);
+    if (time && (back == returns_.end() || *time >= back->second)) return time;
+  }
+  return std::nullopt;
 }
 
 std::optional<std::uint64_t> Removals::time_of(std::string_view path) const {
   const std::lock_guard lock(mutex_);
-  const auto time = reported(path);
-  return time ? time : at_or_above(lost_events_, path);
+  const auto own = paths_.find(path);
+  return own != paths_.end() ? std::optional(own->second) : inferred_time(path);
+}
+
+bool Removals::is_time_inferred(std::string_view path) const {
+  const std::lock_guard lock(mutex_);
+  return !paths_.contains(path) && inferred_time(path);
 }
 
 bool Removals::contains(std::string_view path) const {
   const std::lock_guard lock(mutex_);
-  return reported(path).has_value();
+  return paths_.contains(path) || at_or_above(subtrees_, path);
 }
 
 void Removals::forget_until(std::uint64_t ms) {
   const std::lock_guard lock(mutex_);
-  for (Times* times : {&paths_, &subtrees_, &lost_events_})
+  for (Times* times : {&paths_, &returns_, &subtrees_, &lost_events_})
     std::erase_if(*times, [ms](const auto& event) { return event.second <= ms; });
 }
 

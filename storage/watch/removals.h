@@ -23,6 +23,10 @@ class Removals {
   void on_event(const WatchEvent& event, std::uint64_t now_ms);
   // Returns the time by which a path that is absent now had gone, or nullopt if no event tells.
   std::optional<std::uint64_t> time_of(std::string_view path) const;
+  // True if time_of() would answer with the time of another event than the path's own: the move of
+  // a directory above it, or a loss of events. That time is too early if the path's own event has
+  // not been read yet.
+  bool is_time_inferred(std::string_view path) const;
   // True if the watcher has reported the removal of the path, or of a directory with the path in
   // it.
   bool contains(std::string_view path) const;
@@ -32,11 +36,12 @@ class Removals {
  private:
   using Times = std::map<std::string, std::uint64_t, std::less<>>;
   static std::optional<std::uint64_t> at_or_above(const Times& times, std::string_view path);
-  std::optional<std::uint64_t> reported(std::string_view path) const;
+  std::optional<std::uint64_t> inferred_time(std::string_view path) const;
 
   const std::size_t paths_max_;
   mutable std::mutex mutex_;
   Times paths_;
+  Times returns_;      // paths that were in paths_ and have come back
   Times subtrees_;     // directories that were moved away with their contents
   Times lost_events_;  // directories below which events were lost; "" is the folder
 };

@@ -356,10 +356,6 @@ TEST(ExpectedFailure, ARewindMayLeaveAnEmptyDirectory) {
   expect_failure("rewind_leaves_an_empty_directory", "rewind restores the tree");
 }
 
-TEST(ExpectedFailure, ARewindMayMissAFileWhoseRemovalIsDatedTooEarly) {
-  expect_failure("rewind_misses_a_backdated_removal", "rewind restores the tree");
-}
-
 std::string name_of(const testing::TestParamInfo<std::filesystem::path>& info) {
   return info.param.stem().string();
 }

@@ -40,6 +40,19 @@ TEST(Removals, APathThatComesBackIsForgotten) {
   EXPECT_FALSE(removals.contains("a.tmp"));
 }
 
+TEST(Removals, OnlyLaterEventsDateAPathThatHasComeBack) {
+  Removals removals;
+  removals.on_event(event(EventKind::moved, "cache.old", true, "cache"), 10);
+  removals.on_event(event(EventKind::rescan, ""), 20);
+  EXPECT_TRUE(removals.is_time_inferred("cache/a"));
+  removals.on_event(event(EventKind::vanished, "cache/a"), 30);
+  EXPECT_FALSE(removals.is_time_inferred("cache/a"));
+  removals.on_event(event(EventKind::created, "cache/a"), 40);
+  EXPECT_EQ(removals.time_of("cache/a"), std::nullopt);
+  removals.on_event(event(EventKind::rescan, ""), 50);
+  EXPECT_EQ(removals.time_of("cache/a"), 50u);
+}
+
 TEST(Removals, LostEventsGiveATimeButProveNoRemoval) {
   Removals removals(2);
   removals.on_event(event(EventKind::rescan, "cache"), 10);
