@@ -356,6 +356,10 @@ TEST(ExpectedFailure, ARewindMayLeaveAnEmptyDirectory) {
   expect_failure("rewind_leaves_an_empty_directory", "rewind restores the tree");
 }
 
+TEST(ExpectedFailure, AFullDiskDropsTheLoserOfAConflictWhoseFileWasDeleted) {
+  expect_failure("closed_conflict_meets_a_full_disk", "no lost write");
+}
+
 std::string name_of(const testing::TestParamInfo<std::filesystem::path>& info) {
   return info.param.stem().string();
 }
