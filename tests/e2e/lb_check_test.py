@@ -1,7 +1,11 @@
 """`syncline lb check` tells a good balancer from one that pins POST, with real nginx and HAProxy in
 front of real nodes.
 """
+import http.server
+import itertools
 import json
+import threading
+import time
 import urllib.parse
 
 import e2e_case
@@ -20,6 +24,48 @@ server {{ listen {port}; location / {{ proxy_pass http://$pool; {more} }} }}
 
 def in_turn(addresses):
     return " ".join(f"server {address} max_fails=0;" for address in addresses)
+
+
+class LaggingBalancer(http.server.HTTPServer):
+    """Sends pages to the ready servers. It reads uploads from the first server, but learns of that
+    server's return one health check later, as one of Caddy's groups can.
+    """
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            status, name, body = self.server.answer(urllib.parse.urlsplit(self.path).path)
+            self.send_response(status)
+            self.send_header("Syncline-Node", name)
+            self.send_header("Content-Length", len(body))
+            self.end_headers()
+            self.wfile.write(body)
+
+        do_POST = do_GET
+
+        def log_message(self, *_):
+            pass
+
+    def __init__(self, nodes):
+        super().__init__(("127.0.0.1", free_port()), self.Handler)
+        self.first, self.turns = nodes[0], itertools.cycle(nodes)
+        self.was_ready, self.reads_from = True, 0
+        threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
+
+    def answer(self, path):
+        is_ready = self.first.ready()
+        if not self.was_ready:
+            self.reads_from = time.monotonic() + 1
+        self.was_ready = is_ready
+        name = next(node.name for node in self.turns if is_ready or node is not self.first)
+        if not path.startswith("/uploads/"):
+            return 200, name, b"page"
+        file = self.first.folder / path.removeprefix("/uploads/")
+        is_found = time.monotonic() >= self.reads_from and file.is_file()
+        return (200, name, file.read_bytes()) if is_found else (404, name, b"")
+
+    def stop(self):
+        self.shutdown()
+        self.server_close()
 
 
 class LbCheck(e2e_case.ClusterTest):
@@ -127,6 +173,13 @@ class LbCheck(e2e_case.ClusterTest):
         self.assertEqual(1, done.returncode, done.stdout + done.stderr)
         self.assertRegex(done.stdout, r"(?m)^problem +missing health check: web3 is not ready \(502\), and the load balancer sent it \d+ req")
         self.assertRegex(done.stdout, r"(?m)^problem +stale reads: web3 was still missing \d+ of 12 uploads after 500 ms$")
+
+    def test_its_own_drain_makes_no_upload_seem_missing(self):
+        balancer = LaggingBalancer(self.farm.nodes)
+        self.running.append(balancer)
+        done = self.farm.nodes[0].cli("lb", "check", f"http://127.0.0.1:{balancer.server_port}/uploads/")
+        self.assertIn("web1 got no request while it was drained", done.stdout, done.stderr)
+        self.assertRegex(done.stdout, r"(?m)^ok +12 of 12 uploads were there")
 
     def test_a_form_to_a_php_handler(self):
         node, port = self.farm.nodes[0], free_port()

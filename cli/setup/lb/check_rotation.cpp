@@ -14,6 +14,7 @@ namespace {
 // A balancer that chooses at random skips a server in so many turns with a chance of 1 in 160,000.
 constexpr std::size_t kTurnsPerServer = 12;
 constexpr std::uint64_t kDrainTimeoutMs = 15'000;
+constexpr std::uint64_t kNextHealthCheckMs = 2'000;  // twice the interval that `lb` generates
 
 // Apache's cookie is ".web1", and nginx's "web1~417".
 std::string bare_label(const std::string& value) {
@@ -122,6 +123,10 @@ class RotationWatcher {
       seen_.resume_error = resumed.error().message;
     seen_.is_back =
         poll_site(o_.timeout_ms, [&] { return reaches_member(o_, take_turns(method_)); });
+    // Caddy checks each of its groups of servers by itself, so the group that retries a missing
+    // upload can be one check behind. The test files that follow would then seem to be missing,
+    // because only this server has them at first. No answer shows that group's state.
+    if (seen_.is_back) poll_site(std::min(o_.timeout_ms, kNextHealthCheckMs), [] { return false; });
   }
 
   const LbCheckOptions& o_;
