@@ -12,6 +12,7 @@ import signal
 import socket
 import subprocess
 
+from .cluster import wait_until
 from .host import die_with_parent
 from .ports import free_port
 
@@ -19,6 +20,7 @@ APACHE_MODULES = pathlib.Path("/usr/lib/apache2/modules")
 _APACHE_WANTED = """mpm_event authz_core authz_host unixd alias rewrite headers mime proxy proxy_http proxy_balancer slotmem_shm
 lbmethod_byrequests watchdog proxy_hcheck lua proxy_fcgi""".split()
 _SPARE_PORTS = ("7480", "7481")  # on loopback, of Apache and Caddy
+_CADDY_STARTED = b"serving initial configuration"  # logged when all of its sockets are open
 _NGINX_FRAME = """{user}daemon off; worker_processes 1; pid {directory}/nginx.pid; error_log {directory}/error.log warn;
 events {{ worker_connections 4096; }}
 http {{ log_format servers '$msec $request_method $uri $status $upstream_addr'; access_log {directory}/access.log servers; client_body_temp_path {directory}/body; proxy_temp_path {directory}/proxy;
@@ -147,10 +149,24 @@ class WebServer:
             raise NotImplementedError(self.kind)
 
     def start(self, *more):
+        """Starts the program. Wait for `listening` before the first request."""
         log = open(self.directory / "output.log", "ab")
+        earlier = log.tell()
         self.process = subprocess.Popen([*self.command, *more], stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=self.env,
                                         cwd=self.directory, start_new_session=True, preexec_fn=die_with_parent)
         log.close()
+        if self.kind == "caddy":
+            self._wait_for_caddy(earlier)
+
+    def _wait_for_caddy(self, log_offset):
+        """An open port does not show that Caddy has started. It starts its sites one by one, and a
+        site answers 502 until the site that it calls has started as well.
+        """
+        def started():
+            assert self.process.poll() is None, f"Caddy has ended:\n{self.log()}"
+            return _CADDY_STARTED in (self.directory / "output.log").read_bytes()[log_offset:]
+
+        wait_until(started, self.log, 60)
 
     def stop(self):
         for process in filter(None, [*self.replaced, self.process]):
