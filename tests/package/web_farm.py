@@ -26,8 +26,11 @@ def picture(side=400):
         return struct.pack(">I", len(data) - 4) + data + struct.pack(">I", zlib.crc32(data))
 
     rows = b"".join(b"\0" + os.urandom(side) for _ in range(side))
+    # DokuWiki refuses a file whose first 256 bytes contain an HTML tag, as random bytes sometimes
+    # do. So a comment keeps the pixels out of that range.
+    comment = chunk(b"tEXtComment\0" + b"." * 256)
     return (b"\x89PNG\r\n\x1a\n" + chunk(b"IHDR" + struct.pack(">II5B", side, side, 8, 0, 0, 0, 0))
-            + chunk(b"IDAT" + zlib.compress(rows)) + chunk(b"IEND"))
+            + comment + chunk(b"IDAT" + zlib.compress(rows)) + chunk(b"IEND"))
 
 
 class Browser:
