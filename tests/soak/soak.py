@@ -15,7 +15,8 @@ as well, and the upload that only an unreachable server has gets a plain 404. --
 the barrier and fetch on miss, and excuses neither.
 
 Each disk is 60 % full at the start. The folder is so small a part of that, that what the month
-replaces fits the history's default quota. With a larger --folder-percent, expect an alarm.
+replaces fits the history's default quota. With a larger --folder-percent, expect an alarm. If the
+visitors will add more than the folder has at the start, the disks are sized for that amount.
 
 With --upgrade-from, the month has other events: the servers begin with an older release, and are
 upgraded one at a time. The lines that the older release has generated stay in place. No request may
@@ -45,10 +46,13 @@ from soak_watch import Watch  # noqa: E402
 # Mounts, loop devices, networks and processes end with the soak, however that ends.
 NAMESPACES = ["unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"]
 PHOTOS_A_MINUTE, LEAST_PHOTOS = 50, 30
-# Three nodes that share two cores keep up with the cache flush of a site with DEFAULT_PHOTOS_MAX
-# photos, and fall behind with OVERLOAD_PHOTOS. tests/bench/RECORD.md has the figures.
-DEFAULT_PHOTOS_MAX, OVERLOAD_PHOTOS = 400, 1000
+# Three nodes that share two slow cores keep up with the cache flush of a site with
+# DEFAULT_PHOTOS_MAX photos. With OVERLOAD_PHOTOS, they fall behind even on two fast cores.
+# tests/bench/RECORD.md has the figures.
+DEFAULT_PHOTOS_MAX, OVERLOAD_PHOTOS = 150, 1000
 MONTH_MINUTES, UPGRADE_MINUTES = 20, 2
+# What the visitors' documents and their index entries add to a disk, however few photos there are.
+GROWTH_BYTES_A_MINUTE = 35 << 20
 FAILURES_SHOWN = 10  # of each event
 
 
@@ -119,8 +123,10 @@ def soak(arguments, diary):
     default_photos = min(int(arguments.minutes * PHOTOS_A_MINUTE), DEFAULT_PHOTOS_MAX)
     site = Site(arguments.photos or max(LEAST_PHOTOS, default_photos))
     folder_bytes = sum(file.size for file in site.at_start())
+    growth_bytes = int(arguments.minutes * GROWTH_BYTES_A_MINUTE)
+    disk_bytes = max(folder_bytes, growth_bytes) * 100 // arguments.folder_percent
     first_binaries = arguments.upgrade_from or arguments.binaries
-    farm = Farm(first_binaries, arguments.inside, folder_bytes * 100 // arguments.folder_percent, folder_bytes, arguments.patience)
+    farm = Farm(first_binaries, arguments.inside, disk_bytes, folder_bytes, arguments.patience)
     farm.affinity = arguments.affinity
     farm.optional_steps = arguments.optional_steps or not arguments.affinity or bool(arguments.upgrade_from)
     if arguments.upgrade_from:
