@@ -14,6 +14,7 @@ import socket
 import ssl
 import subprocess
 import threading
+import time
 import urllib.parse
 import uuid
 
@@ -392,6 +393,30 @@ class OwnBalancer(Farm):
                                            ("nginx", own.NGINX, own.change_nginx, self.web_port)):
             self.start_both(kind, before, change, "--backend=site", uri="/download.php", port=port)
             self.check_the_retry("/download.php?file=")
+
+    def test_a_new_haproxy_keeps_users_on_a_server_whose_node_is_busy(self):
+        first, port = self.farm.nodes[0], free_port()
+        first.command("config", "set", "health_port", "open")
+        parts = parts_of(self.generate("haproxy", "--listen", port))
+        balancer = WebServer("haproxy", self.farm.directory / "busy", parts)
+        self.balancers.append(balancer)
+        balancer.start()
+        e2e_case.wait_until(balancer.listening(port), balancer.log, self.deadline(30))
+
+        def all_have_passed_a_check():
+            with socket.socket(socket.AF_UNIX) as admin:
+                admin.connect(str(balancer.directory / "s"))
+                admin.sendall(b"show stat\n")
+                with admin.makefile() as table:
+                    return len(re.findall(",UP,.*L7OK", table.read())) == len(self.farm.nodes)
+
+        e2e_case.wait_until(all_have_passed_a_check, balancer.log, self.deadline(30))
+        first.process.send_signal(signal.SIGSTOP)
+        self.addCleanup(first.process.send_signal, signal.SIGCONT)
+        time.sleep(4)  # long enough for two checks to fail, if each waits only for its interval
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, 60)) as visitor:
+            visitor.request("GET", "/", headers={"Cookie": "syncline_server=web1"})
+            self.assertEqual("web1", visitor.getresponse().getheader("X-Served-By"))
 
     def test_the_subrequest_bears_a_burst(self):
         resource.setrlimit(resource.RLIMIT_NOFILE, 2 * resource.getrlimit(resource.RLIMIT_NOFILE)[1:])
