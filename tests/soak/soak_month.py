@@ -369,8 +369,9 @@ class Month:
         self._wait_for_visitors(new)
 
     def _stop_site(self, server):
-        # nginx resets the connections that it has not accepted yet, and no POST is sent twice.
-        with self.visitors.no_uploads, self.visitors.no_chunks, self.visitors.no_forms:
+        # nginx resets the connections that it has not accepted yet, with or without Syncline, and
+        # the balancer repeats neither a POST nor a page.
+        with self.visitors.paused():
             server.stop_site()
 
     # The end, when the visitors have gone.

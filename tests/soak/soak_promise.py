@@ -136,7 +136,6 @@ def send_forms(visitors, source):
     body, headers = form([("", b"")])
     while not visitors.ends_within(FORM_PAUSE_S):
         visitor = _session_of(f"customer{source.randrange(CUSTOMERS)}")
-        with visitors.no_forms:
-            began = time.perf_counter()
-            visitors.request("form", "/?count=1", _is_ok, body, headers | visitor,
-                             may_refuse=lambda: visitors.has_met_accident(visitor, began))
+        began = time.perf_counter()
+        visitors.request("form", "/?count=1", _is_ok, body, headers | visitor,
+                         may_refuse=lambda: visitors.has_met_accident(visitor, began))

@@ -12,6 +12,7 @@ import threading
 import time
 
 from farm import model_site
+from farm.cluster import wait_until
 from farm.model_site import KB
 from soak_farm import URI
 from soak_promise import Period, append_chunks, count_in_session, form, look_again, send_forms
@@ -77,7 +78,6 @@ class Visitors:
         self.served_by = collections.Counter()
         self.no_uploads = threading.Lock()  # whoever holds it delays the next upload
         self.no_chunks = threading.Lock()
-        self.no_forms = threading.Lock()
         self.no_sessions = threading.Lock()
         self.outage = Period()  # a server is down or cut off
         self.accidents = collections.defaultdict(Period)  # kills and cuts, by the server's name
@@ -86,6 +86,7 @@ class Visitors:
         self.excused = collections.Counter()  # refusals and outdated answers, by kind
         self._catalogue, self._media, self._month_s, self._fail = catalogue, media, seconds, fail
         self._stopped = threading.Event()
+        self._no_requests = threading.Lock()
         self._began = {}  # by thread: perf_counter() at the start of its open request
         self._servers = collections.defaultdict(set)  # that have answered, by User-Agent
         self._only_copies = {}  # by path: the server that took the upload during its accident
@@ -102,6 +103,13 @@ class Visitors:
         self._stopped.set()
         for thread in self._threads:
             thread.join()
+
+    @contextlib.contextmanager
+    def paused(self):
+        """Lets the open requests end, and delays new ones until the end of the block."""
+        with self.no_uploads, self._no_requests:
+            wait_until(lambda: not self._began, "the open requests end", REQUEST_S)
+            yield
 
     def have_all_begun_after(self, moment):
         """Returns whether no request from before that perf_counter() is still open."""
@@ -142,7 +150,8 @@ class Visitors:
         holds, or if it is a miss that no cache keeps and `may_miss()` holds. Else fails, and
         returns None. Follows the redirect of fetch on miss.
         """
-        started = self._began[threading.get_ident()] = time.perf_counter()
+        with self._no_requests:
+            started = self._began[threading.get_ident()] = time.perf_counter()
         try:
             for _ in range(1 + REDIRECTS):
                 with contextlib.closing(http.client.HTTPConnection("127.0.0.1", timeout=REQUEST_S)) as connection:
