@@ -192,9 +192,12 @@ class TwoProcessors(PackageTest):
     def emulated_programs(self):
         """Returns a directory with scripts that run the programs for arm64, on glibc 2.34."""
         programs, system = self.unpack("aarch64") / "bin", old_system("aarch64")
-        for name in PROGRAMS:  # syncline looks for synclined beside itself
+        # With its option -L, QEMU would redirect "/", from which Syncline walks to its folder. So
+        # QEMU runs the loader. syncline takes that for itself, and looks for synclined beside it.
+        loader = shutil.copy(system / "lib64/ld-linux-aarch64.so.1", programs / "loader")
+        for name in PROGRAMS:
             real = (programs / name).rename(programs / f"{name}-arm64")
-            command = ["qemu-aarch64", "-L", system, real]
+            command = ["qemu-aarch64", loader, "--library-path", system / "lib64", real]
             (programs / name).write_text(f'#!/bin/sh\nexec {shlex.join(map(str, command))} "$@"\n')
             (programs / name).chmod(0o755)
         return programs
