@@ -193,7 +193,8 @@ class TwoProcessors(PackageTest):
         """Returns a directory with scripts that run the programs for arm64, on glibc 2.34."""
         programs, system = self.unpack("aarch64") / "bin", old_system("aarch64")
         # With its option -L, QEMU would redirect "/", from which Syncline walks to its folder. So
-        # QEMU runs the loader. syncline takes that for itself, and looks for synclined beside it.
+        # QEMU runs the loader. It is copied here, because syncline looks for synclined beside
+        # the running executable.
         loader = shutil.copy(system / "lib64/ld-linux-aarch64.so.1", programs / "loader")
         for name in PROGRAMS:
             real = (programs / name).rename(programs / f"{name}-arm64")
