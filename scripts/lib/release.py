@@ -27,12 +27,13 @@ CHECKS = {
     "portable": "scripts/test portable",
     "kubernetes": "FOLDER_MB=200 scripts/test kubernetes",
     "sanitizers": "scripts/test check --short",
+    "sanitized-unit-tests": "scripts/test sanitized",
     "fuzz": "scripts/test fuzz --minutes 3",
 }
 # These only compute and have no deadlines, so they take the time in which the other checks wait.
 IN_BACKGROUND = ("tidy", "sanitizer-builds")
 # These use the same build directories.
-AFTER_BACKGROUND = ("sanitizers", "fuzz")
+AFTER_BACKGROUND = ("sanitizers", "sanitized-unit-tests", "fuzz")
 
 
 def digest_of_files():
