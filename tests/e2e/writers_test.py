@@ -44,9 +44,13 @@ class Writers(e2e_case.ClusterTest):
     def until(self, condition, what):
         e2e_case.wait_until(condition, what, self.deadline(20))
 
+    def wait_for(self, name):
+        result = self.first.cli("wait", name, "--timeout", f"{self.deadline(5):.0f}s")
+        self.assertEqual(0, result.returncode, result.stderr)
+
     def upload(self, content, name="file"):
         (self.first.folder / name).write_bytes(content)
-        self.assertEqual(0, self.first.cli("wait", name).returncode)
+        self.wait_for(name)
 
     def test_overwrites_are_never_refused_nor_published_in_part(self):
         self.upload(bytes(200_000))
@@ -118,7 +122,7 @@ class Writers(e2e_case.ClusterTest):
         self.say(f"read {read // MB} MB")
         self.assertLess(read, 1000 * MB)
         write_like_vsftpd(self.here, [b"x"], os.O_APPEND)
-        self.assertEqual(0, self.first.cli("wait", "file").returncode)
+        self.wait_for("file")
         self.assertEqual(100 * MB + 1, self.there.stat().st_size)
 
 
