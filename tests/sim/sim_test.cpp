@@ -380,6 +380,10 @@ TEST(ExpectedFailure, AFullDiskDropsTheLoserOfAConflictWhoseFileWasDeleted) {
   expect_failure("closed_conflict_meets_a_full_disk", "no lost write");
 }
 
+TEST(ExpectedFailure, IdenticalFilesOfAnEvictedServerAreGivenUpOneByOne) {
+  expect_failure("evicted_writer_of_identical_files", "liveness");
+}
+
 std::string name_of(const testing::TestParamInfo<std::filesystem::path>& info) {
   return info.param.stem().string();
 }
