@@ -24,6 +24,10 @@ std::string render_page_address(const UiReply& page) {
         "To open it on another computer, first run this on that computer:\n"
         "  ssh -N -L {}:{} THIS-SERVER\n",
         address->port, address->text());
+  else
+    text +=
+        "This address is not on loopback, so the token would cross the network unencrypted. Open\n"
+        "it only on this server.\n";
   return text;
 }
 

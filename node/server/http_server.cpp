@@ -293,7 +293,7 @@ struct HttpServer::Impl final : HttpListener::Site {
     if (barriers) barrier.emplace(*barriers, each.trusted * 3 / 4);
     const auto bound = listeners.emplace_back(*this, post, each).bind(*address);
     if (!bound) return tl::unexpected(bound.error());
-    local = *bound;
+    local = page_address = *bound;
     if (!local.is_wildcard() || listeners.front().share_port())
       for (const std::string& host : loopbacks) add_loopback(host, post, each);
     if (!options.socket.empty()) {
@@ -307,6 +307,7 @@ struct HttpServer::Impl final : HttpListener::Site {
   void add_loopback(const std::string& host, const Post& post, HttpLimits each) {
     const auto bound =
         listeners.emplace_back(*this, post, each).bind({host, local.port}, local.is_wildcard());
+    if (bound && !local.is_wildcard() && !local.is_loopback()) page_address = *bound;
     if (bound) return;
     listeners.pop_back();
     if (!local.is_wildcard())  // a wildcard still serves loopback, within a budget of its own
@@ -316,6 +317,7 @@ struct HttpServer::Impl final : HttpListener::Site {
   const Options options;
   ControlHandler& node;
   Address local;
+  Address page_address;  // on loopback if possible, because the page's token is not encrypted
   WebPage page;
   std::optional<HttpFetch> fetch;
   std::optional<HttpBarrier> barrier;
@@ -342,7 +344,7 @@ UnansweredBarriers HttpServer::unanswered_barriers() const {
   return impl_->barrier ? impl_->barrier->unanswered() : UnansweredBarriers{};
 }
 
-UiReply HttpServer::open_page() { return impl_->page.open(impl_->local); }
+UiReply HttpServer::open_page() { return impl_->page.open(impl_->page_address); }
 
 std::string HttpServer::local_address() const { return impl_->local.text(); }
 

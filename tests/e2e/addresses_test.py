@@ -109,6 +109,13 @@ class Addresses(e2e_case.ClusterTest):
         self.assert_syncs()
         self.assertIn("server web1 [fd77::1]:80", first.command("lb", "haproxy", "--app-server", "nginx", "--part", "balancer"))
 
+    def test_the_web_page_stays_on_loopback_if_http_is_opened_for_prometheus(self):
+        node = self.farm.new_node()
+        node.command("init", node.folder, "--http", f"{node.host.address}:{node.http_port}")
+        node.start()
+        node.wait_ready(self.deadline(30))
+        self.assertRegex(node.command("ui"), rf"^http://127\.0\.0\.1:{node.http_port}/#token=")
+
 
 if __name__ == "__main__":
     e2e_case.main()
