@@ -7,6 +7,8 @@ namespace syncline {
 
 constexpr std::chrono::milliseconds kHealthTimeout{3'000};
 constexpr std::size_t kHealthOpenFiles = 65536;
+// A check stays in memory until it has its verdict, even if its client has hung up.
+constexpr std::size_t kMaxWaitingChecks = 4608;
 
 // HttpServer may use half of the process's descriptors, so this port gets a quarter. It trusts
 // nobody, so all of them are for strangers. One address may have half, because nginx's subrequest
@@ -28,6 +30,9 @@ struct HealthServer::Impl final : HttpListener::Site {
 
   bool is_own_machine(const std::string&) const override { return false; }
   bool has_token(const http::Request&) const override { return false; }
+  http::RequestParser::Keep keeps() const override {
+    return http::RequestParser::Keep::request_line;
+  }
 
   void answer(HttpExchange& exchange) override {
     const http::Request& request = exchange.request;
@@ -62,28 +67,38 @@ struct HealthServer::Impl final : HttpListener::Site {
     });
   }
 
+  // Beyond the quota a check gets the latest verdict, so that a flood does not fail an honest one.
   void check(HttpExchange& exchange, bool ReadyReply::*wanted) {
+    const bool is_readyz = wanted == &ReadyReply::ready;
+    std::optional<Verdict>& last = is_readyz ? last_ready : last_healthy;
+    if (!exchange.hold(waiting)) return tell(exchange, is_readyz, last);
     exchange.ask<Verdict>(
         [this, wanted, host = exchange.request.server](std::function<void(Verdict)> done) {
           judge(host, wanted, std::move(done));
         },
         kHealthTimeout,
-        [this, wanted, &exchange](std::optional<Verdict> verdict) {
-          const bool is_readyz = wanted == &ReadyReply::ready;
-          if (!verdict) return reply(exchange, 503, "Syncline does not answer\n");
-          if (verdict == Verdict::no_web_server)
-            return reply(exchange, 503, "the web server does not answer\n");
-          if (verdict == Verdict::failed)
-            return reply(exchange, 503, is_readyz ? "not ready\n" : "not healthy\n");
-          if (is_readyz && !exchange.request.is_peek()) options.on_ready_check();
-          reply(exchange, 200, is_readyz ? "ready\n" : "ok\n");
+        [this, is_readyz, &last, &exchange](std::optional<Verdict> verdict) {
+          last = verdict;
+          tell(exchange, is_readyz, verdict);
         });
+  }
+
+  void tell(HttpExchange& exchange, bool is_readyz, std::optional<Verdict> verdict) {
+    if (!verdict) return reply(exchange, 503, "Syncline does not answer\n");
+    if (verdict == Verdict::no_web_server)
+      return reply(exchange, 503, "the web server does not answer\n");
+    if (verdict == Verdict::failed)
+      return reply(exchange, 503, is_readyz ? "not ready\n" : "not healthy\n");
+    if (is_readyz && !exchange.request.is_peek()) options.on_ready_check();
+    reply(exchange, 200, is_readyz ? "ready\n" : "ok\n");
   }
 
   const Options options;
   ControlHandler& node;
-  WebCheck web_check;     // node's loop only
-  WebProbe& web_server;   // likewise
+  HttpQuota waiting{kMaxWaitingChecks};
+  std::optional<Verdict> last_ready, last_healthy;  // listener's thread only
+  WebCheck web_check;                               // node's loop only
+  WebProbe& web_server;                             // likewise
   HttpListener listener;  // last, because its thread uses the other members
 };
 

@@ -106,7 +106,7 @@ void HttpConnection::start_reading() {
 
 void HttpConnection::on_bytes(std::string_view bytes) {
   if (state_ == State::idle) {
-    parser_.emplace(limits::control_request_bytes);
+    parser_.emplace(limits::control_request_bytes, owner_.keeps());
     enter(State::reading, kRequestTime);
   }
   if (state_ == State::reading) return parse(bytes);

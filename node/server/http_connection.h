@@ -21,6 +21,7 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
     // Must lead to one respond(), now or later.
     virtual void on_request(HttpConnection& connection, http::Request request) = 0;
     virtual void on_closed(HttpConnection& connection) = 0;
+    virtual http::RequestParser::Keep keeps() const = 0;
 
    protected:
     ~Owner() = default;

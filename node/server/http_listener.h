@@ -17,6 +17,7 @@ class HttpListener final : private HttpConnection::Owner {
     virtual bool is_own_machine(const std::string& client) const = 0;
     virtual bool has_token(const http::Request& request) const = 0;
     virtual void answer(HttpExchange& exchange) = 0;
+    virtual http::RequestParser::Keep keeps() const { return http::RequestParser::Keep::all; }
 
    protected:
     ~Site() = default;
@@ -47,6 +48,7 @@ class HttpListener final : private HttpConnection::Owner {
   void reopen();
   void on_request(HttpConnection& connection, http::Request request) override;
   void on_closed(HttpConnection& connection) override { budget_.remove(connection); }
+  http::RequestParser::Keep keeps() const override { return site_.keeps(); }
 
   Site& site_;
   uv_check_t socket_check_{};  // runs after each poll; outlives the loop

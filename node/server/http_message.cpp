@@ -133,23 +133,25 @@ const llhttp_settings_t& RequestParser::callbacks() {
     llhttp_settings_t s;
     llhttp_settings_init(&s);
     s.on_url = [](llhttp_t* p, const char* at, std::size_t size) {
-      return append_piece(owner_of(p).request_.target, at, size);
+      return owner_of(p).keep_piece(owner_of(p).request_.target, at, size);
     };
     s.on_url_complete = [](llhttp_t* p) -> int {
       owner_of(p).has_target_ = true;
       return HPE_OK;
     };
     s.on_header_field = [](llhttp_t* p, const char* at, std::size_t size) {
-      return append_piece(owner_of(p).name_, at, size);
+      return owner_of(p).keep_piece(owner_of(p).name_, at, size);
     };
     s.on_header_value = [](llhttp_t* p, const char* at, std::size_t size) {
-      return append_piece(owner_of(p).value_, at, size);
+      return owner_of(p).keep_piece(owner_of(p).value_, at, size);
     };
     s.on_header_value_complete = [](llhttp_t* p) -> int {
       RequestParser& self = owner_of(p);
       self.value_.erase(self.value_.find_last_not_of(" \t") + 1);
-      self.request_.headers.emplace(lower_case(std::exchange(self.name_, {})),
-                                    std::exchange(self.value_, {}));
+      std::string name = lower_case(std::exchange(self.name_, {}));
+      std::string value = std::exchange(self.value_, {});
+      if (self.keep_ == Keep::all || name == "expect" || name == "transfer-encoding")
+        self.request_.headers.emplace(std::move(name), std::move(value));
       if (self.request_.headers.size() > kMaxHeaders) return HPE_USER;
       return HPE_OK;
     };
@@ -158,7 +160,8 @@ const llhttp_settings_t& RequestParser::callbacks() {
       owner_of(p).state_ = State::in_body;
       return HPE_OK;
     };
-    s.on_body = [](llhttp_t* p, const char* at, std::size_t size) {
+    s.on_body = [](llhttp_t* p, const char* at, std::size_t size) -> int {
+      if (owner_of(p).keep_ != Keep::all) return HPE_OK;
       return append_piece(owner_of(p).request_.body, at, size);
     };
     s.on_message_complete = [](llhttp_t* p) -> int {
@@ -176,7 +179,13 @@ const llhttp_settings_t& RequestParser::callbacks() {
   return settings;
 }
 
-RequestParser::RequestParser(std::size_t body_bytes) : body_bytes_(body_bytes) {
+int RequestParser::keep_piece(std::string& text, const char* piece, std::size_t size) const {
+  return append_piece(text, piece,
+                      keep_ == Keep::all ? size : std::min(size, kKeptBytes - text.size()));
+}
+
+RequestParser::RequestParser(std::size_t body_bytes, Keep keep)
+    : body_bytes_(body_bytes), keep_(keep) {
   llhttp_init(&parser_, HTTP_REQUEST, &callbacks());
   parser_.data = this;
 }
@@ -191,7 +200,7 @@ llhttp_errno_t RequestParser::execute(std::string_view part) {
     if (const auto error = llhttp_execute(&parser_, part.data(), size)) return error;
     part.remove_prefix(size);
     if (has_target_ || request_.target.empty()) break;
-    request_.target += part.front();
+    keep_piece(request_.target, part.data(), 1);
     part.remove_prefix(1);
   }
   return llhttp_execute(&parser_, part.data(), part.size());

@@ -56,8 +56,13 @@ class RequestParser {
   static constexpr std::size_t kHeadBytes = 32 * 1024;
   static constexpr std::size_t kMaxHeaders = 1024;
 
+  // What the Request gets. With `request_line` it has no body, no header but those that steer the
+  // connection, and at most kKeptBytes of each text. So a client cannot make it large.
+  enum class Keep : std::uint8_t { all, request_line };
+  static constexpr std::size_t kKeptBytes = 30;
+
   // Takes requests whose head has up to kHeadBytes, and whose body has up to `body_bytes`.
-  explicit RequestParser(std::size_t body_bytes);
+  explicit RequestParser(std::size_t body_bytes, Keep keep = Keep::all);
   RequestParser(const RequestParser&) = delete;
   RequestParser& operator=(const RequestParser&) = delete;
 
@@ -72,9 +77,11 @@ class RequestParser {
  private:
   static const llhttp_settings_t& callbacks();
   llhttp_errno_t execute(std::string_view part);
+  int keep_piece(std::string& text, const char* piece, std::size_t size) const;
   void check_line_ends(std::string_view part);
 
   const std::size_t body_bytes_;
+  const Keep keep_;
   llhttp_t parser_{};
   State state_ = State::in_head;
   std::size_t fed_bytes_ = 0;

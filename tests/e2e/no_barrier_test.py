@@ -6,6 +6,8 @@ import contextlib
 import http.client
 import http.server
 import os
+import pathlib
+import re
 import signal
 import socket
 import subprocess
@@ -84,6 +86,27 @@ class HealthPort(NoBarrierTest):
         first.command("config", "unset", "health_port")
         for node in self.farm.nodes:
             self.await_status(node, 0)
+
+    def test_a_flood_of_long_requests_takes_little_memory_and_fails_no_check(self):
+        node = self.farm.nodes[0]
+        self.set_health_port("open")
+        self.await_status(node, 200)
+
+        def peak_kib():
+            return int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{node.process.pid}/status").read_text())[1])
+
+        before, count = peak_kib(), 800
+        head = (b"POST /healthz?" + b"q" * 8000 + b" HTTP/1.1\r\n" + b"".join(b"h%03x: v\r\n" % n for n in range(1000))
+                + b"Content-Length: 30000\r\n\r\n")
+        with contextlib.ExitStack() as flood:
+            clients = [flood.enter_context(socket.create_connection(("127.0.0.1", node.port))) for _ in range(count)]
+            for client in clients:
+                client.sendall(head + b"x" * 30000)
+                self.assertIn(b" 200 ", client.recv(100))
+                client.sendall(head + b"x" * 20000)
+            self.assertEqual(200, ask(node, "/readyz")[0])
+        if e2e_case.SLOWER == 1:  # a sanitizer keeps what is freed
+            self.assertLess((peak_kib() - before) / count, 5)
 
     def test_a_variable_opens_one_server_and_a_dead_web_server_fails_both_checks(self):
         first, second = self.farm.nodes
