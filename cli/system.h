@@ -22,13 +22,6 @@ Status prompt_for_secret_input(const char* prompt);
 // and puts it into no program's arguments. The secret must need no quoting.
 std::string with_secret_input(const std::string& command, const std::string& secret);
 
-// Creates a file that everybody may read. Returns false on failure, also if the name exists.
-bool create_public_file(const std::string& path, std::string_view content);
-
-// Removes the file at a path below `root`, with "/" between its names. No link leads it out of
-// `root`, although the application may swap a directory for one. Returns false on failure.
-bool remove_file_below(const std::string& root, const std::string& path);
-
 // From now on Ctrl-C, SIGTERM and a closed terminal do not end the program, so that it can clean
 // up. They only make is_interrupted() true.
 void catch_interrupts();

@@ -1,6 +1,5 @@
 #include "cli/system.h"
 
-#include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -43,30 +42,6 @@ Status prompt_for_secret_input(const char* prompt) {
 // `echo SECRET | COMMAND` would show the secret as soon as somebody types sudo in front of it.
 std::string with_secret_input(const std::string& command, const std::string& secret) {
   return command + " <<< " + secret;
-}
-
-bool create_public_file(const std::string& path, std::string_view content) {
-  const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
-  if (fd < 0) return false;
-  const bool written =
-      ::fchmod(fd, 0644) == 0 && ::write(fd, content.data(), content.size()) == std::ssize(content);
-  return ::close(fd) == 0 && written;
-}
-
-bool remove_file_below(const std::string& root, const std::string& path) {
-  constexpr int flags = O_RDONLY | O_DIRECTORY | O_CLOEXEC;
-  int directory = ::open(root.c_str(), flags);
-  std::size_t name = 0;
-  for (std::size_t end; directory >= 0 && (end = path.find('/', name)) != path.npos;
-       name = end + 1) {
-    const int next = ::openat(directory, path.substr(name, end - name).c_str(), flags | O_NOFOLLOW);
-    ::close(directory);
-    directory = next;
-  }
-  if (directory < 0) return false;
-  const bool removed = ::unlinkat(directory, path.c_str() + name, 0) == 0;
-  ::close(directory);
-  return removed;
 }
 
 namespace {

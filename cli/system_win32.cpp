@@ -42,35 +42,11 @@ std::string with_secret_input(const std::string& command, const std::string& sec
   return "echo " + secret + " | " + command;
 }
 
-bool create_public_file(const std::string& path, std::string_view content) {
-  const auto file = win32::open_path(path, GENERIC_WRITE, CREATE_NEW);
-  return file && win32::write_at(file->get(), 0, content, path);
-}
-
 namespace {
 
 volatile std::sig_atomic_t interrupted = 0;
 
-// Returns the path of an open file with all links resolved; empty on failure.
-std::wstring resolved_path(HANDLE file) {
-  std::wstring path(32768, L'\0');
-  const DWORD size = ::GetFinalPathNameByHandleW(file, path.data(), DWORD{32768}, 0);
-  path.resize(size < path.size() ? size : 0);
-  return path;
-}
-
 }  // namespace
-
-bool remove_file_below(const std::string& root, const std::string& path) {
-  const auto top = win32::open_path(root, FILE_READ_ATTRIBUTES);
-  const auto file = win32::open_path(root + "/" + path, DELETE | FILE_READ_ATTRIBUTES);
-  if (!top || !file) return false;
-  std::wstring prefix = resolved_path(top->get());
-  if (!prefix.ends_with(L'\\')) prefix += L'\\';
-  if (prefix.size() == 1 || !resolved_path(file->get()).starts_with(prefix)) return false;
-  FILE_DISPOSITION_INFO removal{TRUE};
-  return ::SetFileInformationByHandle(file->get(), FileDispositionInfo, &removal, sizeof removal);
-}
 
 void catch_interrupts() {
   for (const int number : {SIGINT, SIGTERM}) std::signal(number, [](int) { interrupted = 1; });

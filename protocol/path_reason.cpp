@@ -24,7 +24,7 @@ constexpr PathReasonText kPathReasons[] = {
     {"unreadable", "the file cannot be read",
      "fix the cause on that server; Syncline tries again automatically"},
     {"special_file", "it is a FIFO, a socket or a device, and those are not synced",
-     "move it out of the folder, or name it in .synclineignore"},
+     "move it out of the folder, or name it in .synclineignore as the site's user"},
     {"below_symlink", "the path leads through a symlink; only the symlink itself is synced",
      "to sync its target, run on that server: syncline folder add DIR"},
     {"making_delta", "is computing what has changed in the file", ""},

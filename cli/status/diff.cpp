@@ -2,12 +2,9 @@
 
 #include <fmt/format.h>
 
-#include <cerrno>
-#include <cstring>
-#include <filesystem>
-#include <fstream>
 #include <nlohmann/json.hpp>
 
+#include "cli/site_files.h"
 #include "cli/table.h"
 #include "protocol/control/local_time.h"
 #include "protocol/control/text.h"
@@ -17,12 +14,15 @@ namespace {
 
 constexpr std::uint64_t kTextBytes = 16 * 1024 * 1024;  // larger files are compared, not shown
 
-Result<Bytes> read_file(const std::string& path) {
-  std::ifstream file(std::filesystem::path(path), std::ios::binary);
-  Bytes bytes{std::istreambuf_iterator<char>(file), {}};
-  if (!file.is_open() || file.bad())
-    return fail(Error::Code::io, fmt::format("{}: {}", path, std::strerror(errno)));
-  return bytes;
+// `file` ends with `below`, which is the part in which no symlink is followed.
+Result<Bytes> read_side(const std::string& file, const std::string& below) {
+  std::optional<Bytes> bytes;
+  if (file.ends_with('/' + below))
+    bytes = read_file_below(file.substr(0, file.size() - below.size()), below, kTextBytes);
+  if (bytes) return *std::move(bytes);
+  return fail(Error::Code::io, fmt::format("{}: cannot be read as a regular file, or the way to it "
+                                           "leads through a symlink; see: syncline doctor",
+                                           printable(file)));
 }
 
 bool is_text(BytesView bytes) { return is_utf8(bytes) && bytes.find('\0') == BytesView::npos; }
@@ -69,7 +69,9 @@ Result<Diff> diff_conflict(const ConflictShowReply& reply) {
     return fail(Error::Code::not_found,
                 "the content has not reached this server yet; try again, or run this on the server "
                 "that wrote it");
-  const auto live = read_file(reply.winner_file), loser = read_file(reply.loser_file);
+  const auto live = read_side(reply.winner_file, c.path);
+  const auto loser =
+      read_side(reply.loser_file, reply.loser_file.substr(reply.loser_file.rfind('/') + 1));
   if (!live) return tl::unexpected(live.error());
   if (!loser) return tl::unexpected(loser.error());
   if (!is_text(*live) || !is_text(*loser))

@@ -7,6 +7,7 @@
 
 #include "node/check/probes.h"
 #include "protocol/control/text.h"
+#include "storage/disk/root_access.h"
 
 namespace syncline {
 
@@ -27,7 +28,7 @@ static Result<std::vector<CheckDiagnostic>> probe_in(FileSystem& folder, const s
   const auto items = (*fs)->list("");
   if (!made || !opened || made->fingerprint != opened->fingerprint || !items || !items->empty())
     return fail(Error::Code::busy, path + " was changed by another program; try again");
-  auto diagnostics = run_probes(**fs, path);
+  auto diagnostics = run_probes(**fs, path_to_open_root(**fs));
   remove_entries(**fs, "");
   return diagnostics;
 }

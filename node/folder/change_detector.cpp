@@ -442,7 +442,7 @@ void ChangeDetector::applied(const ApplyRequest& request) {
 // ---- the watcher
 
 void ChangeDetector::start_watching(OpenFolder& folder) {
-  const auto watcher = platform_.start_watching([this] { return drain_watcher(); });
+  const auto watcher = platform_.start_watching(*folder.fs, [this] { return drain_watcher(); });
   watcher_starting_ = watcher.has_value();
   if (!watcher) {
     watch_error_ = watcher.error().message;

@@ -16,9 +16,10 @@ class FolderPlatform {
   virtual ~FolderPlatform() = default;
   // Opens whatever directory the folder's path names now.
   virtual Result<std::shared_ptr<FileSystem>> open_disk() = 0;
-  // Returns a watcher that lives until stop_watching(). Calls `drain` whenever the watcher has
-  // events; `drain` returns how many it took.
-  virtual Result<Watcher*> start_watching(std::function<std::size_t()> drain) = 0;
+  // Returns a watcher of `disk`, which is from open_disk(). It lives until stop_watching(). Calls
+  // `drain` whenever the watcher has events; `drain` returns how many it took.
+  virtual Result<Watcher*> start_watching(const FileSystem& disk,
+                                          std::function<std::size_t()> drain) = 0;
   virtual void stop_watching() = 0;
 };
 

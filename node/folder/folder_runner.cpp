@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "storage/disk/root_access.h"
+#include "storage/folder/marked_folder.h"
+
 namespace syncline {
 
 namespace {
@@ -11,16 +14,20 @@ constexpr std::chrono::milliseconds kPollInBurst{2};
 constexpr std::chrono::seconds kPathCheckPause{1};
 }  // namespace
 
-SystemPlatform::SystemPlatform(std::string path, Loop& loop, Executor& executor)
-    : path_(std::move(path)),
+SystemPlatform::SystemPlatform(const FolderOptions& options, Loop& loop, Executor& executor)
+    : path_(options.path),
+      identity_(options.identity),
       loop_(loop),
       scheduler_(loop, executor),
       poll_timer_(scheduler_.add_timer([this] { on_readable(); })) {}
 
-Result<std::shared_ptr<FileSystem>> SystemPlatform::open_disk() { return open_file_system(path_); }
+Result<std::shared_ptr<FileSystem>> SystemPlatform::open_disk() {
+  return open_marked_folder(path_, identity_);
+}
 
-Result<Watcher*> SystemPlatform::start_watching(std::function<std::size_t()> drain) {
-  auto watcher = open_watcher(path_);
+Result<Watcher*> SystemPlatform::start_watching(const FileSystem& disk,
+                                                std::function<std::size_t()> drain) {
+  auto watcher = open_watcher(path_to_open_root(disk));
   if (!watcher) return tl::unexpected(watcher.error());
   watcher_ = std::move(*watcher);
   drain_ = std::move(drain);
@@ -49,7 +56,7 @@ void SystemPlatform::on_readable() {
 
 FolderRunner::FolderRunner(Options options, Loop& loop, Executor& executor, Index& index, Kv& kv,
                            std::function<void(Event)> tell)
-    : SystemPlatform(options.path, loop, executor),
+    : SystemPlatform(options, loop, executor),
       ChangeDetector({std::move(options), scheduler(), index, kv, std::move(tell)}, *this),
       path_timer_(scheduler().add_timer([this] { on_path_timer(); })) {
   on_path_timer();

@@ -8,18 +8,19 @@ namespace syncline {
 // The operating system's side of one folder: its directory, its watcher, timers and threads.
 class SystemPlatform : public FolderPlatform {
  public:
-  SystemPlatform(std::string path, Loop& loop, Executor& executor);
+  SystemPlatform(const FolderOptions& options, Loop& loop, Executor& executor);
   ~SystemPlatform() override { stop_watching(); }
 
   WorkScheduler& scheduler() { return scheduler_; }
   Result<std::shared_ptr<FileSystem>> open_disk() final;
-  Result<Watcher*> start_watching(std::function<std::size_t()> drain) final;
+  Result<Watcher*> start_watching(const FileSystem& disk, std::function<std::size_t()> drain) final;
   void stop_watching() final;
 
  private:
   void on_readable();
 
   const std::string path_;
+  const Folder::Identity identity_;
   Loop& loop_;
   LoopScheduler scheduler_;
   const WorkScheduler::Timer poll_timer_;

@@ -2,7 +2,6 @@
 
 #include "node/folder/generations.h"
 #include "storage/disk/attributes.h"
-#include "storage/disk/trusted_root.h"
 
 namespace syncline {
 
@@ -13,7 +12,7 @@ constexpr std::string_view kLostAndFound = "lost+found";
 
 Result<std::shared_ptr<SuspectTree>> SuspectTree::open(const FolderOptions& options,
                                                        const std::string& name) {
-  auto opened = open_trusted_root(options.path);
+  auto opened = open_file_system(options.path);
   if (!opened) return tl::unexpected(opened.error());
   const std::shared_ptr<FileSystem> fs = *std::move(opened);
   auto folder = create_marker(*fs, options.identity)

@@ -10,6 +10,7 @@
 #include "protocol/limits.h"
 #include "storage/disk/accounts.h"
 #include "storage/disk/attributes.h"
+#include "storage/folder/marked_folder.h"
 
 namespace syncline {
 namespace {
@@ -18,8 +19,8 @@ std::string owner_file(const std::string& home, const HomeFolder& folder) {
   return fmt::format("{}/owner-{:08x}", home, folder.id);
 }
 
-Result<FileStat> stat_root(const std::string& path) {
-  return open_file_system(path).and_then([](const auto& files) { return files->stat(""); });
+Result<FileStat> stat_root(const Result<std::unique_ptr<FileSystem>>& folder) {
+  return folder.and_then([](const auto& files) { return files->stat(""); });
 }
 
 bool only_root_writes(const FileStat& directory) {
@@ -46,8 +47,9 @@ bool site_can_write(const FileStat& here, const FolderOwner& there) {
 
 }  // namespace
 
-FolderOwner read_folder_owner(const std::string& path) {
-  const auto root = stat_root(path);
+FolderOwner read_folder_owner(const Home& home, const HomeFolder& folder) {
+  const auto root =
+      stat_root(open_marked_folder(folder.settings.path, {home.cluster.cluster, folder.id}));
   if (!root) return {};
   return {user_name(root->uid).substr(0, limits::name_bytes),
           group_name(root->gid).substr(0, limits::name_bytes), content_of(*root).mode};
@@ -81,15 +83,18 @@ std::string folder_owner_warning(const std::string& home, const HomeFolder& fold
   std::getline(lines, wanted.user);
   std::getline(lines, wanted.group);
   lines >> std::oct >> wanted.mode;
-  const auto root = stat_root(folder.settings.path);
+  const auto root = stat_root(open_file_system(folder.settings.path));
   if (!lines || !root || site_can_write(*root, wanted)) return "";
-  const std::string owner = shell_word(wanted.user + ":" + wanted.group);
   const bool exists = user_id(wanted.user) && group_id(wanted.group);
+  // chmod follows a symlink that the site puts in the folder's place, so root must not run it.
+  const bool is_sites = exists && user_id(wanted.user) != 0u;
+  const std::string owner = shell_word(wanted.user + ":" + wanted.group);
   return fmt::format(
       "the site may not be able to write to {0}, because on the other server it belongs to {1}{2}; "
-      "run: chown -R {3} {0} && chmod {4:o} {0}",
-      shell_word(folder.settings.path), owner, exists ? "" : ", unknown here",
-      exists ? owner : "USER:GROUP", wanted.mode);
+      "run: chown -hR {3} {0} && runuser -u {4} -- chmod {5:o} {0}",
+      shell_word(trusted_real_path(folder.settings.path).value_or(folder.settings.path)), owner,
+      exists ? "" : ", unknown here", is_sites ? owner : "USER:GROUP",
+      is_sites ? shell_word(wanted.user) : "USER", wanted.mode);
 }
 
 }  // namespace syncline

@@ -9,8 +9,8 @@
 // and the user database.
 namespace syncline {
 
-// Returns the owner and mode of the directory `path`, with empty names if it cannot be read.
-FolderOwner read_folder_owner(const std::string& path);
+// Returns the owner and mode of the folder's root, with empty names if it cannot be read.
+FolderOwner read_folder_owner(const Home& home, const HomeFolder& folder);
 
 // Gives `folder` the owner and mode that it has on another member, provided that it is empty and
 // only root can write to it. If the site cannot write afterwards, saves `wanted` in HOME/owner-ID

@@ -28,12 +28,16 @@ Status make_private_directory(const std::string& path, std::vector<std::string>&
 
 // Fails with Error::refused unless `path` is a directory in which this process can create files.
 // Also refuses a path through a symlink of another user than root, who could point it anywhere.
-// A read-only mount gives Error::unsupported.
+// A read-only mount gives Error::unsupported. This check is for an early and clear message: what
+// keeps the site from choosing the directory is open_file_system().
 Status check_writable_directory(const std::string& path);
 
 // Resolves the links in the part of `path` that exists. The result has '/', and on Windows the case
-// of the disk. Returns `path` after an error.
+// of the disk. Returns `path` after an error. The site may choose the result, so never open it.
 std::string real_path(const std::string& path);
+
+// Like real_path() for an existing directory, but fails where open_file_system() would.
+Result<std::string> trusted_real_path(const std::string& path);
 
 // A line "key value" of a home file. home_lines() skips blank lines and '#' comments.
 struct HomeLine {

@@ -20,6 +20,7 @@
 #include "node/home/home_file.h"
 #include "storage/disk/file_posix.h"
 #include "storage/posix/fd.h"
+#include "storage/posix/trusted_path.h"
 
 namespace syncline {
 namespace {
@@ -199,6 +200,10 @@ std::string real_path(const std::string& path) {
   std::error_code error;
   const fs::path found = fs::weakly_canonical(path, error);
   return error ? path : found.string();
+}
+
+Result<std::string> trusted_real_path(const std::string& path) {
+  return posix::trusted_location(path);
 }
 
 Result<HomeLock> HomeLock::take(const std::string& home) {

@@ -132,6 +132,10 @@ std::string real_path(const std::string& path) {
   return (real_path(best.parent_path().string()) / best.filename()).generic_string();
 }
 
+Result<std::string> trusted_real_path(const std::string& path) {
+  return check_writable_directory(path).map([&] { return real_path(path); });
+}
+
 Result<HomeLock> HomeLock::take(const std::string& home) {
   if (const Status closed = check_private_directory(home); !closed)
     return tl::unexpected(closed.error());

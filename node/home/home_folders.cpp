@@ -48,12 +48,17 @@ std::string lasting_path(const std::string& path) {
   std::error_code error;
   fs::path named = fs::absolute(path, error);
   if (!named.has_filename()) named = named.parent_path();  // "/srv/uploads/"
-  const std::string resolved = real_path(named.string());
-  const fs::path normal = named.lexically_normal();
-  if (!normal.has_filename() || real_path(normal.string()) != resolved) return resolved;
-  for (fs::path part = normal; part.has_relative_path(); part = part.parent_path())
-    if (fs::is_symlink(part, error)) return normal.generic_string();
-  return resolved;
+  fs::path walked;
+  for (const fs::path& name : named) {
+    const fs::path next = walked / name;
+    walked = next.lexically_normal();
+    if (name != ".." || fs::equivalent(next, walked, error) || !fs::exists(next, error)) continue;
+    // After a symlink, ".." is the parent of its target.
+    const auto parent = trusted_real_path(next.string());
+    if (!parent) return named.generic_string();
+    walked = *parent;
+  }
+  return (walked.has_filename() ? walked : walked.parent_path()).generic_string();
 }
 
 Result<std::vector<HomeFolder>> load_folders(const std::string& home, const JoinFolder& first,
@@ -105,7 +110,7 @@ Result<std::string> usable_folder(const std::string& path, const std::string& ho
     return fail(Error::Code::refused, fmt::format("folder {}: {}", printable(path), why));
   };
   std::error_code error;
-  const fs::path canonical = real_path(fs::canonical(path, error).string());
+  (void)fs::status(path, error);
   if (error == std::errc::no_such_file_or_directory)
     return fail(Error::Code::not_found, fmt::format("folder {}: {}; check the name, or create it",
                                                     printable(path), error.message()));
@@ -113,6 +118,9 @@ Result<std::string> usable_folder(const std::string& path, const std::string& ho
   if (const Status good = check_writable_directory(path);
       !good && good.error().code != Error::Code::unsupported)
     return fail(Error::Code::refused, "folder " + printable(good.error().message));
+  const auto resolved = trusted_real_path(path);
+  if (!resolved) return fail(Error::Code::refused, "folder " + printable(resolved.error().message));
+  const fs::path canonical = *resolved;
   const std::string text = canonical.generic_string();
   if (text.size() > limits::path_bytes || !is_utf8(text) ||
       !valid_folder_name(canonical.filename().string()))

@@ -9,8 +9,9 @@
 namespace syncline {
 
 // Returns the form of `path` by which the node opens a folder: absolute, and without "..". Symlinks
-// stay in it, so that the node follows a deploy that points `current` to another release. A path
-// without symlinks becomes canonical. The path need not exist: its disk may not be mounted yet.
+// stay in it, so that the node follows a deploy that points `current` to another release, and so
+// that the site cannot have its own symlink resolved. The path need not exist: its disk may not be
+// mounted yet.
 std::string lasting_path(const std::string& path);
 
 // Returns the node's folders, beginning with `first`, which the cluster was founded with. Each has

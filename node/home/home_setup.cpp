@@ -10,7 +10,6 @@
 #include "protocol/address.h"
 #include "protocol/control/text.h"
 #include "protocol/limits.h"
-#include "storage/disk/trusted_root.h"
 #include "storage/folder/folder.h"
 #include "storage/folder/marker.h"
 #include "storage/folder/names.h"
@@ -117,11 +116,11 @@ Status HomeSetup::create_folder(const std::string& folder) {
   const std::string above = path.parent_path().string();
   if (const Status made = create_folder(above); !made) return made;
   if (const Status good = check_writable_directory(above); !good) return good;
-  const auto parent = open_file_system(fs::canonical(above, error).string());
+  const auto parent = open_file_system(above);
   if (!parent) return tl::unexpected(parent.error());
   const std::string name = path.filename().string();
   if (const Status made = (*parent)->make_directory(name, 0755); !made) return made;
-  made_.push_back(path.string());
+  made_folders_.push_back(path.string());
   return (*parent)->set_attributes(name, 0755, std::nullopt);  // whatever the umask
 }
 
@@ -129,6 +128,7 @@ Status HomeSetup::check_folder(const std::string& folder) {
   const auto path = usable_folder(folder, home_, {});
   if (!path) return tl::unexpected(path.error());
   folder_.path = lasting_path(folder);
+  folder_name_ = fs::path(*path).filename().string();
   return check_writable_directory(*path);
 }
 
@@ -155,7 +155,7 @@ Status HomeSetup::check_marker(const std::optional<ClusterId>& keyed) {
   const auto pending =
       text ? parse_cluster(*text, home_ + kPending) : Result<ClusterSecrets>(in_use);
   if (!pending) return in_use;
-  auto files = open_trusted_root(folder_.path);
+  auto files = open_file_system(folder_.path);
   if (!files) return tl::unexpected(files.error());
   if (!remove_marker(**files, {pending->cluster, pending->folders.front().id})) return in_use;
   return {};
@@ -168,10 +168,6 @@ Status HomeSetup::probe_disk() const {
   return fail(usable.error().code, fmt::format("folder {}: {}", path, usable.error().message));
 }
 
-std::string HomeSetup::folder_name() const {
-  return fs::path(real_path(folder_.path)).filename().string();
-}
-
 Status HomeSetup::write(const std::string& name, const std::string& text) {
   const std::string path = home_ + name;
   if (const Status done = write_private(path, text); !done) return done;
@@ -180,7 +176,7 @@ Status HomeSetup::write(const std::string& name, const std::string& text) {
 }
 
 Status HomeSetup::mark_folder(const ClusterSecrets& cluster) {
-  auto files = open_trusted_root(folder_.path);
+  auto files = open_file_system(folder_.path);
   if (!files) return tl::unexpected(files.error());
   if (const Status done = create_marker(**files, {cluster.cluster, cluster.folders.front().id});
       !done)
@@ -204,13 +200,14 @@ Status HomeSetup::finish(const Identity& identity, const ClusterSecrets& cluster
   marked_ = false;
   written_.clear();
   made_.clear();
+  made_folders_.clear();
   std::error_code ignored;
   fs::remove(home_ + kPending, ignored);
   return {};
 }
 
 HomeSetup::~HomeSetup() {
-  if (!lock_ && made_.empty() && written_.empty()) return;
+  if (!lock_ && made_.empty() && made_folders_.empty() && written_.empty()) return;
   std::error_code ignored;
   if (marked_) {
     if (const auto files = open_file_system(folder_.path)) {
@@ -222,6 +219,11 @@ HomeSetup::~HomeSetup() {
   lock_.reset();  // Windows may keep the name of a removed file until it is closed
   for (auto directory = made_.rbegin(); directory != made_.rend(); ++directory)
     fs::remove(*directory + '/', ignored);  // never a file, even if a parent is a symlink by now
+  for (auto made = made_folders_.rbegin(); made != made_folders_.rend(); ++made) {
+    const fs::path directory = *made;
+    if (const auto parent = open_file_system(directory.parent_path().string()))
+      (void)(*parent)->remove_directory(directory.filename().string());
+  }
 }
 
 Result<Home> init_home(const SetupOptions& options) {

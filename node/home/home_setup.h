@@ -43,7 +43,9 @@ class HomeSetup {
   const std::string& home() const { return home_; }
   const Config& config() const { return config_; }
   const FolderSettings& folder() const { return folder_; }
-  std::string folder_name() const;  // the last component of the folder's path
+  std::string folder_name() const {
+    return folder_name_;
+  }  // the last component of the folder's path
 
   // Fails if finish() would refuse the folder's disk. Writes to the folder for a moment.
   Status probe_disk() const;
@@ -66,11 +68,13 @@ class HomeSetup {
 
   std::string home_;
   Config config_;
-  FolderSettings folder_;             // enters `config_` once the cluster has named it
-  std::optional<HomeLock> lock_;      // engaged until moved from
-  std::vector<std::string> made_;     // directories, outermost first
-  std::vector<std::string> written_;  // files
-  bool marked_ = false;               // by this set-up
+  FolderSettings folder_;  // enters `config_` once the cluster has named it
+  std::string folder_name_;
+  std::optional<HomeLock> lock_;           // engaged until moved from
+  std::vector<std::string> made_;          // directories of the home, outermost first
+  std::vector<std::string> made_folders_;  // the same for the folder
+  std::vector<std::string> written_;       // files
+  bool marked_ = false;                    // by this set-up
   bool found_marker_ = false;
 };
 

@@ -68,15 +68,39 @@ static std::string cleaned(std::string_view text, bool escape_controls) {
 std::string as_utf8(std::string_view text) { return cleaned(text, false); }
 std::string printable(std::string_view text) { return cleaned(text, true); }
 
+static bool is_plain_in_shells(std::uint32_t c) {
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '/' ||
+         c == '.' || c == '_' || c == '-' || c == ':';
+}
+
+// Lists what is allowed, because every shell has its own surprises. PowerShell takes typographic
+// apostrophes for quotes, and cmd.exe ignores single quotes, so & | < > ^ % ! " stay active in
+// them.
+// `$`, `;` and the backtick would wake up in a command that is passed on through ssh.
+static bool is_harmless_in_quotes(std::uint32_t c) {
+  if (c < 0x80)
+    return is_plain_in_shells(c) ||
+           std::string_view(" +,=@~#*?()[]\\").find(static_cast<char>(c)) != std::string_view::npos;
+  // Letters: Latin, then the scripts from Greek on, then those of East Asia.
+  return (c >= 0xc0 && c <= 0x24f) || (c >= 0x370 && c <= 0x1fff) || (c >= 0x3040 && c <= 0xd7ff);
+}
+
+static bool is_harmless_in_any_shell(std::string_view text) {
+  // It must not pass for an option, also where cmd.exe splits it, nor escape the quote in fish.
+  if (text.starts_with('-') || text.find(" --") != text.npos || text.ends_with('\\')) return false;
+  for (std::uint32_t point = 0; !text.empty();) {
+    const std::size_t size = sequence(text, point);
+    if (size == 0 || !is_harmless_in_quotes(point)) return false;
+    text.remove_prefix(size);
+  }
+  return true;
+}
+
 std::string shell_word(std::string_view text) {
-  const auto is_plain = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-           std::string_view("/._-:").find(c) != std::string_view::npos;
-  };
+  if (!is_harmless_in_any_shell(text)) return text.find('/') == text.npos ? "NAME" : "PATH";
+  const auto is_plain = [](unsigned char c) { return is_plain_in_shells(c); };
   if (!text.empty() && std::ranges::all_of(text, is_plain)) return std::string(text);
-  std::string out = "'";
-  for (const char c : printable(text)) out += c == '\'' ? "'\\''" : std::string(1, c);
-  return out + "'";
+  return fmt::format("'{}'", text);
 }
 
 std::string iso8601(WallTime time) {

@@ -26,7 +26,8 @@ std::string as_utf8(std::string_view text);
 // strangers choose file names, and can put escape sequences into them.
 std::string printable(std::string_view text);
 
-// Returns the text as one word for a POSIX shell, quoted if necessary.
+// Returns the text as one word of an advised command, quoted if necessary. Nobody knows into which
+// shell that is pasted, so a text that is not harmless in all of them becomes PATH or NAME.
 std::string shell_word(std::string_view text);
 
 // Returns /var/lib/syncline for root, else $XDG_STATE_HOME/syncline, else

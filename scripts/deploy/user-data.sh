@@ -27,7 +27,11 @@ if ((${#missing[@]})); then
   apt-get update -q
   DEBIAN_FRONTEND=noninteractive apt-get install -q -y "${missing[@]}"
 fi
-[[ -d $folder ]] || install -d -o "$owner" -g "$owner" "$folder"
+if [[ ! -d $folder ]]; then
+  (umask 022 && mkdir -p "$(dirname "$folder")")
+  mkdir -m 755 "$folder"
+  chown -h "$owner:$owner" "$folder"
+fi
 mkdir -p /etc/syncline /etc/systemd/system/synclined.service.d
 (umask 077 && print_key >/etc/syncline/key)
 

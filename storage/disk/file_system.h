@@ -192,7 +192,9 @@ class FileSystem {
 // out. Does nothing to other entries.
 Status reopen_directory(FileSystem& fs, std::string_view path, const FileStat& stat);
 
-// Opens the existing directory `root` on the real disk. Makes the process ignore SIGIO unless it
+// Opens the existing directory `root` on the real disk. Fails with Error::refused if the way there
+// leads through a symlink that the site may have chosen (storage/posix/trusted_path.h). Windows has
+// only the earlier check of check_writable_directory(). Makes the process ignore SIGIO unless it
 // has a handler: the kernel sends that signal when an application breaks a lease.
 Result<std::unique_ptr<FileSystem>> open_file_system(const std::string& root);
 

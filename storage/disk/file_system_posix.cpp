@@ -23,8 +23,8 @@
 #include "storage/disk/file_system.h"
 #include "storage/disk/privileges.h"
 #include "storage/disk/resolver_posix.h"
-#include "storage/disk/trusted_path_posix.h"
-#include "storage/disk/trusted_root.h"
+#include "storage/disk/root_access.h"
+#include "storage/posix/trusted_path.h"
 
 namespace syncline {
 namespace {
@@ -105,6 +105,7 @@ class PosixFileSystem : public FileSystem {
   bool can_set_owner() const override { return privileges_.sets_owners; }
   std::unique_ptr<Hold> hold_directories() override { return paths_.hold_directories(); }
   bool restricts_hard_links() const override { return restricts_hard_links_; }
+  int root() const { return paths_.root(); }
 
  private:
   Result<std::unique_ptr<File>> open_write(std::string_view path, std::uint32_t mode,
@@ -555,17 +556,22 @@ void survive_lease_breaks() {
 
 static Result<std::unique_ptr<FileSystem>> open_root(const std::string& root, bool use_openat2) {
   survive_lease_breaks();
+  auto fd = posix::open_trusted_directory(root);
+  if (fd) return std::make_unique<PosixFileSystem>(*std::move(fd), root, use_openat2);
+  if (fd.error() != posix::kForeignSymlink) return os_error(fd.error(), "open the folder", root);
+  return fail(Error::Code::refused, posix::foreign_symlink_text(root));
+}
+
+Result<std::unique_ptr<FileSystem>> open_unchecked_root(const std::string& root) {
+  survive_lease_breaks();
   // Avoids O_PATH, which syncfs() refuses.
   Fd fd(::open(root.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!fd.valid()) return os_error(errno, "open the folder", root);
-  return std::make_unique<PosixFileSystem>(std::move(fd), root, use_openat2);
+  return std::make_unique<PosixFileSystem>(std::move(fd), root, true);
 }
 
-Result<std::unique_ptr<FileSystem>> open_trusted_root(const std::string& root) {
-  survive_lease_breaks();
-  auto fd = posix::open_trusted_directory(root);
-  if (!fd) return tl::unexpected(fd.error());
-  return std::make_unique<PosixFileSystem>(*std::move(fd), root, true);
+std::string path_to_open_root(const FileSystem& fs) {
+  return posix::path_through(dynamic_cast<const PosixFileSystem&>(fs).root());
 }
 
 Result<std::unique_ptr<FileSystem>> open_file_system(const std::string& root) {

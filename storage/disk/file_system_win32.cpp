@@ -6,7 +6,7 @@
 
 #include "storage/disk/file_win32.h"
 #include "storage/disk/junction_check_win32.h"
-#include "storage/disk/trusted_root.h"
+#include "storage/disk/root_access.h"
 #include "storage/win32/security_win32.h"
 
 namespace syncline::win32 {
@@ -78,6 +78,7 @@ class WindowsFileSystem final : public FileSystem {
   // Twice the default tick of the system's clock.
   std::int64_t timestamp_tick_ns() const override { return 32'000'000; }
   void interrupt() override { files_->interrupted = true; }
+  const std::string& root_path() const { return root_; }
 
  private:
   struct Space {
@@ -294,7 +295,11 @@ Result<std::string> volume_of(HANDLE directory, const std::string& root) {
 
 namespace syncline {
 
-Result<std::unique_ptr<FileSystem>> open_trusted_root(const std::string& root) {
+std::string path_to_open_root(const FileSystem& fs) {
+  return dynamic_cast<const win32::WindowsFileSystem&>(fs).root_path();
+}
+
+Result<std::unique_ptr<FileSystem>> open_unchecked_root(const std::string& root) {
   return open_file_system(root);
 }
 

@@ -14,6 +14,7 @@
 #include <cerrno>
 #include <cstdio>
 #include <filesystem>
+#include "storage/posix/trusted_path.h"
 
 namespace syncline::posix {
 namespace {
@@ -124,8 +125,7 @@ bool holds_sites(const std::filesystem::path& directory) {
 std::vector<StoreSite> sites_for(int root, const std::string& root_path,
                                  const std::filesystem::path& in_home) {
   std::vector<StoreSite> sites;
-  std::error_code ignored;
-  std::filesystem::path above = std::filesystem::canonical(root_path, ignored);
+  std::filesystem::path above = location_of(root, root_path);
   const bool is_through_symlink = above != root_path;
   std::string below;
   for (Fd at = open_subdirectory(root, ".."); at.valid() && can_rename_between(root, at.get());
@@ -209,7 +209,7 @@ Status take_back(int directory, int folder, std::string_view path) {
   if (after.st_uid == user && (after.st_mode & 022) == 0) return {};
   return fail(Error::Code::refused,
               fmt::format("other users can write to '{0}' (owner {1}, mode {2:o}); in the folder, "
-                          "run: chown -h {3} {0} && chmod 700 {0}",
+                          "run: chown -h {3} {0}",
                           path, after.st_uid, after.st_mode & 07777, user));
 }
 

@@ -77,7 +77,8 @@ Result<std::shared_ptr<FileSystem>> SimPlatform::open_disk() {
   return std::shared_ptr<FileSystem>(&disk_, [](FileSystem*) {});  // the machine owns it
 }
 
-Result<Watcher*> SimPlatform::start_watching(std::function<std::size_t()> drain) {
+Result<Watcher*> SimPlatform::start_watching(const FileSystem&,
+                                             std::function<std::size_t()> drain) {
   drain_ = std::move(drain);
   report(watch_event(WatchEvent::Kind::rescan, "", true), 0);  // says that everything is watched
   return static_cast<Watcher*>(this);

@@ -61,7 +61,7 @@ class SimPlatform final : public FolderPlatform, private Watcher {
   void overflow() { has_overflowed_ = true; }
 
   Result<std::shared_ptr<FileSystem>> open_disk() override;
-  Result<Watcher*> start_watching(std::function<std::size_t()> drain) override;
+  Result<Watcher*> start_watching(const FileSystem&, std::function<std::size_t()> drain) override;
   void stop_watching() override;
 
  private:

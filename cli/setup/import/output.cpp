@@ -16,9 +16,18 @@ namespace {
 
 constexpr unsigned kUdpPort = 7440;
 
+// These commands are for sh alone, and their words come from the administrator's own configuration.
+// So a word is spelled out where shell_word() would print a placeholder.
+std::string sh_word(const std::string& text) {
+  if (shell_word(text) == text) return text;
+  std::string out = "'";
+  for (const char c : printable(text)) out += c == '\'' ? "'\\''" : std::string(1, c);
+  return out + "'";
+}
+
 // A server's system shows in its path. Windows gets commands for cmd.exe.
 std::string path_word(const std::string& path) {
-  return has_drive(path) ? cmd_word(path) : shell_word(path);
+  return has_drive(path) ? cmd_word(path) : sh_word(path);
 }
 std::string comment(const std::string& path, const std::string& text) {
   return (has_drive(path) ? "rem " : "# ") + printable(text);
@@ -87,7 +96,8 @@ void windows_firewall(const ImportResult& result, std::vector<std::string>& out)
 
 // Every server needs the rules before its first scan, or it would replicate the files that they
 // exclude. All servers must end up with the same bytes, or the cluster begins with a conflict. The
-// old job may have copied the file meanwhile, so the command appends only the missing rules.
+// old job may have copied the file meanwhile, so the command appends only the missing rules. It
+// uses dd, because `>>` would follow a symlink of the site.
 void write_ignore_file(const ImportFolder& folder, const std::string& path, bool is_source,
                        std::vector<std::string>& out) {
   if (folder.rules.empty()) return;
@@ -97,10 +107,11 @@ void write_ignore_file(const ImportFolder& folder, const std::string& path, bool
         path, "First copy .synclineignore from the server that has the files into " + path));
   if (has_drive(path)) return cmd_append_lines(path + "\\.synclineignore", folder.rules, out);
   std::string rules;
-  for (const std::string& rule : folder.rules) rules += " " + shell_word(rule);
-  out.push_back(fmt::format(
-      R"(f={}; for rule in{}; do grep -qsxFe "$rule" "$f" || printf '%s\n' "$rule" >> "$f"; done)",
-      shell_word(path + "/.synclineignore"), rules));
+  for (const std::string& rule : folder.rules) rules += " " + sh_word(rule);
+  out.push_back(
+      fmt::format(R"(f={}; for rule in{}; do grep -qsxFe "$rule" "$f" || printf '%s\n' "$rule" | )"
+                  R"(dd of="$f" oflag=append,nofollow conv=notrunc status=none; done)",
+                  sh_word(path + "/.synclineignore"), rules));
 }
 
 // The node is made with the first folder; the others are added to it.
@@ -118,7 +129,7 @@ void set_up(const ImportResult& result, const ImportFolder& folder, const std::s
   write_ignore_file(folder, path, is_source, out);
   if (!is_first)
     out.push_back("syncline folder add " + path_word(path) + " --name " +
-                  (is_cmd ? cmd_word(folder.name) : shell_word(folder.name)));
+                  (is_cmd ? cmd_word(folder.name) : sh_word(folder.name)));
   else if (is_source)
     out.push_back("syncline init " + path_word(path));
   else

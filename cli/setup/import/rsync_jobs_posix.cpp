@@ -10,7 +10,9 @@
 #include <set>
 #include <sstream>
 
+#include "cli/regular_file_posix.h"
 #include "cli/setup/import/tables.h"
+#include "protocol/limits.h"
 
 namespace syncline {
 namespace {
@@ -26,9 +28,15 @@ std::vector<fs::path> entries_of(const fs::path& directory) {
   return paths;
 }
 
+// For a file that a process or a user may have named.
 std::string text_of(const fs::path& file) {
-  std::error_code error;
-  return fs::is_regular_file(file, error) ? read_import_file(file).value_or("") : "";
+  struct stat about {};
+  return read_regular_file(file, limits::import_file_bytes, about);
+}
+
+// For the kernel's files in /proc/PID, which have no size.
+std::string process_text(const fs::path& process, const char* name) {
+  return read_import_file(process / name).value_or("");
 }
 
 Result<std::string> read_no_list(const std::string&) { return ""; }
@@ -83,7 +91,8 @@ std::string rsync_daemon_config(const std::vector<std::string>& arguments) {
   return "";
 }
 
-// Another user's process could name a file that blocks its reader.
+// Spares the files that other users' processes name. This is no proof, because anybody can start a
+// set-user-ID program under any name.
 bool is_trusted_process(const fs::path& process) {
   struct stat owner {};
   return ::stat(process.c_str(), &owner) == 0 && (owner.st_uid == 0 || owner.st_uid == ::geteuid());
@@ -109,7 +118,7 @@ bool has_inotify_watch(const fs::path& process, const std::string& folder) {
 std::vector<fs::path> possible_configs(const fs::path& process, std::vector<std::string> words) {
   std::error_code error;
   std::vector<fs::path> files, profiles;
-  for (const std::string& variable : split_at(text_of(process / "environ"), '\0')) {
+  for (const std::string& variable : split_at(process_text(process, "environ"), '\0')) {
     const fs::path value = variable.substr(variable.find('=') + 1);
     if (variable.starts_with("UNISON=")) profiles.push_back(value);
     if (variable.starts_with("HOME=")) profiles.push_back(value / ".unison");
@@ -142,9 +151,9 @@ bool config_names(const fs::path& file, const std::string& folder) {
 // Adds a line to `jobs` if the process is an lsyncd or a Unison that works on the folder.
 void note_sync_tool(const fs::path& process, const std::string& folder,
                     std::vector<std::string>& jobs) {
-  const std::string name = text_of(process / "comm");  // such as unison-2.52
+  const std::string name = process_text(process, "comm");  // such as unison-2.52
   if (!name.starts_with("lsyncd") && !name.starts_with("unison")) return;
-  auto words = split_at(text_of(process / "cmdline"), '\0');
+  auto words = split_at(process_text(process, "cmdline"), '\0');
   if (!words.empty()) words.erase(words.begin());
   const auto is_folder = [&](const std::string& word) { return overlaps(word, folder); };
   const auto names_folder = [&](const fs::path& file) { return config_names(file, folder); };
@@ -175,7 +184,7 @@ std::vector<std::string> find_rsync_jobs(const std::string& folder, const fs::pa
     note_sync_tool(process, folder, jobs);
     std::error_code error;
     if (fs::read_symlink(process / "exe", error).filename() != "rsync") continue;
-    const auto arguments = rsync_arguments(split_at(text_of(process / "cmdline"), '\0'));
+    const auto arguments = rsync_arguments(split_at(process_text(process, "cmdline"), '\0'));
     note_rsync_client("rsync", "process " + process.filename().string(), arguments, folder, jobs);
     if (is_trusted_process(process))
       configs.insert(fs::read_symlink(process / "cwd", error) / rsync_daemon_config(arguments));

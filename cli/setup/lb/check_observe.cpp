@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <fstream>
 #include <random>
 
 #include "cli/ask.h"
 #include "cli/setup/lb/site.h"
+#include "cli/site_files.h"
 #include "protocol/address.h"
 #include "protocol/limits.h"
 
@@ -40,10 +40,9 @@ std::map<std::string, LbProbe*> find_probes(const std::string& folder,
        !error && at != end; at.increment(error)) {
     if (at->path().filename() == ".syncline") at.disable_recursion_pending();
     if (at->is_symlink(ignored) || at->file_size(ignored) != kProbeBytes) continue;
-    std::string bytes(kProbeBytes, '\0');
-    std::ifstream(at->path(), std::ios::binary).read(bytes.data(), std::ssize(bytes));
-    if (const auto probe = by_bytes.find(bytes); probe != by_bytes.end())
-      found[at->path().lexically_relative(folder).generic_string()] = probe->second;
+    const std::string path = at->path().lexically_relative(folder).generic_string();
+    const auto probe = by_bytes.find(read_file_below(folder, path, kProbeBytes).value_or(""));
+    if (probe != by_bytes.end()) found[path] = probe->second;
   }
   return found;
 }
@@ -100,7 +99,7 @@ class SiteProber {
       // The same names each time, because every node remembers a purged path for ever.
       probe.name = fmt::format("syncline-check-{:.8}-{}.bin", to_hex(o_.member->status.id), i);
       remove_file_below(o_.member->folder.path, probe.name);  // of a check that was killed
-      is_written = create_public_file(o_.member->folder.path + "/" + probe.name, bytes_of(probe));
+      is_written = create_public_file(o_.member->folder.path, probe.name, bytes_of(probe));
       if (!is_written) break;
       probe.upload_status = 201;
       read_back(probe, i);

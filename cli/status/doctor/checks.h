@@ -32,6 +32,13 @@ Diagnostics check_watches(const StatusReply& status);
 // empty, takes the user of the web server's workers, or else the folder's owner.
 Diagnostic check_site_user(const std::string& folder, const std::string& user);
 
+// Returns a note if the folder's path leads through a symlink that Syncline does not trust. No
+// command but the running node then enters the folder. Returns nullopt on Windows.
+std::optional<Diagnostic> check_symlinks(const std::string& folder);
+
+// Notes a directory above the folder to which the site can write. Empty on Windows.
+Diagnostics check_parents(const std::string& folder);
+
 // Checks the optional lines of `syncline lb` in the configuration of the web servers and of PHP.
 // A server without any is healthy. `port` is the node's HTTP port, if that is known. The sites' own
 // settings for PHP are looked for in the paths `folders` and above them.

@@ -4,6 +4,10 @@ namespace syncline {
 
 Diagnostics check_watches(const StatusReply&) { return {}; }
 
+std::optional<Diagnostic> check_symlinks(const std::string&) { return std::nullopt; }
+
+Diagnostics check_parents(const std::string&) { return {}; }
+
 Diagnostic check_site_user(const std::string& folder, const std::string&) {
   return {Diagnostic::Grade::note,
           "site's user",

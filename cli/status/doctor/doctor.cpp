@@ -28,13 +28,14 @@ Diagnostics check_rsync(const std::string& folder) {
   return found;
 }
 
-// Finds the sync tools and the deploys that would work against Syncline.
+// Finds the sync tools, the deploys and the sites that could work against Syncline.
 Diagnostics check_other_programs(const std::string& folder) {
   using enum Diagnostic::Grade;
   Diagnostics found = check_rsync(folder);
   if (const auto release = release_warning(folder))
     found.push_back(
         {release->is_left_behind ? bad : note, "deploys", release->text, {kSharedDirectoryAdvice}});
+  append(found, check_parents(folder));
   return found;
 }
 
@@ -121,8 +122,10 @@ Diagnostics examine_running(const std::string& home, const RunDoctor& options,
   append(found, check_free_space(home));
   for (const FolderStatus& folder : s.folders) {
     append(found, check_free_space(folder.path));
+    const auto symlink = check_symlinks(folder.path);
+    if (symlink) found.push_back(*symlink);
     // The disk of such a folder may not be mounted, and its path may lead anywhere.
-    if (folder.state != FolderState::stopped && folder.state != FolderState::paused) {
+    if (!symlink && folder.state != FolderState::stopped && folder.state != FolderState::paused) {
       append(found, check_disk_briefly(folder.path, options.report));
       if (folder.mode != "receive-only")
         found.push_back(check_site_user(folder.path, options.user));

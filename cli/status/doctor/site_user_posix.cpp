@@ -14,6 +14,7 @@
 #include "cli/status/doctor/web_workers.h"
 #include "protocol/control/text.h"
 #include "protocol/ignore.h"
+#include "storage/posix/trusted_path.h"
 
 namespace syncline {
 namespace {
@@ -129,6 +130,14 @@ Diagnostic describe(const Obstacle& obstacle, const std::string& folder, const s
                        shell_word(user), shell_word(folder))}};
 }
 
+// Takes the owner and the group of the folder for the site's.
+bool is_open_to_the_site(const struct stat& parent, const struct stat& folder) {
+  if (!posix::is_roots_or_ours(parent) && parent.st_uid == folder.st_uid) return true;
+  const bool is_sites_group = parent.st_gid == folder.st_gid && parent.st_gid != ::getegid();
+  return (parent.st_mode & S_ISVTX) == 0 &&
+         (parent.st_mode & (is_sites_group ? S_IWGRP | S_IWOTH : S_IWOTH)) != 0;
+}
+
 Diagnostic ask_for_the_user(std::string why) {
   return {Diagnostic::Grade::note,
           kSiteUser,
@@ -144,11 +153,38 @@ Diagnostic check_user(const std::string& folder, uid_t uid) {
 
 }  // namespace
 
+std::optional<Diagnostic> check_symlinks(const std::string& folder) {
+  const auto opened = posix::open_trusted_directory(folder);
+  if (opened || opened.error() != posix::kForeignSymlink) return std::nullopt;
+  return Diagnostic{Diagnostic::Grade::note,
+                    "path",
+                    posix::foreign_symlink_text(folder),
+                    {"until config.toml has that path, commands that enter the folder refuse it"}};
+}
+
+Diagnostics check_parents(const std::string& folder) {
+  struct stat root {
+  }, parent{};
+  if (::stat(folder.c_str(), &root) != 0) return {};
+  for (std::filesystem::path above = folder; above.has_relative_path();) {
+    above = above.parent_path();
+    if (::stat(above.c_str(), &parent) != 0 || !is_open_to_the_site(parent, root)) continue;
+    return {
+        {Diagnostic::Grade::note,
+         "parent",
+         fmt::format("the site can write to {}, so it can put another directory in the place of {}",
+                     above.string(), folder),
+         {"unless the site must write there, let only root do so; see \"The folder's parent\" in "
+          "SECURITY.md"}}};
+  }
+  return {};
+}
+
 Diagnostic check_site_user(const std::string& path, const std::string& user) {
-  // The site may have put a link into the path. Whoever is told to type chown must see where.
-  std::error_code error;
-  const std::string folder = std::filesystem::canonical(path, error);
-  if (error) return {Diagnostic::Grade::note, kSiteUser, path + ": " + error.message()};
+  // The site may have put a link into the path, and must not choose what chown is advised for.
+  const auto location = posix::trusted_location(path);
+  if (!location) return {Diagnostic::Grade::note, kSiteUser, location.error().message};
+  const std::string& folder = *location;
   if (!user.empty()) {
     const passwd* known = ::getpwnam(user.c_str());
     return known ? check_user(folder, known->pw_uid) : ask_for_the_user("there is no user " + user);

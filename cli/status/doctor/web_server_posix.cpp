@@ -1,4 +1,3 @@
-#include <fcntl.h>
 #include <fmt/format.h>
 #include <glob.h>
 #include <strings.h>
@@ -10,6 +9,7 @@
 #include <set>
 #include <sstream>
 
+#include "cli/regular_file_posix.h"
 #include "cli/status/doctor/checks.h"
 #include "cli/status/doctor/nginx_barrier.h"
 #include "cli/status/doctor/web_workers.h"
@@ -22,7 +22,7 @@ constexpr const char* kPhpHook = "/etc/syncline/barrier.php";
 constexpr const char* kGenerateAgain =
     "run your `syncline lb` command again on this server, and install its files";
 constexpr std::size_t kMaxConfigFiles = 2000;
-constexpr off_t kMaxConfigBytes = 256 << 10;  // of one file
+constexpr std::size_t kMaxConfigBytes = 256 << 10;  // of one file
 constexpr std::size_t kMaxPrependsInFile = 16;
 
 struct WebServer {
@@ -44,21 +44,9 @@ struct OurLines {
   std::int64_t changed_s = 0;
 };
 
-// Plugins have the web server include files that the site writes. So the path may lead to a FIFO
-// or a device, which must not even be opened. Returns "" for those.
+// Plugins have the web server include files that the site writes.
 std::string read_config(const std::string& path, struct stat& about) {
-  const int place = ::open(path.c_str(), O_PATH | O_CLOEXEC);
-  if (place < 0) return "";
-  const bool regular = ::fstat(place, &about) == 0 && S_ISREG(about.st_mode) && about.st_size > 0;
-  const std::string again = fmt::format("/proc/self/fd/{}", place);
-  const int fd = regular ? ::open(again.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC) : -1;
-  ::close(place);
-  if (fd < 0) return "";
-  std::string text(static_cast<std::size_t>(std::min(about.st_size, kMaxConfigBytes)), '\0');
-  const ssize_t size = ::read(fd, text.data(), text.size());
-  ::close(fd);
-  text.resize(size > 0 ? static_cast<std::size_t>(size) : 0);
-  return text;
+  return read_regular_file(path, kMaxConfigBytes, about);
 }
 
 // Returns the words outside comments, without quotes and semicolons.

@@ -92,7 +92,7 @@ Admissions::Answer Admissions::answer(const Caller& caller, BytesView message) {
   if (const auto query = decode_preview_query(message)) return {answer_dry_run(caller, *query)};
   Admission admission = admit(message, caller.key, caller.token_id, caller.address, context());
   if (const auto& member = admission.admitted) {
-    admission.reply.owner = read_folder_owner(home_.folders.front().settings.path);
+    admission.reply.owner = read_folder_owner(home_, home_.folders.front());
     if (admission.requester.is_zero())
       members_.handle(Admitted{*member});
     else

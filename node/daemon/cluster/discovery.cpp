@@ -83,8 +83,8 @@ void Discovery::check_key_mode() {
   if (is_readable_by_all(file))
     problem = fmt::format(
         "key file {0}: every user of this server can read it, and could join the cluster with it; "
-        "run: chmod o= {0}",
-        printable(file));
+        "run: chmod o= {1}",
+        printable(file), shell_word(file));
   if (std::exchange(mode_problem_, problem) != problem && !problem.empty()) spdlog::warn(problem);
 }
 

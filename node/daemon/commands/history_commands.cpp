@@ -20,7 +20,7 @@ Result<HistoryCommands::Alarm> HistoryCommands::find_alarm(const std::string& fo
       const std::string writer = members_.name_of(change.writer);
       if (!server.empty() && writer != server && to_hex(change.writer) != server) continue;
       found.push_back({f->id(), change});
-      choices.push_back(fmt::format("--folder {} --server {}", f->home.name, writer));
+      choices.push_back(fmt::format("--folder {} --server {}", shell_word(f->home.name), writer));
     }
   }
   if (found.size() == 1) return found.front();

@@ -9,9 +9,9 @@
 #include "node/replica/base/entries.h"
 #include "protocol/control/plural.h"
 #include "storage/disk/attributes.h"
-#include "storage/disk/trusted_root.h"
 #include "storage/folder/hash.h"
 #include "storage/folder/ignore_file.h"
+#include "storage/folder/marked_folder.h"
 #include "storage/index/history_table.h"
 
 namespace syncline {
@@ -252,7 +252,9 @@ void survey_losses(const LossesRequest& request, const Folders& folders, Replica
   const auto place = place_of(request, folders, driver);
   if (!place) return answer(tl::unexpected(place.error()));
   const FolderRunner& runner = *place->folder->runner;
-  Result<std::shared_ptr<FileSystem>> fs = open_file_system(runner.options().path);
+  Result<std::shared_ptr<FileSystem>> fs =
+      open_marked_folder(runner.options().path, runner.options().identity);
+  if (!fs && fs.error().code == Error::Code::refused) return answer(tl::unexpected(fs.error()));
   // The command itself explains what to do about a missing directory.
   if (!fs || !may_lose_files(request.command, *place->folder)) return answer(LossesReply{});
   const auto open = runner.open();
@@ -263,7 +265,7 @@ void survey_losses(const LossesRequest& request, const Folders& folders, Replica
   } else if (!is_open) {
     // The application may have replaced the folder by a symlink to any directory.
     const FolderOptions& options = runner.options();
-    fs = options.check_path().and_then([&] { return open_trusted_root(options.path); });
+    fs = options.check_path().and_then([&] { return open_file_system(options.path); });
     if (!fs) return answer(fail(Error::Code::refused, fs.error().message));
   }
   std::make_shared<LossSurvey>(request, runner.options(), *std::move(fs), is_open, driver,

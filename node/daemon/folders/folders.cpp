@@ -12,8 +12,8 @@
 #include "protocol/control/text.h"
 #include "protocol/limits.h"
 #include "protocol/subtree.h"
-#include "storage/disk/trusted_root.h"
 #include "storage/folder/history_files.h"
+#include "storage/folder/marked_folder.h"
 #include "storage/folder/marker.h"
 
 namespace syncline {
@@ -251,7 +251,7 @@ Result<ControlReply> Folders::add(const FolderAddRequest& request,
   if (!add) return tl::unexpected(add.error());
   if (const Status good = check_writable_directory(add->settings.path); !good)
     return tl::unexpected(good.error());
-  auto files = open_trusted_root(add->settings.path);
+  auto files = open_file_system(add->settings.path);
   if (!files) return tl::unexpected(files.error());
   if (const Status marked = create_marker(**files, {home_.cluster.cluster, add->id}); !marked)
     return fail(marked.error().code,
@@ -264,7 +264,7 @@ Result<ControlReply> Folders::add(const FolderAddRequest& request,
       save().and_then([&] { return write_folder_settings(home_.path, add->name, add->settings); });
   if (!saved) return tl::unexpected(saved.error());
   LocalFolder& f = open_folder(*std::move(add));
-  ClusterFolder known{f.id(), f.home.name, read_folder_owner(f.path())};
+  ClusterFolder known{f.id(), f.home.name, read_folder_owner(home_, f.home)};
   for (const ClusterFolder& other : cluster_folders())
     if (other.id == f.id()) known = other;
   adopt_folder_owner(home_.path, f.home, known.owner);
@@ -305,12 +305,13 @@ Result<ControlReply> Folders::pause(const FolderPauseRequest& request) {
 static Status prepare_resume(Index& index, const FolderRunner& runner,
                              const FolderResumeRequest& request) {
   const FolderOptions& options = runner.options();
-  const auto fs = open_file_system(options.path);
+  const auto fs = open_marked_folder(options.path, options.identity);
+  if (!fs && fs.error().code == Error::Code::refused) return tl::unexpected(fs.error());
   if (!fs) return fail(Error::Code::refused, fs.error().message + ": mount it or put it back");
   const auto settle = [&](WhoIsRight who) {
     // The application may have replaced the folder by a symlink to any directory.
     return options.check_path()
-        .and_then([&] { return open_trusted_root(options.path); })
+        .and_then([&] { return open_file_system(options.path); })
         .and_then([&](const auto& root) { return settle_origin(index, *root, options, who); });
   };
   if (request.refill) return settle(WhoIsRight::cluster);
@@ -399,8 +400,9 @@ void Folders::continue_removal() {
   if (f.runner) {
     f.runner.reset();
     slots_->erase(f.id());
-    const Status removed = open_file_system(f.path()).and_then([&](const auto& files) {
-      return remove_marker(*files, {home_.cluster.cluster, f.id()});
+    const Folder::Identity identity{home_.cluster.cluster, f.id()};
+    const Status removed = open_marked_folder(f.path(), identity).and_then([&](const auto& files) {
+      return remove_marker(*files, identity);
     });
     if (!removed)
       spdlog::warn("folder {}: its marker was not removed: {}", f.home.name,

@@ -4,6 +4,7 @@
 #include <spdlog/spdlog.h>
 
 #include "node/daemon/folders/command_paths.h"
+#include "node/daemon/monitoring/ignore_advice.h"
 #include "protocol/control/plural.h"
 #include "protocol/control/text.h"
 
@@ -44,8 +45,8 @@ std::string alarm_text(const AlarmStatus& alarm, const std::string& folder,
   if (directory.empty() || directory.size() > kLongestName) return text;
   return text + fmt::format(
                     ". Most old versions are from {}/. If that directory contains only backups, "
-                    "logs or caches, add the line `{}/` to .synclineignore before you approve",
-                    printable(directory), printable(literal_pattern(directory)));
+                    "logs or caches, {} before you approve",
+                    printable(directory), ignore_advice(literal_pattern(directory) + '/'));
 }
 
 // All servers that have a folder list the same alarms.

@@ -5,6 +5,7 @@
 #include <map>
 
 #include "node/daemon/folders/command_paths.h"
+#include "node/daemon/monitoring/ignore_advice.h"
 #include "protocol/control/text.h"
 #include "protocol/limits.h"
 
@@ -35,8 +36,8 @@ const std::vector<std::string>& RepeatedConflicts::paths(const Index& index, Fol
 std::string repeated_conflicts_text(const std::string& root, const std::string& path) {
   return fmt::format(
       "several servers write to this file, and only its newest conflicts stay open; if it is a "
-      "log or a cache, add the line `{}` to .synclineignore, and run `syncline conflicts drop {}`",
-      literal_pattern(path), shell_word(root + '/' + path));
+      "log or a cache, {}, and run `syncline conflicts drop {}`",
+      ignore_advice(literal_pattern(path)), shell_word(root + '/' + path));
 }
 
 }  // namespace syncline

@@ -133,7 +133,7 @@ void Problems::report_unavailable(const std::string& path, Search search) {
   if (search == Search::postponed) {
     report_stuck(path,
                  "no reachable server can send this file now, because it keeps changing or cannot "
-                 "be read there; if it is a log, add it to .synclineignore",
+                 "be read there; if it is a log, add it to .synclineignore as the site's user",
                  ProblemKind::unread_file);
   } else {
     report_stuck(path, "no reachable server has this file's content; waiting for one that does",

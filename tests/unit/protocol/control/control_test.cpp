@@ -307,8 +307,11 @@ TEST(Utf8, knows_what_rfc_3629_allows) {
 
 TEST(ShellWord, is_one_word_whatever_is_in_it) {
   EXPECT_EQ(shell_word("web-1.media_x"), "web-1.media_x");
-  EXPECT_EQ(shell_word("my media; rm"), "'my media; rm'");
-  EXPECT_EQ(shell_word("it's"), "'it'\\''s'");
+  EXPECT_EQ(shell_word("my média (1)/漢.jpg"), "'my média (1)/漢.jpg'");
+  for (const char* name : {"it's", "it’s", "a‛b", "a\"b", "a;b", "a&b", "a|b", "a>b", "$a", "`a`",
+                           "%a%", "a^b", "a!", "a\\", "a\nb", "\xff", "-a", "a --yes b"})
+    EXPECT_EQ(shell_word(name), "NAME") << name;
+  EXPECT_EQ(shell_word("/srv/it's"), "PATH");
   EXPECT_EQ(shell_word(""), "''");
 }
 

@@ -308,7 +308,8 @@ TEST(Import, modules_become_folders) {
       "b\n",
       "f", {});
   const std::string append =
-      R"(do grep -qsxFe "$rule" "$f" || printf '%s\n' "$rule" >> "$f"; done)";
+      R"(do grep -qsxFe "$rule" "$f" || printf '%s\n' "$rule" | )"
+      R"(dd of="$f" oflag=append,nofollow conv=notrunc status=none; done)";
   const std::string firewall =
                         "# If this server has a firewall, allow UDP port 7440 from 192.0.2.0/24, "
                         "*.example.org, 2001:db8::/32",

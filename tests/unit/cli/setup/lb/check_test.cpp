@@ -7,7 +7,7 @@
 #include <filesystem>
 #include <random>
 
-#include "cli/system.h"
+#include "cli/site_files.h"
 
 namespace syncline::check_cases {
 namespace {
@@ -261,18 +261,20 @@ TEST(LbCheck, off_a_member_a_renamed_upload_is_no_problem) {
   EXPECT_THAT(render(judge({}, seen)), HasSubstr("may have stored it under another name"));
 }
 
-TEST(LbCheck, a_removal_follows_no_link_out_of_the_folder) {
+TEST(LbCheck, a_read_or_removal_follows_no_link_out_of_the_folder) {
   namespace fs = std::filesystem;
   const fs::path top =
       fs::path(::testing::TempDir()) / fmt::format("lb-{}", std::random_device{}());
   for (const char* directory : {"folder/a", "outside"}) {
     fs::create_directories(top / directory);
-    ASSERT_TRUE(create_public_file((top / directory / "file").string(), "bytes"));
+    ASSERT_TRUE(create_public_file((top / directory).string(), "file", "bytes"));
   }
   std::error_code no_links;  // Windows may refuse one
   fs::create_directory_symlink(top / "outside", top / "folder/link", no_links);
   EXPECT_FALSE(remove_file_below((top / "folder").string(), "link/file"));
   EXPECT_TRUE(fs::exists(top / "outside/file"));
+  EXPECT_EQ(read_file_below((top / "folder").string(), "link/file", 9), std::nullopt);
+  EXPECT_EQ(read_file_below((top / "folder").string(), "a/file", 4), "byte");
   EXPECT_TRUE(remove_file_below((top / "folder").string(), "a/file"));
   EXPECT_FALSE(fs::exists(top / "folder/a/file"));
   fs::remove_all(top);

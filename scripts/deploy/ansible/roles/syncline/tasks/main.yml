@@ -55,10 +55,13 @@
   loop: [/etc/syncline, /etc/systemd/system/synclined.service.d]
 
 # The rights of a folder that exists are synced, so the role leaves them alone.
+# `install -d` would follow a symlink that a running site puts in the folder's place.
 - name: Make the folder
-  ansible.builtin.command:
-    argv: [install, -d, -o, "{{ syncline_folder_owner }}", -g, "{{ syncline_folder_group }}",
-           "{{ syncline_folder }}"]
+  ansible.builtin.shell:
+    cmd: |
+      folder={{ syncline_folder | regex_replace('/+$', '') | quote }}
+      umask 022 && mkdir -p "$(dirname "$folder")" && mkdir "$folder" &&
+        chown -h {{ syncline_folder_owner | quote }}:{{ syncline_folder_group | quote }} "$folder"
     creates: "{{ syncline_folder }}"
 
 - name: Write the key
