@@ -23,6 +23,7 @@
 #include "node/relay/relay.h"
 #include "protocol/control/help_page.h"
 #include "protocol/control/local_time.h"
+#include "protocol/control/replacements.h"
 #include "protocol/control/text.h"
 #include "protocol/limits.h"
 #include "storage/win32/process.h"
@@ -61,7 +62,7 @@ std::string read_token() {
 struct Arguments {
   SetupOptions setup;
   std::string home;
-  bool dry_run = false;
+  bool dry_run = false, yes = false;
   RelayOptions relay;
   std::vector<std::string> directories;
   std::uint32_t user = 0, group = 0;
@@ -138,28 +139,37 @@ int print_needs(const std::string& path) {
   return kDone;
 }
 
-// Returns what to say about the files that a joining server already has. A failure does not stop
-// the join, which reports a bad token or an unreachable cluster by itself.
-std::string losses_of_join(const std::string& token, const SetupOptions& options) {
-  constexpr JoinTimes kPreviewTimes{std::chrono::seconds(3)};
+// Returns what to say about the files that a joining server already has. Unless the join is
+// confirmed, it fails if they would replace files on other servers, or if that cannot be told.
+Result<std::string> losses_of_join(const std::string& token, const Arguments& a) {
+  constexpr JoinTimes kShortTimes{std::chrono::seconds(3)};
   std::error_code error;
-  if (std::filesystem::is_empty(options.folder, error) || error) return {};
-  const auto preview = preview_join(token, options, &Transport::create, kPreviewTimes);
-  if (preview) return losses_line(*preview);
-  return "The files that the first sync will replace could not be counted. Versions with different "
-         "contents are kept; see: syncline conflicts\n";
+  if (std::filesystem::is_empty(a.setup.folder, error) || error) return "";
+  const auto preview =
+      preview_join(token, a.setup, &Transport::create, a.yes ? kShortTimes : JoinTimes{});
+  if (!preview && !a.yes) return tl::unexpected(preview.error());
+  if (!preview)
+    return "The files that the first sync will replace could not be counted. Versions with "
+           "different "
+           "contents are kept; see: syncline conflicts\n";
+  const std::string replacements = replacements_text(*preview);
+  if (a.yes || replacements.empty()) return losses_line(*preview);
+  fmt::print(stderr, "{}", replacements);
+  return fail(Error::Code::refused, "nothing was changed; to replace those files, add --yes");
 }
 
 // A repeated command succeeds, also while the node runs and after the token has expired.
-int set_up(bool founding, const SetupOptions& options) {
+int set_up(bool founding, const Arguments& a) {
+  const SetupOptions& options = a.setup;
   const std::string text = founding ? "" : read_token();
   std::optional<ClusterId> cluster;
   if (!founding) cluster = parse_token(text).value_or(Token{}).cluster;
   if (const auto same = find_same_home(options, cluster)) return report(*same, "", false);
-  const std::string losses = founding ? "" : losses_of_join(text, options);
+  const auto losses = founding ? Result<std::string>("") : losses_of_join(text, a);
+  if (!losses) return failed(losses.error());
   const auto made = founding ? init_home(options) : join_cluster(text, options, &Transport::create);
   if (!made) return failed(made.error());
-  fmt::print(stderr, "{}", losses);
+  fmt::print(stderr, "{}", *losses);
   const std::string warning = folder_owner_warning(made->path, made->folders.front());
   if (!warning.empty()) fmt::print(stderr, "syncline: {}\n", warning);
   return report(*made, founding ? "" : made->members.front().name, true);
@@ -188,7 +198,7 @@ int run_command(const CLI::App& app, Arguments& a) {
     fmt::print("{}\n", encode_reply(*preview));
     return kDone;
   }
-  return set_up(app.got_subcommand("init"), a.setup);
+  return set_up(app.got_subcommand("init"), a);
 }
 
 }  // namespace
@@ -218,6 +228,7 @@ int main(int argc, char** argv) {
   auto* join = app.add_subcommand("join", "join a cluster, with the token in SYNCLINE_JOIN_TOKEN");
   add_setup_options(*join, a);
   join->add_flag("--dry-run", a.dry_run, "show what would happen to the files, but change nothing");
+  join->add_flag("--yes", a.yes, "join even if that replaces files on the other servers");
   app.add_subcommand("run", "run Syncline in the foreground");
   app.add_subcommand("needs", "print the hook's program and the folders of config.toml");
   app.add_subcommand("try-disk", "test which features a disk and this system support")

@@ -11,6 +11,7 @@
 #include "cli/typed_paths.h"
 #include "protocol/control/local_time.h"
 #include "protocol/control/plural.h"
+#include "protocol/control/replacements.h"
 
 namespace syncline {
 namespace {
@@ -49,12 +50,24 @@ std::string render_reverted(const RevertReply& reply) {
   return fmt::format("reverting {} path{}\n", reply.paths, reply.paths == 1 ? "" : "s");
 }
 
-int run_folder_add(const Context& context, FolderAddRequest request, bool dry_run) {
+Status confirm_first_sync(const Context& context, const Result<PreviewReply>& preview) {
+  // A directory that is missing replaces nothing.
+  if (!preview && preview.error().code == Error::Code::not_found) return {};
+  if (!preview) return tl::unexpected(preview.error());
+  const std::string replacements = replacements_text(*preview);
+  if (replacements.empty()) return {};
+  announce(context, replacements);
+  return confirm("Replace them on all servers?");
+}
+
+int run_folder_add(const Context& context, FolderAddRequest request, const LossOptions& options) {
   request.path = absolute_path(path_across_releases(request.path));
   warn_of_release(request.path);
   warn_of_rsync_jobs(request.path);
   const auto preview = ask(context.home, FolderPreviewRequest{request}, kWalkMs);
-  if (!dry_run) {
+  if (!options.dry_run) {
+    if (const Status meant = options.yes ? Status{} : confirm_first_sync(context, preview); !meant)
+      return failed(meant.error());
     if (preview) announce(context, losses_line(*preview));
     return ask_and_tell(context, request, render_folder);
   }
@@ -63,12 +76,13 @@ int run_folder_add(const Context& context, FolderAddRequest request, bool dry_ru
 
 void declare_folder_add(Command add) {
   auto& request = add.values<FolderAddRequest>();
-  auto& dry_run = add.values<bool>();
+  auto& options = add.values<LossOptions>();
   add.option("PATH", request.path, "the folder's path on this server").required();
   add.option(
       "--name", request.name,
       "the folder's name, which is the same on all servers (default: the last part of PATH)");
-  add.flag("--dry-run", dry_run, "show what would happen to the files, but change nothing");
+  add.flag("--dry-run", options.dry_run, "show what would happen to the files, but change nothing");
+  add.flag("--yes", options.yes, "do not ask before files on the other servers are replaced");
   add.option("--mode", request.mode,
              "the direction in which this server syncs (default: send-receive)")
       .one_of({"send-receive", "receive-only", "send-only"});
@@ -76,8 +90,8 @@ void declare_folder_add(Command add) {
              "strict: flush each received file to disk before it becomes visible (default: group)")
       .one_of({"group", "strict"})
       .hidden();
-  add.runs([&request, &dry_run](const Context& context) {
-    return run_folder_add(context, request, dry_run);
+  add.runs([&request, &options](const Context& context) {
+    return run_folder_add(context, request, options);
   });
 }
 

@@ -26,7 +26,7 @@ struct SetupOptions {
   std::string folder, name, listen, http;
   bool joins = false;
   std::string token;  // "-": read it from standard input
-  bool archive = false, dry_run = false;
+  bool archive = false, dry_run = false, yes = false;
 };
 
 void print_manual_start(const SetupReport& node) {
@@ -104,6 +104,7 @@ std::vector<std::string> synclined_words(const std::string& home, const SetupOpt
   if (!setup.http.empty()) words.push_back("--http=" + setup.http);
   if (setup.archive) words.push_back("--archive");
   if (setup.dry_run) words.push_back("--dry-run");
+  if (setup.yes) words.push_back("--yes");
   words.push_back("--");  // the remaining words are not options
   words.push_back(setup.folder);
   return words;
@@ -192,6 +193,7 @@ void add_join_command(Command above) {
       .secret();
   declare_setup(join, setup);
   join.flag("--dry-run", setup.dry_run, "show what would happen to the files, but change nothing");
+  join.flag("--yes", setup.yes, "join even if that replaces files on the other servers");
 }
 
 }  // namespace syncline

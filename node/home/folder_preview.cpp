@@ -68,8 +68,9 @@ PreviewGroup& FolderPreview::outcome(const FileStat& here, const PreviewVersion&
   const std::int64_t written_ns = content.kind == Kind::file
                                       ? std::min(content.mtime_ns, here.fingerprint.ctime_ns)
                                       : here.fingerprint.ctime_ns;
+  const bool is_unknown = there.kind == Kind::deleted && there.written_ms == 0;
   if (static_cast<std::uint64_t>(std::max(written_ns, kMs) / kMs) > there.written_ms)
-    return there.kind == Kind::deleted ? result_.added : result_.newer;
+    return is_unknown ? result_.added : result_.newer;
   if (mode_ == FolderMode::send_only) return result_.held;
   return there.kind == Kind::deleted ? result_.deleted : result_.older;
 }

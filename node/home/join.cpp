@@ -139,7 +139,9 @@ Result<PreviewReply> preview_join(const std::string& text, const SetupOptions& o
   if (!preview) return tl::unexpected(preview.error());
   while (!preview->done()) {
     const auto paths = preview->next_paths();
-    if (!paths) return tl::unexpected(paths.error());
+    if (!paths)
+      return fail(paths.error().code,
+                  paths.error().message + "; to join without a preview, add --yes");
     const Bytes query = encode_preview_query({setup->config().name, *paths});
     const auto bytes = ask(*token, make_identity(), query, setup->config(), factory, times);
     if (!bytes) return tl::unexpected(bytes.error());

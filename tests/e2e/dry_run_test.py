@@ -50,6 +50,20 @@ class DryRun(e2e_case.ClusterTest):
             self.deadline(30))
         self.assertEqual(expected, tree.contents(folders[0]))
 
+    def assert_asks(self, done, path):
+        self.assertEqual(1, done.returncode)
+        self.assertRegex(done.stdout + done.stderr, f"(?s)has 1 file that would replace .*:\n  {path}\n.*add --yes")
+
+    def test_a_copy_joins_at_once_unless_it_would_bring_back_a_deleted_file(self):
+        first, second = self.farm.nodes[0], self.farm.new_node()
+        self.drift_apart(first.folder, second.folder)
+        (second.folder / "newer").unlink()
+        join = ("join", first.invite(), second.folder, *second._addresses())
+        write(second.folder / "deleted", "from a fresh checkout", -1)
+        self.assert_asks(second.cli(*join), "deleted")
+        (second.folder / "deleted").unlink()
+        second.command(*join)
+
     def test_join(self):
         first, second = self.farm.nodes[0], self.farm.new_node()
         self.drift_apart(first.folder, second.folder)
@@ -59,6 +73,7 @@ class DryRun(e2e_case.ClusterTest):
         self.assertIn("1 file (4 B) would be copied to all servers: only here\n  a/added\n",
                       second.command(*dry_run, *second._addresses()))
         self.assert_refused(second.cli(*dry_run, "--name", "web1"), 1, "already exists")
+        self.assert_asks(second.cli("join", "-", second.folder, *second._addresses(), input=token), "newer")
         self.assertEqual(before, tree.snapshot(second.folder))
         self.assertFalse(second.home.exists() or (second.folder / ".syncline").exists())
         self.assertEqual([], first.status()["peers"])
@@ -80,8 +95,9 @@ class DryRun(e2e_case.ClusterTest):
         self.assertEqual(["deleted", "older"],
                          second.json(*dry_run, "--mode", "send-only")["held"]["paths"])
         self.assertEqual(4, second.json(*dry_run, "--mode", "receive-only")["held"]["files"])
+        self.assert_asks(second.cli("folder", "add", copy), "newer")
         self.assertFalse((copy / ".syncline").exists())
-        second.command("folder", "add", copy)
+        second.command("folder", "add", copy, "--yes")
         self.assert_came_true(synced, copy)
 
     def test_more_files_than_fit_one_query(self):

@@ -133,7 +133,7 @@ class DokuWiki(RollingRestart, web_farm.WebFarmTest):
             server.write("/etc/nginx/sites-enabled/dokuwiki", DOKUWIKI_SITE)
             server.run("""printf 'editor:%s:Editor:editor@example.org:user\\n' $(printf secret | md5sum | cut -c-32) \\
                           >> /etc/dokuwiki/users.auth.php""")
-        join = f"syncline join - {DOKUWIKI_DATA} <<< {pages.TOKEN}"
+        join = f"syncline join - {DOKUWIKI_DATA} --yes <<< {pages.TOKEN}"
         self.reader.follow([("web1", f"syncline init {DOKUWIKI_DATA}", []), ("web2", join, []), ("web3", join, []),
                             ("web1", f"{web_farm.BALANCER_STEPS[0][1]} --uri {self.uri}", [])])
         self.install_balancer()

@@ -112,6 +112,8 @@ void write_ignore_file(const ImportFolder& folder, const std::string& path, bool
       fmt::format(R"(f={}; for rule in{}; do grep -qsxFe "$rule" "$f" || printf '%s\n' "$rule" | )"
                   R"(dd of="$f" oflag=append,nofollow conv=notrunc status=none; done)",
                   sh_word(path + "/.synclineignore"), rules));
+  // A newer copy would replace the first server's file, and `join` would stop to ask.
+  if (!is_source) out.back() += R"(; touch -hd 2000-01-01 "$f")";
 }
 
 // The node is made with the first folder; the others are added to it.

@@ -106,7 +106,14 @@ class Node:
         self._use_real_port()
 
     def join(self, token):
-        self.command("cluster", "join", "-", self.folder, *self._addresses(), input=token + "\n")
+        """Confirms the join if it asks for that. Releases before 1.5 do not know --yes."""
+        words = ("cluster", "join", "-", self.folder, *self._addresses())
+        try:
+            self.command(*words, input=token + "\n")
+        except CommandFailed as refusal:
+            if "add --yes" not in str(refusal):
+                raise
+            self.command(*words, "--yes", input=token + "\n")
         self._use_real_port()
 
     def invite(self, *arguments):

@@ -307,9 +307,9 @@ TEST(Import, modules_become_folders) {
       "[media]\n path=/srv/media\"x\n hostsallow = *.example.org 2001:db8::/32\n exclude = - a + "
       "b\n",
       "f", {});
-  const std::string append =
-      R"(do grep -qsxFe "$rule" "$f" || printf '%s\n' "$rule" | )"
-      R"(dd of="$f" oflag=append,nofollow conv=notrunc status=none; done)";
+  const std::string append = R"(do grep -qsxFe "$rule" "$f" || printf '%s\n' "$rule" | )"
+                             R"(dd of="$f" oflag=append,nofollow conv=notrunc status=none; done)";
+  const std::string backdate = R"(; touch -hd 2000-01-01 "$f")";
   const std::string firewall =
                         "# If this server has a firewall, allow UDP port 7440 from 192.0.2.0/24, "
                         "*.example.org, 2001:db8::/32",
@@ -318,15 +318,16 @@ TEST(Import, modules_become_folders) {
                     second_rules =
                         "f='/srv/media\"x/.synclineignore'; for rule in '- a' '+ b'; " + append,
                     add = "syncline folder add '/srv/media\"x' --name 'media\"x'";
-  EXPECT_EQ(import_commands(result),
-            (std::vector<std::string>{
-                "# up loads: as root on the server that has the files", firewall, first_rules,
-                "syncline init '/srv/up loads'",
-                "# up loads: as root on each server that has its copy in /srv/up loads", firewall,
-                first_rules, "syncline cluster join - '/srv/up loads'   # paste the token",
-                "# media\"x: as root on the server that has the files", second_rules, add,
-                "# media\"x: as root on each server that has its copy in /srv/media\"x",
-                second_rules, add}));
+  EXPECT_EQ(
+      import_commands(result),
+      (std::vector<std::string>{
+          "# up loads: as root on the server that has the files", firewall, first_rules,
+          "syncline init '/srv/up loads'",
+          "# up loads: as root on each server that has its copy in /srv/up loads", firewall,
+          first_rules + backdate, "syncline cluster join - '/srv/up loads'   # paste the token",
+          "# media\"x: as root on the server that has the files", second_rules, add,
+          "# media\"x: as root on each server that has its copy in /srv/media\"x",
+          second_rules + backdate, add}));
   EXPECT_THAT(result.notes, ::testing::Contains(HasSubstr("--exclude=/.syncline/")));
 }
 
