@@ -20,7 +20,7 @@ constexpr ProblemTraits kProblemKinds[] = {
     {ProblemKind::damaged_file, "damaged_file", Severity::bad, true,
      "Check the disk, then run: syncline verify --repair"},
     {ProblemKind::restored_backup, "restored_backup", Severity::bad, false,
-     "Undo the restore with the rewind in the message, or run: syncline folder resume"},
+     "Undo the restore with the command in the message, or run: syncline folder resume"},
     {ProblemKind::watch_limit, "watch_limit", Severity::bad, false,
      "Raise the sysctl fs.inotify.max_user_watches."},
     {ProblemKind::mass_change, "mass_change", Severity::warning, false,

@@ -5,6 +5,7 @@
 
 #include "cli/commands.h"
 #include "cli/output.h"
+#include "cli/recover/deletions.h"
 #include "cli/recover/rewind_report.h"
 #include "cli/recover/rewind_verification.h"
 #include "cli/recover/selection.h"
@@ -17,6 +18,7 @@ namespace {
 struct RestoreOptions {
   RewindRequest request;  // without its path
   std::vector<std::string> paths;
+  DeletionFilter deletions;  // counts if it has a start
   bool yes = false;
 };
 
@@ -61,6 +63,12 @@ class RestoreTotal {
   std::set<std::string> listed_;
 };
 
+Result<std::vector<Selection>> select_argument(const Context& context, const RewindRequest& request,
+                                               const DeletionFilter& deletions) {
+  if (deletions.from.ms != 0) return select_deletions(context, request, deletions);
+  return select_for_restore(context, request).map([](Selection one) { return std::vector{one}; });
+}
+
 // An earlier argument may bring back all that a later one selects, as in `restore d d/a.jpg`. So
 // what each selects is found out before the first one changes anything.
 std::vector<Selection> select_all(const Context& context, const RestoreOptions& options,
@@ -70,11 +78,12 @@ std::vector<Selection> select_all(const Context& context, const RestoreOptions& 
   for (const std::string& path : options.paths) {
     RewindRequest request = options.request;
     request.path = path;
-    auto selection = typed.resolve_pattern(request.path)
-                         .and_then([&] { return typed.resolve(request.as); })
-                         .and_then([&] { return select_for_restore(context, request); });
+    auto selection =
+        typed.resolve_pattern(request.path)
+            .and_then([&] { return typed.resolve(request.as); })
+            .and_then([&] { return select_argument(context, request, options.deletions); });
     if (selection)
-      usable.push_back(*std::move(selection));
+      usable.insert(usable.end(), selection->begin(), selection->end());
     else
       status = failed(selection.error());
   }
@@ -151,9 +160,16 @@ void declare_restore(Command command) {
   command.arguments("PATH", options.paths, "files, directories, or quoted patterns like '*.jpg'")
       .required();
   const Option at = command.time("--at", request.to);
+  const Option from = command.time("--deleted-from", options.deletions.from).excludes(at);
+  command.time("--deleted-until", options.deletions.until).needs(from);
+  command
+      .option("--deleted-on", options.deletions.server, "restore only what this server has deleted")
+      .value_name("SERVER")
+      .needs(from);
   command
       .option("--version", request.version, "the ID of a version, as shown by `syncline history`")
-      .excludes(at);
+      .excludes(at)
+      .excludes(from);
   command
       .option("--as", request.as, "restore to this new path, and leave the current file in place")
       .value_name("PATH");

@@ -48,13 +48,6 @@ Result<std::optional<Moment>> removal_time(const Context& context, const Selecti
   return Moment(past->versions.front().replaced.ms);
 }
 
-Status try_selection(const Context& context, Selection& selection) {
-  RewindRequest trial = selection.request;
-  trial.dry_run = true;
-  trial.all = false;
-  return follow_rewind(context, trial).map([&](const RewindReply& r) { selection.trial = r; });
-}
-
 Status narrow_to_last_removal(const Context& context, Selection& selection) {
   const auto times = deletion_times(context, selection.request);
   const auto gone = times.and_then([&](const auto&) { return removal_time(context, selection); });
@@ -79,6 +72,13 @@ Status narrow_to_last_removal(const Context& context, Selection& selection) {
 }
 
 }  // namespace
+
+Status try_selection(const Context& context, Selection& selection) {
+  RewindRequest trial = selection.request;
+  trial.dry_run = true;
+  trial.all = false;
+  return follow_rewind(context, trial).map([&](const RewindReply& r) { selection.trial = r; });
+}
 
 Result<Selection> select_for_restore(const Context& context, const RewindRequest& request) {
   Selection selection{request, {}};

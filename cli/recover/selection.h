@@ -11,6 +11,9 @@ struct Selection {
   std::string omitted{};  // a line about files that stay deleted, or ""
 };
 
+// Fills the selection's trial.
+Status try_selection(const Context& context, Selection& selection);
+
 // Finds out what `request` would bring back, and narrows a directory to what it held when it went.
 // Changes nothing. Fails with Error::not_found if nothing would come back.
 Result<Selection> select_for_restore(const Context& context, const RewindRequest& request);

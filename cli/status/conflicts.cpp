@@ -14,6 +14,7 @@
 #include "cli/typed_paths.h"
 #include "protocol/control/local_time.h"
 #include "protocol/control/native_path.h"
+#include "protocol/control/plural.h"
 
 namespace syncline {
 namespace {
@@ -153,7 +154,28 @@ int show_diff(const Context& context, const std::string& id) {
   return kDone;
 }
 
-int drop_conflicts(const Context& context, const ConflictIds& ids) {
+// Asks only if the folder has no history, because the losing versions are then lost for good.
+Status confirm_drop(const Context& context, const ConflictIds& ids) {
+  const auto status = ask(context.home, StatusRequest{});
+  if (!status) return tl::unexpected(status.error());
+  for (const std::string& id : ids) {
+    const auto shown = ask(context.home, ConflictShowRequest{id});
+    if (!shown) continue;  // closed meanwhile, or the drop reports the error
+    const ConflictEntry& c = shown->conflict;
+    const auto folder = std::ranges::find(status->folders, c.folder, &FolderStatus::name);
+    if (folder != status->folders.end() && folder->history.since.ms != 0) return {};
+    announce(
+        context,
+        fmt::format("The history is off, so {} of {} will be deleted for good on all servers.\n",
+                    counted(ids.size(), "losing version"), printable(c.path)));
+    return confirm("Continue?");
+  }
+  return {};
+}
+
+int drop_conflicts(const Context& context, const ConflictIds& ids, bool yes) {
+  if (const Status meant = yes ? Status{} : confirm_drop(context, ids); !meant)
+    return failed(meant.error());
   if (ids.size() == 1)
     return ask_and_tell(context, ConflictDropRequest{ids.front()}, [](Done) { return ""; });
   for (const std::string& id : ids) {
@@ -212,8 +234,12 @@ void add_conflicts_command(Command above) {
   add("restore", "replace the current file with the losing version, on all servers", restore)
       .option("--as", as, "keep the current file, and restore to this new path instead")
       .value_name("PATH");
+  auto& yes = conflicts.values<bool>();
   add_for_all("drop", "keep the current file; its losing versions expire with the history",
-              drop_conflicts);
+              [&yes](const Context& context, const ConflictIds& ids) {
+                return drop_conflicts(context, ids, yes);
+              })
+      .flag("--yes", yes, "do not ask if no history keeps the losing versions");
 }
 
 }  // namespace syncline

@@ -19,6 +19,7 @@ struct FolderOptions {
   FolderId id = 1;
   std::string name;
   std::string path;
+  std::string server;  // the name of this node, for advice
   // The place in the state directory for the folder's *store* (its incoming files and past
   // versions). With "", the store stays inside the folder. See FileSystem::open_store().
   std::string store_in_state_dir;

@@ -119,7 +119,8 @@ void RestoreDetector::on_open(FileSystem& fs) {
   has_unsaved_deletions_ = true;
   if (report_ == departure->report) return;
   report_ = departure->report;
-  spdlog::info("{}: the same directory is back, so no rewind is needed", context_.options.path);
+  spdlog::info("{}: the same directory is back, so nothing needs to be restored",
+               context_.options.path);
 }
 
 void RestoreDetector::on_restored(std::uint64_t now_ms) {
@@ -154,9 +155,11 @@ std::string RestoreDetector::problem(std::uint64_t now_ms) const {
   if (report_->missing_files > 0) {
     return fmt::format(
         "the folder was moved or removed here, which has deleted {2} on all servers; to undo that, "
-        "run `syncline rewind {0} --to {1}` once this server is ready; if it was intended, run "
+        "run `syncline restore {3} --deleted-from {1} --deleted-until {4} --deleted-on {5}` once "
+        "this server is ready; if it was intended, run "
         "`syncline folder resume {0}` then",
-        folder, time, counted(report_->missing_files, "file"));
+        folder, time, counted(report_->missing_files, "file"), shell_word(context_.options.path),
+        iso8601({report_->deleted_until_ms}), shell_word(context_.options.server));
   }
   return fmt::format(
       "an older marker file has appeared, so a backup may have been restored here and replicated "

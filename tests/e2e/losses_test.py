@@ -52,7 +52,7 @@ class MovedFolder(Losses):
 
     def assert_the_advice_brings_all_back(self):
         self.assertNotEqual(0, self.one.cli("status", "--check").returncode)
-        self.one.command(*re.search(r"`syncline (rewind .*?)`", self.report())[1].split(), "--yes")
+        self.one.command(*re.search(r"`syncline (restore .*?)`", self.report())[1].split())
         self.wait_equal()
         self.assert_contents(self.photos, self.two)
         self.assertEqual("", self.report())
@@ -64,7 +64,7 @@ class MovedFolder(Losses):
         self.until(self.report, "the deletions are reported")
         self.shell("rm -r kept/.syncline; mv kept $F")
         said = self.resume_when_asked()
-        self.assertRegex(said, r"(?s)^12 files .* will be removed on this server.*syncline rewind")
+        self.assertRegex(said, r"(?s)^12 files .* will be removed on this server.*syncline restore")
 
         self.say("the report outlasts a restart, and the restore of one file")
         self.one.stop()
@@ -73,6 +73,26 @@ class MovedFolder(Losses):
         self.one.wait_ready(self.deadline(30))
         self.one.command("restore", "2024/1")
         self.assertIn("11 files", self.report())
+        self.assert_the_advice_brings_all_back()
+
+    def test_the_advice_leaves_alone_what_users_have_done_meanwhile(self):
+        self.shell("echo '*.tmp' >$F/.synclineignore")
+        self.wait_equal()
+        self.shell("cp -a $F kept; rm -r $F/.synclineignore $F/2024 $F/2025/1*")
+        self.wait_gone("2025/12")
+        (self.two.folder / "2025/2").unlink()
+        self.until(lambda: not (self.one.folder / "2025/2").exists(), "a user's deletion arrives")
+        self.shell("rm -r $F/.syncline; mv $F old")
+        self.until(self.report, "the deletions are reported")
+        for path in ("2025/10", "2026/1"):
+            (self.two.folder / path).write_text("edited")
+        self.shell("rm -r kept/.syncline; mv kept $F")
+        self.resume_when_asked()
+        (self.one.folder / "2026/2").unlink()
+        self.wait_gone("2026/2")
+        self.photos |= {"2025/10": tree.digest(b"edited"), "2026/1": tree.digest(b"edited"),
+                        ".synclineignore": tree.digest(b"*.tmp\n")}
+        del self.photos["2025/2"], self.photos["2026/2"]
         self.assert_the_advice_brings_all_back()
 
     def test_directories_are_moved_one_by_one_and_the_marker_stays_behind(self):
@@ -221,9 +241,21 @@ class Commands(Losses):
         self.assertIn("will replace 1 file and remove 0 on this server", joined.stderr)
         third.start()
         self.until(lambda: self.one.conflicts() and self.one.json("conflicts", "show", "2024/1")["loser_file"], "the conflict")
+        self.assert_refused(self.one.cli("conflicts", "drop", "2024/1"), 1, "--yes")
         said = self.one.command("conflicts", "restore", "2024/1")
         self.assertRegex(said, "^1 file .* will be replaced on all servers")
         self.assertEqual({"2024/1": self.photos["2024/1"]}, self.copies(said))
+
+    def test_a_drop_without_a_history_goes_on_when_it_is_confirmed(self):
+        self.turn_history_off()
+        third = self.farm.new_node()
+        self.shell(f"cd {third.folder}; mkdir 2024; echo older | tee 2024/1 >2024/2; touch -d 2001-01-01 2024/*")
+        third.join(self.one.invite())
+        third.start()
+        self.until(lambda: len(self.one.conflicts()) == 2, "two conflicts")
+        self.assertIn("deleted for good", self.one.command("conflicts", "drop", "2024/1", input="y\n"))
+        self.one.command("conflicts", "drop", "2024/2", "--yes")
+        self.assertEqual([], self.one.conflicts())
 
 
 if __name__ == "__main__":

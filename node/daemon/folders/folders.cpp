@@ -167,6 +167,7 @@ LocalFolder& Folders::open_folder(HomeFolder home) {
   options.id = f.id();
   options.name = f.home.name;
   options.path = f.path();
+  options.server = home_.config.name;
   options.store_in_state_dir = fmt::format("{}/work/{:08x}", real_path(home_.path), f.id());
   options.identity = {home_.cluster.cluster, f.id()};
   options.key = &hash_key_;

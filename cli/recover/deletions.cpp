@@ -1,0 +1,103 @@
+#include "cli/recover/deletions.h"
+
+#include <map>
+#include <set>
+
+#include "cli/ask.h"
+#include "protocol/ignore.h"
+
+namespace syncline {
+namespace {
+
+using DeletedByPath = std::map<std::string, DeletedEntry>;
+
+bool fits(const DeletedEntry& file, const DeletionFilter& filter) {
+  return (filter.until.ms == 0 || file.time <= filter.until) &&
+         (filter.server.empty() || file.server == filter.server);
+}
+
+Result<DeletedByPath> list_deletions(const Context& context, const std::string& folder,
+                                     const std::string& pattern, const DeletionFilter& filter) {
+  DeletedByPath files;
+  DeletedRequest request{folder, pattern, filter.from};
+  do {
+    const auto page = ask(context.home, request);
+    if (!page) return tl::unexpected(page.error());
+    for (const DeletedEntry& file : page->files)
+      if (!file.replaced && fits(file, filter)) files.emplace(file.path, file);
+    request.after = page->next;
+  } while (!request.after.empty());
+  return files;
+}
+
+// Returns few files and directories that hold all of `wanted`, and no other path of `all`. One
+// request for a directory is much quicker than one for each file. "" is the whole folder.
+std::set<std::string> covering_paths(const DeletedByPath& wanted, const DeletedByPath& all) {
+  std::set<std::string> mixed, cover;
+  for (const auto& [path, file] : all) {
+    if (wanted.contains(path)) continue;
+    mixed.insert({"", path});
+    for (std::size_t end = path.find('/'); end != path.npos; end = path.find('/', end + 1))
+      mixed.insert(path.substr(0, end));
+  }
+  for (const auto& [path, file] : wanted) {
+    std::size_t end = 0;
+    while (end != path.npos && mixed.contains(path.substr(0, end))) end = path.find('/', end + 1);
+    cover.insert(path.substr(0, end));
+  }
+  return cover;
+}
+
+// No pattern matches the ignore file, so it comes back by the ID of its version.
+std::optional<RewindRequest> request_for_rules(const Context& context, RewindRequest request,
+                                               const DeletedByPath& wanted) {
+  const auto rules = wanted.find(std::string(kIgnoreFile));
+  if (rules == wanted.end()) return std::nullopt;
+  request.path = "./" + rules->first;
+  const auto past = ask(context.home, HistoryRequest{request.folder, request.path});
+  if (!past || past->versions.empty() || past->versions.front().live) return std::nullopt;
+  request.action = RewindRequest::Action::restore;
+  request.version = rules->second.id;
+  request.to = {};
+  return request;
+}
+
+Result<std::vector<RewindRequest>> requests_for(const Context& context, RewindRequest request,
+                                                const DeletionFilter& filter) {
+  std::vector<RewindRequest> requests;
+  const auto wanted = list_deletions(context, request.folder, request.path, filter);
+  if (!wanted) return tl::unexpected(wanted.error());
+  if (wanted->empty()) return requests;
+  request.folder = wanted->begin()->second.folder;
+  request.to = {filter.from.ms - 1};  // a request means what has gone after its time
+  const auto all = list_deletions(context, request.folder, "", {filter.from});
+  if (!all) return tl::unexpected(all.error());
+  if (const auto rules = request_for_rules(context, request, *wanted)) requests.push_back(*rules);
+  for (const std::string& path : covering_paths(*wanted, *all))
+    requests.emplace_back(request).path = "./" + path;
+  return requests;
+}
+
+}  // namespace
+
+Result<std::vector<Selection>> select_deletions(const Context& context,
+                                                const RewindRequest& request,
+                                                const DeletionFilter& filter) {
+  const auto requests = requests_for(context, request, filter);
+  if (!requests) return tl::unexpected(requests.error());
+  std::vector<Selection> selections;
+  for (const RewindRequest& each : *requests) {
+    Selection selection{each, {}};
+    const Status tried = try_selection(context, selection);
+    if (tried) selections.push_back(std::move(selection));
+    // A file that has been uploaded again is not found.
+    if (!tried && tried.error().code != Error::Code::not_found)
+      return tl::unexpected(tried.error());
+  }
+  if (!selections.empty()) return selections;
+  return fail(Error::Code::not_found,
+              printable(request.path) +
+                  ": no file that is missing was deleted then and there; see: syncline deleted");
+}
+
+}  // namespace syncline
