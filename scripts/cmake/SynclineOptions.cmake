@@ -51,8 +51,8 @@ if(SYNCLINE_SANITIZE)
   add_link_options(-fsanitize=${SYNCLINE_SANITIZE})
 endif()
 
-# Debian's hardening; tests/package/hardening.py reads it from the programs. Debug builds are not
-# shipped, and _FORTIFY_SOURCE hides calls from the sanitizers.
+# Debian's hardening, and the bounds checks of libstdc++. tests/package/hardening.py reads them from
+# the programs. Debug builds are not shipped, and _FORTIFY_SOURCE hides calls from the sanitizers.
 if(NOT WIN32)
   add_link_options(LINKER:-z,relro LINKER:-z,now LINKER:-z,noexecstack)
   if(NOT CMAKE_BUILD_TYPE STREQUAL "Debug" AND NOT SYNCLINE_SANITIZE)
@@ -60,7 +60,10 @@ if(NOT WIN32)
     check_pie_supported()
     set(CMAKE_POSITION_INDEPENDENT_CODE ON)
     add_compile_options(-fstack-protector-strong -fstack-clash-protection -Werror=format-security
-                        -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
+                        -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2 -D_GLIBCXX_ASSERTIONS)
+    if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")  # the compiler for arm64 refuses this flag
+      add_compile_options(-fcf-protection)
+    endif()
   endif()
 endif()
 

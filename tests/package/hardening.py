@@ -24,6 +24,10 @@ COMPILER = {
     "the stack protector": r"UND __stack_chk_fail",
     "_FORTIFY_SOURCE": r"UND __\w+_chk@",
 }
+# -fcf-protection puts this instruction at the start of main(). The ELF note cannot tell,
+# because the linker drops it if one object lacks it, as Debian 12's start files do.
+ENDBR64 = bytes.fromhex("f30f1efa")
+LEA_RDI = bytes.fromhex("488d3d")
 # The node runs as root, and needs neither TLS nor compressed HTTP. A shared libenet may ignore our
 # socket functions.
 NOT_IN_THE_NODE = r"lib(?:ssl|crypto|gnutls|z|brotli\w*|cpp-httplib|enet)\.so"
@@ -55,12 +59,30 @@ def unwanted_in_node(program, shipped, shown):
     return set(re.findall(NOT_IN_THE_NODE, loaded))
 
 
+def offset_of_main(code):
+    """Works for a stripped x86-64 program, too: its entry point loads the address of main()."""
+    entry = int.from_bytes(code[24:32], "little")  # GNU ld puts code at the offset of its address
+    end = code.index(LEA_RDI, entry) + len(LEA_RDI) + 4
+    return end + int.from_bytes(code[end - 4:end], "little", signed=True)
+
+
+def missing_from_code(program, shown):
+    """Yields the measures that show only in the program's bytes."""
+    code = pathlib.Path(program).read_bytes()
+    if b"__n < this->size()" not in code:  # the assertion of std::vector's operator[]
+        yield "_GLIBCXX_ASSERTIONS"
+    if "ld-linux-x86-64" in shown and not code.startswith(ENDBR64, offset_of_main(code)):
+        yield "-fcf-protection"
+
+
 def complaints(program, level):
     shown = subprocess.check_output(
         ["readelf", "--wide", "--segments", "--dynamic", "--dyn-syms", "--version-info", program],
         text=True, env={"LC_ALL": "C"})
     measures = LINKER if level == "--debug" else LINKER | COMPILER
     yield from (f"lacks {name}" for name, sign in measures.items() if not re.search(sign, shown))
+    if level != "--debug":
+        yield from (f"lacks {name}" for name in missing_from_code(program, shown))
     if level == "--shipped":
         yield from (f"needs {what}" for what in needs_beyond_glibc(shown))
     if pathlib.Path(program).name == "synclined":

@@ -1,5 +1,9 @@
 # The libraries of which Debian has a static build, and the hardening of all others.
-add_compile_options(-fPIE -fstack-protector-strong -fstack-clash-protection -D_FORTIFY_SOURCE=2)
+add_compile_options(-fPIE -fstack-protector-strong -fstack-clash-protection -D_FORTIFY_SOURCE=2
+                    -D_GLIBCXX_ASSERTIONS)
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")  # the compiler for arm64 refuses this flag
+  add_compile_options(-fcf-protection)
+endif()
 set(triplet ${CMAKE_SYSTEM_PROCESSOR}-linux-gnu)
 
 # Installs the headers of the unpacked PACKAGE, and its static libraries whose names follow.
