@@ -124,7 +124,7 @@ class Page(WatchingTest):
             self.assertEqual(width, self.browser.screenshot(SCREENSHOTS / f"{width}.png", width, scheme))
 
         self.assertLess(self.box("conflicts", "top"), self.box("charts", "top"))
-        self.confirm("Restore kept version")
+        self.confirm("Restore losing version")
         self.until_everywhere("prices.csv", kept)
         self.shows("#verdict", "1 conflict")
         self.assert_no_errors()

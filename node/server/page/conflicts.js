@@ -38,17 +38,17 @@ async function comparison(conflict) {
   const sides = await Promise.all(["winner", "loser"].map((side) => loadSide(conflict, side)));
   if (sides.every((side) => side.text !== undefined)) return textDiff(sides[0].text, sides[1].text);
   return el("div.sides", sides.map(({picture, note}, i) => el("div.preview.quiet",
-    picture ? el("img", {src: picture, alt: i ? "The kept picture" : "The current picture"}) : note)));
+    picture ? el("img", {src: picture, alt: i ? "The losing picture" : "The current picture"}) : note)));
 }
 
 function conflictButtons({id, path, winner, loser}) {
   return el("div.buttons",
-    action("button", "Discard kept version", {
+    action("button", "Discard losing version", {
       question: `Discard the version of ${path} from ${loser.node}?`,
       consequence: "The current version stays, and the conflict ends on all servers.",
-      act: () => ask("drop", {id}).then(() => `Discarded the kept version of ${path}`),
+      act: () => ask("drop", {id}).then(() => `Discarded the losing version of ${path}`),
     }),
-    action("button.primary", "Restore kept version", {
+    action("button.primary", "Restore losing version", {
       question: `Restore the version of ${path} from ${loser.node}?`,
       consequence: `It replaces the version from ${winner.node} on all servers.`,
       act: () => ask("restore", {id}).then(() => `Restored ${path}`),
@@ -69,7 +69,7 @@ function conflictCard(conflict) {
   return el("details.card", {ontoggle, identity: JSON.stringify(conflict)},
     el("summary", el("div.grow", el("code", `${conflict.folder}/${conflict.path}`),
                      el("p.quiet", `changed on both ${winner.node} and ${loser.node}`))),
-    el("div.stack", el("div.sides", head("good", "current", winner), head("warn", "kept", loser)),
+    el("div.stack", el("div.sides", head("good", "current", winner), head("warn", "losing", loser)),
        versions, conflictButtons(conflict)));
 }
 
