@@ -50,15 +50,6 @@ groups:
           summary: "Only ephemeral servers have all files."
           description: "If they all stop, the files are gone. Start a persistent server."
 
-      # The former name of the alert above. Delete this rule unless a route or silence names it.
-      - alert: SynclineNoLastingCopy
-        expr: max(syncline_lasting_copies) == 0
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: "Only ephemeral servers have all files."
-          description: "If they all stop, the files are gone. Start a persistent server."
-
       - alert: SynclineAbsentMembers
         expr: max(syncline_absent_members) > 0
         for: 5m

@@ -169,6 +169,8 @@ class Status(WatchingTest):
         for name in ("syncline_barriers_total", "syncline_barrier_wait_seconds"):
             self.assertIn(name, files["alerts"])
             self.assertIn(name, files["dashboard"])
+        summaries = re.findall(r"summary: .*", files["alerts"])
+        self.assertCountEqual(set(summaries), summaries, "no alert fires twice")
         queries = [{"record": f"panel{panel['id']}{t['refId']}", "expr": t["expr"].replace("$__rate_interval", "1m")}
                    for panel in json.loads(files["dashboard"])["panels"] for t in panel["targets"]]
         files["queries"] = json.dumps({"groups": [{"name": "dashboard", "rules": queries}]})
