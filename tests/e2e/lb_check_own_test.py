@@ -1,6 +1,9 @@
 """`syncline lb check` on configurations that an administrator has written. What it cannot test is
 neither a problem nor "ok".
 """
+import os
+import subprocess
+
 import e2e_case
 from farm.ports import free_port
 from farm.web_server import WebServer, parts_of
@@ -82,6 +85,21 @@ class OwnConfiguration(e2e_case.ClusterTest):
         self.assertRegex(report, "unclear +cannot tell which servers")
         self.assertRegex(report, "unclear +health checks: cannot tell, because nginx does not ask")
         self.assertRegex(report, "ok +12 of 12 uploads")
+
+    def test_https_loads_the_certificates_once_and_results_come_early(self):
+        pem, port, calls = self.farm.directory / "site.pem", free_port(), self.farm.directory / "calls"
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                        "-subj", "/CN=site", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", pem, "-out", pem],
+                       check=True, capture_output=True)
+        self.nginx("random", f"listen {port} ssl; ssl_certificate {pem}; ssl_certificate_key {pem};")
+        subprocess.run(["strace", "-o", calls, "-e", "trace=openat,connect,write", "-s", "200",
+                        e2e_case.BINARIES / "syncline", "lb", "check", f"https://127.0.0.1:{port}/uploads/",
+                        "--timeout=1ms", "--home", self.farm.nodes[0].home],
+                       env=os.environ | {"SSL_CERT_FILE": str(pem)}, capture_output=True, timeout=120)
+        trace = calls.read_text()
+        self.assertEqual(1, trace.count(f'"{pem}"'))
+        self.assertRegex(trace, rf"(?s)write\(1, [^\n]*requests went to.*htons\({port}\).*"
+                                rf"write\(1, [^\n]*12 uploads.*htons\({port}\).*write\(1, [^\n]*barrier")
 
     def test_nginx(self):
         for rule in ("", NO_NAME):

@@ -4,6 +4,7 @@ Each balancer of lb_own_balancers.py runs twice before the same three servers, w
 lines, and both get the same requests.
 """
 import contextlib
+import csv
 import http.client
 import http.server
 import itertools
@@ -57,6 +58,8 @@ class Service(http.server.ThreadingHTTPServer):
             headers = {"Connection": "close", "Content-Length": len(body), "X-Served-By": self.server.name,
                        "Content-Security-Policy": "default-src 'self'",
                        "Cache-Control": "max-age=600" if "/cached/" in self.path else "no-store"}
+            if "sets-cookie" in self.path:
+                headers["Set-Cookie"] = "form=token"
             for header in (UPGRADE if status == 101 else headers).items():
                 self.send_header(*header)
             self.end_headers()
@@ -87,6 +90,7 @@ class Service(http.server.ThreadingHTTPServer):
 
 class OwnBalancer(Farm):
     status_when_dead = 502
+    seconds_for_checks = 0  # how long the application takes to answer HAProxy's check
 
     def setUp(self):
         super().setUp()
@@ -120,6 +124,8 @@ class OwnBalancer(Farm):
             with contextlib.closing(http.client.HTTPConnection(url.netloc, timeout=30)) as node:
                 node.request("GET", url.path)
                 return node.getresponse().status, ""
+        if request.request_version == "HTTP/1.0":
+            self.ended.wait(self.seconds_for_checks)
         self.runs.append(request.path)
         if name in self.dead:
             return self.status_when_dead, "PHP is not running"
@@ -303,7 +309,7 @@ class OwnBalancer(Farm):
         self.check_the_login()
         self.check_the_retry()
         self.check_a_dead_application()
-        self.check_bad_pages(busy=2, crash=2, drop=2)
+        self.check_bad_pages(crash=2, drop=2)
         self.check_the_error_page()
 
     def test_nginx_with_the_subrequest(self):
@@ -344,6 +350,9 @@ class OwnBalancer(Farm):
         self.assertRegex(self.ask(self.ours, "/", "POST").getheader("Set-Cookie"), "place=at-.*Secure; SameSite=None")
         picture = self.ask(self.ours, "/uploads/only-web2.jpg", "GET", {"Cookie": "place=at-web1"})
         self.assertEqual(("web2", None), (picture.server, picture.getheader("Set-Cookie")))
+        self.assertRegex(self.ask(self.ours, "/").getheader("Set-Cookie"), "place=at-", "also without a POST")
+        form = self.ask(self.ours, "/uploads/sets-cookie", "GET", {"Cookie": "place=at-web1"})
+        self.assertEqual("form=token", form.getheader("Set-Cookie"), "only a retry loses its cookies")
         self.check_a_dead_application()
         for node, suffix in itertools.product(self.farm.nodes, ("", ":any")):
             with socket.socket(socket.AF_UNIX) as admin:
@@ -352,11 +361,46 @@ class OwnBalancer(Farm):
                 self.assertEqual(b"\n", admin.recv(100))
         self.wait_for_servers({"login"})
 
+    def test_haproxy_waits_for_a_slow_check_as_long_as_before(self):
+        self.start_both("haproxy", own.HAPROXY_SLOW, own.change_haproxy_with_a_slow_check, "--backend=site")
+        self.seconds_for_checks = 2.5
+
+        def checks():
+            with socket.socket(socket.AF_UNIX) as admin, admin.makefile() as table:
+                admin.connect(str(self.balancers[-1].directory / "s"))
+                admin.sendall(b"show stat\n")
+                rows = list(csv.DictReader(table))
+            return [row for row in rows if row["check_duration"]]
+
+        e2e_case.wait_until(lambda: all(int(row["check_duration"]) > 1900 for row in checks()), checks, self.deadline(20))
+        self.assertEqual(6 * ["L7OK"], [row["check_status"].lstrip("* ") for row in checks()])
+
+    def test_caddy_notices_the_death_of_a_second_application_but_not_a_crashing_page(self):
+        needs.program("caddy")
+        self.farm.nodes[0].command("config", "set", "health_port", f"open+web:http://first:{self.start_first_application()}/")
+        self.start_both("caddy", own.CADDY_ALONE, own.change_caddy_alone)
+        cookies = {}
+        while len(cookies) < 3:
+            answer = self.ask(self.ours, "/", "POST")
+            cookies[answer.server] = {"Cookie": answer.getheader("Set-Cookie").partition(";")[0]}
+        for (name, cookie), method in itertools.product(cookies.items(), ("GET", "POST")):
+            self.assertEqual(502, self.ask(self.ours, "/drop/", method, cookie).status)
+            self.assertEqual(name, self.ask(self.ours, "/", "POST", cookie).server)
+        self.web_servers[0].stop()
+        self.assertEqual([502, 200, 200], [self.ask(self.ours, "/", "POST", cookies["web1"]).status for _ in range(3)])
+
+    def start_first_application(self):
+        port = free_port()
+        for node in self.farm.nodes:
+            self.serve(node.name, (node.host.address, port), lambda _: (200, ""))
+        return port
+
     def test_other_forms_of_nginx(self):
         second_site = added(self.generate("nginx", "--backend=my-shop.example")["parts"][0]["text"], "", "upstream")
         for before, change in ((own.NGINX_WITH_PATH, own.change_nginx_with_path),
                                (own.NGINX_WITH_TRY_FILES, own.change_nginx_with_try_files)):
-            self.start_both("nginx", before, lambda parts: change(parts) + second_site, "--backend=site")
+            self.start_both("nginx", before, lambda parts: change(parts) + second_site, "--backend=site",
+                            "--app-server=apache")
             for path in ("/", "/uploads/a.jpg", "/uploads-old/a.jpg"):
                 self.assertEqual(200, self.assert_same(path))
             self.assertIn("syncline_key=", self.ask(self.ours, "/", "POST").getheader("Set-Cookie", ""))

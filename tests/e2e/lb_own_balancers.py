@@ -7,7 +7,7 @@ Lua hook. All but Caddy, which has none built in, have a cache.
 """
 import re
 
-from farm.lb_changes import added
+from farm.lb_changes import added, result
 from farm.web_server import APACHE_MODULES
 
 ADDRESSES = ("127.0.0.11", "127.0.0.12", "127.0.0.13")
@@ -62,6 +62,13 @@ HAPROXY_HEAD = "global\n    log /dev/log local0\n" + HAPROXY.partition("cache pa
 """
 HAPROXY_WEIGHTED = HAPROXY_HEAD + HAPROXY_COOKIE + for_each_server(
     "    server {name} {address}:WEB check cookie at-{name}").replace("at-web1", "at-web1 weight 2") + HAPROXY_SORRY
+
+# Its check may take as long as `inter`, because it has no `timeout check`.
+HAPROXY_SLOW_HEAD = ("global\n    log /dev/log local0\n"
+                     + HAPROXY.partition("cache pages")[0].replace("    timeout check 30s\n", "")
+                     + "frontend www\n    bind 127.0.0.1:PORT ssl crt HERE/site.pem\n    default_backend site\n")
+HAPROXY_SLOW = HAPROXY_SLOW_HEAD + "backend site\n    option httpchk GET /\n" + for_each_server(
+    "    server {name} {address}:WEB check inter 10s")
 
 NGINX_LOGIN = "    auth_request /login.check;\n"
 NGINX_INHERITED = """
@@ -153,6 +160,7 @@ CADDY = """https://:PORT {
 }
 """.replace("PROXY", CADDY_PROXY)
 
+CADDY_ALONE = f"https://:PORT {{\ntls HERE/site.pem HERE/site.pem\n{CADDY_PROXY}\n}}\n"
 CADDY_HOST = "header_up Host {upstream_hostport}\n"
 CADDY_TWO_SITES = "".join(f"https://{name}:PORT {{\ntls HERE/site.pem HERE/site.pem\n{CADDY_PROXY} {{\n{CADDY_HOST}}}\n}}\n"
                           for name in ("", "127.0.0.1"))
@@ -197,6 +205,7 @@ CacheSocache shmcb
 
 def change_haproxy(parts):
     changes = re.sub(r"(?m)^\+ +server .*", r"\g<0> ssl verify none", parts.pop("balancer"))
+    changes = re.sub(r"\+ +timeout check.*\n", "", changes)  # the site has its own
     option, expect = HAPROXY_CHECK.splitlines(keepends=True)
     check = option + added(changes, "http-check connect", "http-check expect") + expect
     rest = re.sub(r" +option httpchk.*\n", HAPROXY_CHECK, added(changes, "http-check connect port"))
@@ -204,9 +213,13 @@ def change_haproxy(parts):
             .replace(HAPROXY_CHECK + HAPROXY_SERVERS, check + rest))
 
 
+def change_haproxy_with_a_slow_check(parts):
+    return HAPROXY_SLOW_HEAD + result(parts.pop("balancer"), "backend")
+
+
 def change_weighted_haproxy(parts):
     lines = added(parts.pop("balancer"))
-    for old, new in ((r" +cookie syncline_server .*\n", HAPROXY_COOKIE.replace("insert", "insert postonly")),
+    for old, new in ((r" +cookie syncline_server .*\n", HAPROXY_COOKIE),
                      (r" +option httpchk.*\n", HAPROXY_CHECK), ("status 200-399", "string healthy"),
                      ("(?=http-check connect default)", "option httpchk GET /health\n"),
                      ("cookie web", "cookie at-web"), ("at-web1", "at-web1 weight 2"), ("retries 3", "retries 4"),
@@ -254,6 +267,10 @@ def change_two_caddy_sites(parts):
     parts["balancer"] = parts["balancer"].replace("(syncline_proxy) {\n", "(syncline_proxy) {\n" + CADDY_HOST)
     return (CADDY_TWO_SITES.replace(f"{CADDY_PROXY} {{\n{CADDY_HOST}}}", "import syncline-route.caddy")
             + "import syncline-balancer.caddy\n")
+
+
+def change_caddy_alone(_):
+    return CADDY_ALONE.replace(CADDY_PROXY, "import syncline-route.caddy") + "import syncline-balancer.caddy\n"
 
 
 def change_caddy(parts):

@@ -8,6 +8,7 @@
 #include "cli/setup/lb/affinity.h"
 #include "cli/setup/lb/parts.h"
 #include "protocol/check.h"
+#include "protocol/control/text.h"
 
 namespace syncline {
 namespace {
@@ -62,7 +63,11 @@ void add_nginx_values(const LbPlan& plan, LbValues& values) {
   // A server that is left out after a failed page may have the only copy of an upload. nginx
   // reaches it through its backup line, at worst after both lines of every other server.
   const std::size_t count = plan.servers.size();
+  // nginx and Caddy report a dead application with 502. Their 503 comes from the application, as a
+  // firewall plugin's answer to a robot does, and must not take the server out.
+  const auto web_server = plan.options.app_server;
   values.update({{"cookie_variable", variable},
+                 {"dead_is_503", web_server == LbProgram::apache || web_server == LbProgram::iis},
                  {"upload_tries", count > kMostServersAsked ? kMostServersAsked : 2 * count - 1}});
 }
 
@@ -228,6 +233,30 @@ void advise_on_checks(const LbPlan& plan, std::vector<std::string>& lines) {
     advise_on_health_port(plan, lines);
 }
 
+std::string_view oldest_version(LbProgram balancer) {
+  // In the order of LbProgram.
+  constexpr std::string_view versions[] = {"nginx 1.12", "HAProxy 2.6", "Apache 2.4.47",
+                                           "Caddy 2.6",  "Traefik 2.7", "ARR 3.0"};
+  static_assert(std::size(versions) == std::size(kLbPrograms));
+  return versions[static_cast<std::size_t>(balancer)];
+}
+
+void advise_on_app_port(const LbPlan& plan, std::vector<std::string>& lines) {
+  const std::uint16_t probed = plan.options.probed_port(), port = plan.servers.front().port;
+  if (plan.assumed_port != 0) {
+    lines.push_back(fmt::format("Assumed: the web servers listen on port {}{}", plan.assumed_port,
+                                probed != 0 ? ", as in the setting health_port" : ""));
+    lines.push_back("If they do not, add: --app-port PORT");
+  } else if (plan.options.balancer == LbProgram::traefik && probed != 0 && probed != port) {
+    // The lines for the other balancers notice by themselves that a port takes no connections.
+    lines.push_back(
+        fmt::format("The setting health_port checks port {}, so Traefik does not notice a dead "
+                    "application on {}.",
+                    probed, port));
+    lines.push_back("Let the page in that setting fail with 503 while either application is dead.");
+  }
+}
+
 void advise_on_uploads(const LbPlan& plan, std::vector<std::string>& lines) {
   if (!retries_misses(plan) || plan.options.balancer == LbProgram::apache ||
       plan.options.balancer == LbProgram::traefik || plan.options.balancer == LbProgram::iis)
@@ -284,8 +313,16 @@ std::vector<LbPart> framed(const LbOptions& o, const std::vector<LbPart>& pieces
 std::vector<std::string> lb_advice(const LbPlan& plan) {
   const LbOptions& o = plan.options;
   std::vector<std::string> lines;
+  lines.push_back(fmt::format("These lines need {} or later.", oldest_version(o.balancer)));
   advise_on_checks(plan, lines);
+  advise_on_app_port(plan, lines);
   advise_on_uploads(plan, lines);
+  for (const std::string& name : plan.secret_folders) {
+    lines.push_back(fmt::format("Assumed: the folder {} holds keys or sessions, and has no URL",
+                                printable(name)));
+    lines.push_back("If the site serves its files, add: --uri " +
+                    shell_word(printable(name) + "=/prefix/"));
+  }
   if (!o.barrier) {
     lines.push_back(
         "Add --barrier if your site appends uploads in chunks or keeps its sessions in");

@@ -342,39 +342,44 @@ void judge_rest(const LbObservation& seen, Diagnostics& out) {
                                         plural(left.size()), fmt::join(left, " "))});
 }
 
+void judge_test_files(const LbCheckOptions& o, const LbObservation& seen, Diagnostics& out) {
+  if (!o.member) judge_named_servers(o, seen, out);
+  judge_pinning(o, seen, out);
+  if (seen.renamed) judge_renamed(o, *seen.renamed, out);
+  if (!seen.written_locally && !seen.renamed) judge_uploads(o, seen, out);
+  if (seen.is_served) {
+    judge_first_reads(o, seen, out);
+    judge_servers(o, seen, out);
+  } else {
+    judge_unserved(o, seen, out);
+  }
+  judge_health(o, seen, out);
+  judge_rest(seen, out);
+}
+
 const char* grade_name(LbDiagnostic::Grade grade) {
   return grade == good ? "ok" : grade == bad ? "problem" : "unclear";
 }
 
 }  // namespace
 
-std::vector<LbDiagnostic> judge(const LbCheckOptions& options, const LbObservation& seen) {
+std::vector<LbDiagnostic> judge(const LbCheckOptions& options, const LbObservation& seen,
+                                LbStage up_to) {
   Diagnostics out;
   if (options.member) {
-    judge_rotation(options, seen.rotation, out);
+    judge_rotation(options, seen.rotation, up_to, out);
   } else {
     out.push_back({unknown,
                    "health checks: cannot tell from here; run this check as root on a server of "
                    "the cluster"});
-    judge_named_servers(options, seen, out);
   }
-  judge_pinning(options, seen, out);
-  if (seen.renamed) judge_renamed(options, *seen.renamed, out);
-  if (!seen.written_locally && !seen.renamed) judge_uploads(options, seen, out);
+  if (up_to >= LbStage::test_files) judge_test_files(options, seen, out);
   // Otherwise no request can have reached the node, whatever the web server's lines are.
-  if (!skips_member(options, seen.rotation) && seen.is_served) {
+  if (up_to >= LbStage::missing_files && !skips_member(options, seen.rotation) && seen.is_served) {
     judge_fetch_on_miss(options, seen, out);
     judge_missing_file(options, seen, out);
   }
-  judge_barriers(options, seen, out);
-  if (seen.is_served) {
-    judge_first_reads(options, seen, out);
-    judge_servers(options, seen, out);
-  } else {
-    judge_unserved(options, seen, out);
-  }
-  judge_health(options, seen, out);
-  judge_rest(seen, out);
+  if (up_to >= LbStage::barrier) judge_barriers(options, seen, out);
   return out;
 }
 

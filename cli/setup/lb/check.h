@@ -1,5 +1,6 @@
 #pragma once
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -108,6 +109,12 @@ struct LbObservation {
   std::optional<bool> misses_reach_node;  // nullopt: no member, or its metrics cannot be read
 };
 
+// The stages of a check, in their order. Each adds to the observation, and changes no earlier part.
+enum class LbStage : std::uint8_t { used_servers, drain, test_files, missing_files, barrier };
+
+// Is called on the check's thread when a stage has ended. `seen` is valid only during the call.
+using LbProgress = std::function<void(const LbObservation& seen, LbStage ended)>;
+
 struct LbDiagnostic {
   // `unknown` is for what the check cannot tell. Its text gives the reason.
   enum class Grade : std::uint8_t { good, unknown, bad };
@@ -129,13 +136,15 @@ bool reaches_member(const LbCheckOptions& options, const LbTurns& turns);
 bool has_stand_in(const LbCheckOptions& options, const LbTurns& turns);
 
 // Turns an observation into diagnostics, without IO. The check has failed if any diagnostic is bad.
-std::vector<LbDiagnostic> judge(const LbCheckOptions& options, const LbObservation& seen);
+// The diagnostics up to one stage are the beginning of those up to the next.
+std::vector<LbDiagnostic> judge(const LbCheckOptions& options, const LbObservation& seen,
+                                LbStage up_to = LbStage::barrier);
 std::string render(const std::vector<LbDiagnostic>& diagnostics);
 std::string lb_check_json(const LbObservation& seen, const std::vector<LbDiagnostic>& diagnostics);
 
 // Sends the requests. Removes the probes and resumes the member, also after is_interrupted().
 // Error::invalid: a malformed URL or header. Error::io: the balancer does not answer, the member's
 // folder cannot be written, or the check was interrupted.
-Result<LbObservation> observe(const LbCheckOptions& options);
+Result<LbObservation> observe(const LbCheckOptions& options, const LbProgress& progress);
 
 }  // namespace syncline

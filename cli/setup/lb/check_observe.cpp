@@ -52,15 +52,19 @@ class SiteProber {
   SiteProber(const LbCheckOptions& options, LbSite balancer, std::vector<LbSite> servers)
       : o_(options), balancer_(std::move(balancer)), servers_(std::move(servers)) {}
 
-  Result<LbObservation> run() {
+  Result<LbObservation> run(LbRotation rotation, const LbProgress& progress) {
+    seen_.rotation = std::move(rotation);
     for (std::size_t i = 0; i < servers_.size(); ++i) check_server(i);
     if (!o_.member || o_.upload_is_described) probe_by_upload();
     if (o_.member && seen_.probes.empty() && !probe_by_writing())
       return fail(Error::Code::io,
                   fmt::format("cannot write into {}; run this as root", o_.member->folder.path));
+    progress(seen_, LbStage::test_files);
     probe_missing_file();
     probe_fetch_on_miss();
+    progress(seen_, LbStage::missing_files);
     probe_barriers();
+    progress(seen_, LbStage::barrier);
     return std::move(seen_);
   }
 
@@ -166,7 +170,7 @@ class SiteProber {
 
   Read read(const LbSite& site, const LbProbe& probe) const {
     const std::string path = site.path_of(o_.read_path, probe.name);
-    auto client = site.client();
+    auto& client = site.client();
     auto answer = client.Get(path);
     // nginx redirects to the same address after a fetch on miss.
     for (unsigned i = 0; i < kMaxRedirects && answer && answer->status == 307; ++i)
@@ -185,7 +189,7 @@ class SiteProber {
   }
 
   void upload(LbProbe& probe) {
-    auto client = balancer_.client();
+    auto& client = balancer_.client();
     const std::string path = balancer_.path_of(o_.upload_path, probe.name);
     constexpr const char* type = "application/octet-stream";
     const httplib::MultipartFormDataItems form{{o_.form, bytes_of(probe), probe.name, type}};
@@ -273,7 +277,7 @@ class SiteProber {
 
 }  // namespace
 
-Result<LbObservation> observe(const LbCheckOptions& options) {
+Result<LbObservation> observe(const LbCheckOptions& options, const LbProgress& progress) {
   auto balancer = lb_site_of(options.url, options.headers);
   if (!balancer) return tl::unexpected(balancer.error());
   if (options.servers.size() > limits::lb_check_servers)
@@ -287,12 +291,12 @@ Result<LbObservation> observe(const LbCheckOptions& options) {
       server->headers.emplace("Host", balancer->origin.substr(balancer->origin.rfind('/') + 1));
     servers.push_back(*std::move(server));
   }
-  auto rotation = observe_rotation(options, *balancer);
+  auto rotation = observe_rotation(options, *balancer, progress);
   if (!rotation) return tl::unexpected(rotation.error());
   balancer->cookies = rotation->cookies;
-  auto seen = SiteProber(options, *std::move(balancer), std::move(servers)).run();
+  auto seen = SiteProber(options, *std::move(balancer), std::move(servers))
+                  .run(*std::move(rotation), progress);
   if (is_interrupted()) return fail(Error::Code::io, "the check was interrupted");
-  if (seen) seen->rotation = *std::move(rotation);
   return seen;
 }
 

@@ -37,7 +37,7 @@ class RotationWatcher {
   RotationWatcher(const LbCheckOptions& options, const LbSite& balancer)
       : o_(options), balancer_(balancer) {}
 
-  Result<LbRotation> run() {
+  Result<LbRotation> run(const LbProgress& progress) {
     const auto answer = balancer_.client().Get(fresh_path());
     if (!answer)
       return fail(Error::Code::io, fmt::format("no answer from {}: {}", balancer_.origin,
@@ -55,11 +55,19 @@ class RotationWatcher {
     });
     seen_.follows_key = seen_.follows_key || one_key_reaches_one_server();
     seen_.may_hash_address = seen_.gets.nodes.size() == 1 && !seen_.follows_key && !has_our_cookie_;
+    report(progress, LbStage::used_servers);
     if (may_drain()) watch_a_drain();
+    report(progress, LbStage::drain);
     return std::move(seen_);
   }
 
  private:
+  void report(const LbProgress& progress, LbStage ended) const {
+    LbObservation so_far;
+    so_far.rotation = seen_;
+    progress(so_far, ended);
+  }
+
   // No cache in front of the balancer has an answer for it.
   std::string fresh_path() { return fmt::format("{}?{:08x}", path_, random_()); }
 
@@ -114,7 +122,7 @@ class RotationWatcher {
     LbSite site = balancer_;
     for (std::size_t i = 0; i < turns_for_all(o_) && !is_interrupted(); ++i) {
       if (!cookies.empty()) site.cookies = {cookies[i % cookies.size()]};
-      auto client = site.client();
+      auto& client = site.client();
       const auto answer = method == "GET" ? client.Get(fresh_path()) : client.Post(fresh_path());
       if (answer) learn_from_cookies(*answer, turns);
       std::string server = answer ? server_of(*answer) : "";
@@ -148,7 +156,11 @@ class RotationWatcher {
   // An add_header of the site may hide nginx's cookie, but nginx still obeys it.
   bool one_key_reaches_one_server() {
     if (seen_.gets.nodes.size() < 2 || !seen_.cookies.empty()) return false;
-    return take_turns(method_, {fmt::format("{}=0", kLbKeyCookie)}).nodes.size() == 1;
+    const auto reaches_one = [&] {
+      return take_turns(method_, {fmt::format("{}=0", kLbKeyCookie)}).nodes.size() == 1;
+    };
+    // Just after the health ports have opened, any balancer may use only one server for a moment.
+    return reaches_one() && take_turns(method_).nodes.size() > 1 && reaches_one();
   }
 
   bool uses_all_ready(const LbTurns& turns) const {
@@ -208,8 +220,9 @@ std::size_t turns_for_all(const LbCheckOptions& o) {
   return kTurnsPerServer * std::max<std::size_t>(servers, 2);
 }
 
-Result<LbRotation> observe_rotation(const LbCheckOptions& options, const LbSite& balancer) {
-  return RotationWatcher(options, balancer).run();
+Result<LbRotation> observe_rotation(const LbCheckOptions& options, const LbSite& balancer,
+                                    const LbProgress& progress) {
+  return RotationWatcher(options, balancer).run(progress);
 }
 
 }  // namespace syncline

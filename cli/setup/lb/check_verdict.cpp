@@ -148,9 +148,10 @@ bool has_stand_in(const LbCheckOptions& options, const LbTurns& turns) {
                              [&](const std::string& name) { return turns.nodes.contains(name); });
 }
 
-void lb_check::judge_rotation(const LbCheckOptions& options, const LbRotation& seen,
+void lb_check::judge_rotation(const LbCheckOptions& options, const LbRotation& seen, LbStage up_to,
                               Diagnostics& out) {
   const bool is_used = judge_used_servers(options, seen, out);
+  if (up_to < LbStage::drain) return;
   if (seen.follows_key)
     out.push_back(
         {unknown,

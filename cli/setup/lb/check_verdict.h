@@ -32,7 +32,8 @@ inline std::string statuses_text(const std::map<int, std::size_t>& counts) {
 inline bool is_outage(int status) { return status < 0 || (status >= 502 && status <= 504); }
 
 // Judges which servers the balancer uses, and whether it obeys a drain. Needs options.member.
-void judge_rotation(const LbCheckOptions& options, const LbRotation& seen, Diagnostics& out);
+void judge_rotation(const LbCheckOptions& options, const LbRotation& seen, LbStage up_to,
+                    Diagnostics& out);
 
 // Whether it is certain that the balancer does not use the member, although that is ready.
 bool skips_member(const LbCheckOptions& options, const LbRotation& seen);

@@ -71,7 +71,7 @@ int check_lb(const Context& context, const CheckLb& check) {
   LbCheckOptions options = check.options;
   if (const auto status = ask(context.home, StatusRequest{})) {  // else this is no member
     const auto folder = check.folder.empty()
-                            ? status->folders.begin()
+                            ? first_upload_folder(status->folders)
                             : std::ranges::find(status->folders, check.folder, &FolderStatus::name);
     if (folder != status->folders.end()) options.member = LbMember{context.home, *status, *folder};
   }
@@ -81,10 +81,15 @@ int check_lb(const Context& context, const CheckLb& check) {
          fmt::format("--folder {}: this server does not sync it; see: syncline folder list",
                      check.folder)});
   catch_interrupts();
-  const auto seen = observe(options);
+  std::size_t printed = 0;
+  const auto seen = observe(options, [&](const LbObservation& so_far, LbStage ended) {
+    if (context.json || is_interrupted()) return;  // an interrupted stage would be misjudged
+    const auto known = judge(options, so_far, ended);
+    for (; printed < known.size(); ++printed) print(render({known[printed]}));
+  });
   if (!seen) return failed(seen.error());
   const auto diagnostics = judge(options, *seen);
-  print(context.json ? lb_check_json(*seen, diagnostics) + "\n" : render(diagnostics));
+  if (context.json) print(lb_check_json(*seen, diagnostics) + "\n");
   const bool bad = std::ranges::any_of(
       diagnostics, [](const LbDiagnostic& f) { return f.grade == LbDiagnostic::Grade::bad; });
   return bad ? kFailed : kDone;
@@ -104,9 +109,12 @@ void declare_lb_print(Command command, LbProgram program) {
         "--subrequest", o.subrequest,
         "ask Syncline before each request, so that a server that is drained or behind gets none");
   constexpr std::uint32_t kLastPort = 65535;
-  command.option("--app-port", o.app_port, "the port on which the web servers listen")
+  command
+      .option("--app-port", o.app_port,
+              "the port on which the web servers listen (default: the port in the setting "
+              "health_port, or 80)")
       .between(1, kLastPort)
-      .shows_default();
+      .value_name("PORT");
   command
       .option("--http-port", o.http_port,
               "Syncline's HTTP port (default: the port that each server reports, or 7441)")

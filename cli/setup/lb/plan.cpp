@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cctype>
 #include <map>
 
 #include "protocol/address.h"
@@ -14,6 +15,7 @@ namespace {
 
 constexpr std::uint16_t kNodePort = 7440;
 constexpr std::uint16_t kHttpPort = 7441;
+constexpr std::uint16_t kWebPort = 80;
 
 tl::unexpected<Error> invalid(std::string text) {
   return fail(Error::Code::invalid, std::move(text));
@@ -53,6 +55,20 @@ std::string guess_uri(const LbFolder& folder) {
     if (uri != "/") return uri;
   }
   return "/" + folder.name + "/";
+}
+
+// Whether the name of a folder or of its directory suggests keys or sessions. With a guessed URL,
+// --serve-files would publish them.
+bool seems_secret(const FolderStatus& folder) {
+  std::string names =
+      folder.name + "/" + folder.path.substr(folder.path.find_last_of("/\\") + 1) + "/";
+  for (char& c : names) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  constexpr std::string_view words[] = {
+      "keys",     "key/",           "keyring",         "key-ring",
+      "key_ring", "dataprotection", "data-protection", "data_protection",
+      "secret",   "session"};
+  return std::ranges::any_of(words,
+                             [&](std::string_view word) { return names.find(word) != names.npos; });
 }
 
 // Admits only characters that have no meaning in any of the configuration languages.
@@ -131,7 +147,8 @@ Result<Named> named(const std::vector<std::string>& values, std::string_view opt
   return out;
 }
 
-Result<std::vector<LbFolder>> folders_of(const LbOptions& o, const StatusReply& status) {
+Status choose_folders(LbPlan& plan, const StatusReply& status) {
+  LbOptions& o = plan.options;
   auto uris = named(o.uris, "--uri"), paths = named(o.paths, "--folder");
   if (!uris) return tl::unexpected(uris.error());
   if (!paths) return tl::unexpected(paths.error());
@@ -148,7 +165,7 @@ Result<std::vector<LbFolder>> folders_of(const LbOptions& o, const StatusReply& 
   };
   std::vector<LbFolder> out;
   for (const auto& folder : status.folders) {
-    const bool first = out.empty() && &folder == &status.folders.front();
+    const bool first = &folder == &*first_upload_folder(status.folders);
     const bool is_named = uris->by_name.contains(folder.name) ||
                           paths->by_name.contains(folder.name) || (first && first_alone);
     if (folder.disposable && is_named)
@@ -157,6 +174,9 @@ Result<std::vector<LbFolder>> folders_of(const LbOptions& o, const StatusReply& 
     if (folder.disposable || (first_alone && !is_named)) continue;
     out.push_back({folder.name, take(*uris, folder.name, first, ""),
                    take(*paths, folder.name, first, folder.path)});
+    if (!out.back().uri.empty() || !seems_secret(folder)) continue;
+    out.pop_back();
+    plan.secret_folders.push_back(folder.name);
   }
   if (status.folders.empty())
     return invalid("this server has no folder; add one with: syncline folder add PATH");
@@ -170,7 +190,8 @@ Result<std::vector<LbFolder>> folders_of(const LbOptions& o, const StatusReply& 
     f.uri_is_guess = f.uri.empty();
     if (f.uri_is_guess) f.uri = guess_uri(f);
   }
-  return out;
+  o.folders = std::move(out);
+  return {};
 }
 
 struct Place {
@@ -228,7 +249,8 @@ void place_node(LbServer& server, const MemberStatus& member, const LbOptions& o
   if (o.probes_application()) server.ready_node = health.text();
 }
 
-Result<std::vector<LbServer>> servers_of(const LbOptions& o, const MembersReply& members) {
+Status choose_servers(LbPlan& plan, const MembersReply& members) {
+  const LbOptions& o = plan.options;
   auto told = places(o.servers);
   if (!told) return tl::unexpected(told.error());
   std::vector<LbServer> out;
@@ -244,6 +266,10 @@ Result<std::vector<LbServer>> servers_of(const LbOptions& o, const MembersReply&
       server.host = at->second.host;
       if (at->second.port != 0) server.port = at->second.port;
       told->erase(at);
+    }
+    if (server.port == 0) {
+      plan.assumed_port = o.probed_port() != 0 ? o.probed_port() : kWebPort;
+      server.port = plan.assumed_port;
     }
     if (server.host.empty())
       return invalid(
@@ -262,7 +288,8 @@ Result<std::vector<LbServer>> servers_of(const LbOptions& o, const MembersReply&
   if (out.empty())
     return invalid("no server of the cluster runs a site; name one with --server NAME=HOST");
   std::ranges::sort(out, {}, &LbServer::name);
-  return out;
+  plan.servers = std::move(out);
+  return {};
 }
 
 // Returns why the balancer cannot send its checks to the nodes, or nothing if it can.
@@ -316,6 +343,23 @@ Status choose_checks(LbPlan& plan) {
 
 }  // namespace
 
+std::uint16_t LbOptions::probed_port() const {
+  constexpr std::string_view kWithPort = "open+web:", kWithPage = "open+web:http://";
+  if (!health_port.starts_with(kWithPort)) return 0;
+  std::string place = "localhost:" + health_port.substr(kWithPort.size());
+  if (health_port.starts_with(kWithPage)) place = health_port.substr(kWithPage.size());
+  const auto address = parse_address(place.substr(0, place.find('/')));
+  return address ? address->port : kWebPort;
+}
+
+std::vector<FolderStatus>::const_iterator first_upload_folder(
+    const std::vector<FolderStatus>& folders) {
+  const auto found = std::ranges::find_if(folders, [](const FolderStatus& folder) {
+    return !folder.disposable && !seems_secret(folder);
+  });
+  return found == folders.end() ? folders.begin() : found;
+}
+
 std::string LbServer::address() const { return Address{host, port}.text(); }
 
 std::optional<LbProgram> lb_program(std::string_view name) {
@@ -335,9 +379,7 @@ Result<LbPlan> make_lb_plan(const LbOptions& options, const MembersReply& member
   if (*o.app_server == LbProgram::haproxy || *o.app_server == LbProgram::traefik)
     return invalid(
         "--app-server: haproxy and traefik serve no files; choose nginx, apache, caddy or iis");
-  auto folders = folders_of(o, status);
-  if (!folders) return tl::unexpected(folders.error());
-  o.folders = *std::move(folders);
+  if (const Status good = choose_folders(plan, status); !good) return tl::unexpected(good.error());
   if (const Status good = check_words(o); !good) return tl::unexpected(good.error());
   if (o.agent_port != 0 && o.balancer != LbProgram::haproxy)
     return invalid("--agent-port: only HAProxy supports an agent check");
@@ -345,9 +387,7 @@ Result<LbPlan> make_lb_plan(const LbOptions& options, const MembersReply& member
     return invalid(
         "--listen: a complete file cannot be generated for IIS; set the port in its site's "
         "bindings");
-  auto servers = servers_of(o, members);
-  if (!servers) return tl::unexpected(servers.error());
-  plan.servers = *std::move(servers);
+  if (const Status good = choose_servers(plan, members); !good) return tl::unexpected(good.error());
   if (const Status good = choose_checks(plan); !good) return tl::unexpected(good.error());
   return plan;
 }

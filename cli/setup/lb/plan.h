@@ -36,7 +36,7 @@ struct LbOptions {
   std::optional<LbProgram> app_server;  // default: the balancer's program, or nginx
   std::optional<LbChecks> checks;       // default: node if possible; none if nothing asks
   std::uint16_t listen = 0;             // the port of a new balancer; 0: add to an existing one
-  std::uint16_t app_port = 80;          // the port of the app servers' web server
+  std::uint16_t app_port = 0;           // the web servers' port; 0: as in health_port, else 80
   std::uint16_t http_port = 0;          // the nodes' HTTP port; 0: as each node reports, else 7441
   std::uint16_t agent_port = 0;         // the nodes' port for HAProxy's agent-check; 0: not used
   bool no_affinity = false;             // a client's requests go to the servers in turn
@@ -61,6 +61,8 @@ struct LbOptions {
   bool ignores_readiness() const { return balancer == LbProgram::nginx && !subrequest; }
   // Whether the health ports request a page of the site.
   bool probes_application() const { return health_port.starts_with("open+web:http"); }
+  // Returns the port at which the health ports check the web server, or 0 if they do not.
+  std::uint16_t probed_port() const;
   // Whether the balancer checks the application itself, and Syncline in addition.
   bool keeps_own_check() const { return balancer == LbProgram::haproxy && !is_whole(); }
 };
@@ -82,8 +84,15 @@ struct LbServer {
 
 struct LbPlan {
   LbOptions options;
-  std::vector<LbServer> servers;  // the members that run the site, sorted by name; never empty
+  std::vector<LbServer> servers;   // the members that run the site, sorted by name; never empty
+  std::uint16_t assumed_port = 0;  // of the web servers for which no option names one; 0: none
+  std::vector<std::string> secret_folders{};  // left out, because their names suggest secrets
 };
+
+// Returns the folder that is meant where none is named: the first one that does not seem to hold
+// keys or sessions, or else the very first.
+std::vector<FolderStatus>::const_iterator first_upload_folder(
+    const std::vector<FolderStatus>& folders);
 
 // Error::invalid: a malformed option, a member without a known address, or two members with the
 // same address. The message names the option to use.

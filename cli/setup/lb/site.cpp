@@ -44,10 +44,12 @@ std::string LbSite::path_of(const std::string& pattern, const std::string& name)
   return path.starts_with('/') ? path : prefix + path;
 }
 
-httplib::Client LbSite::client() const {
+httplib::Client& LbSite::client() const {
   // An upload may wait for the other servers before it is answered.
   constexpr std::chrono::seconds kSiteTimeout{10};
-  httplib::Client made(origin);
+  if (!*shared_client) shared_client->emplace(origin);
+  httplib::Client& made = **shared_client;
+  made.set_tcp_nodelay(true);  // or each request after a TLS handshake waits for a delayed ACK
   made.set_connection_timeout(kSiteTimeout);
   made.set_read_timeout(kSiteTimeout);
   made.set_write_timeout(kSiteTimeout);

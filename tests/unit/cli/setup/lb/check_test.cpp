@@ -284,7 +284,7 @@ TEST(LbCheck, urls_are_checked_before_anything_is_sent) {
   for (const char* url : {"ftp://x/", "http://", "http://a b/", "http://x/?q"}) {
     LbCheckOptions o;
     o.url = url;
-    const auto seen = observe(o);
+    const auto seen = observe(o, [](const LbObservation&, LbStage) {});
     ASSERT_FALSE(seen) << url;
     EXPECT_EQ(seen.error().code, Error::Code::invalid) << url;
   }

@@ -340,7 +340,61 @@ TEST(Lb, the_prefix_is_guessed_from_common_layouts_and_the_guess_is_told) {
     o.paths = {path};
     EXPECT_THAT(text(o), HasSubstr(std::string("a.jpg as ") + uri + "a.jpg"));
     o.uris = {"/given/"};
-    EXPECT_THAT(text(o), Not(HasSubstr("Assumed")));
+    EXPECT_THAT(text(o), Not(HasSubstr("Assumed: the site")));
+  }
+}
+
+TEST(Lb, the_port_is_taken_from_the_health_check_and_the_guess_is_told) {
+  for (const auto& [setting, port] : {std::pair{"open", 80},
+                                      {"open+web:3000", 3000},
+                                      {"open+web:http://site:5000/a:1", 5000},
+                                      {"open+web:http://[::1]:5000", 5000},
+                                      {"open+web:http://[::1]/", 80},
+                                      {"open+web:http://site/a:1", 80}}) {
+    LbOptions o;
+    o.health_port = setting;
+    EXPECT_EQ(plan(o).servers[0].port, port) << setting;
+    EXPECT_THAT(text(o), HasSubstr("listen on port " + std::to_string(port)));
+    o.app_port = 81;
+    EXPECT_EQ(plan(o).servers[0].port, 81);
+    EXPECT_THAT(text(o), Not(HasSubstr("--app-port")));
+  }
+}
+
+TEST(Lb, traefik_is_told_that_it_cannot_check_a_second_application) {
+  LbOptions o;
+  o.balancer = LbProgram::traefik;
+  o.health_port = "open+web:http://first:5000/";
+  EXPECT_THAT(text(o), Not(HasSubstr("does not notice")));
+  o.app_port = 3000;
+  EXPECT_THAT(text(o), HasSubstr("does not notice a dead application on 3000"));
+}
+
+TEST(Lb, a_folder_of_keys_or_sessions_gets_a_url_only_on_request) {
+  for (const std::string path :
+       {"/srv/keys", "/srv/DataProtection-Keys", "/var/lib/php/sessions"}) {
+    StatusReply folders = two_folders();
+    folders.folders.front().name = "first";
+    folders.folders.front().path = path;
+    const auto text_for = [&](std::vector<std::string> uris) {
+      LbOptions o;
+      o.uris = std::move(uris);
+      return render(make_lb_parts(make_lb_plan(o, three(), folders).value(), false));
+    };
+    EXPECT_THAT(text_for({}), HasSubstr("the folder first holds keys or sessions"));
+    EXPECT_THAT(text_for({}), Not(HasSubstr("location /first")));
+    EXPECT_THAT(text_for({"first=/first/"}), HasSubstr("location /first"));
+    EXPECT_EQ(first_upload_folder(folders.folders)->name, "avatars");
+  }
+}
+
+TEST(Lb, only_the_503_of_apache_and_iis_takes_a_server_out_of_nginx) {
+  using enum LbProgram;
+  for (const LbProgram web_server : {nginx, caddy, apache, iis}) {
+    LbOptions o;
+    o.app_server = web_server;
+    EXPECT_EQ(text(o).find("http_503") != std::string::npos,
+              web_server == apache || web_server == iis);
   }
 }
 
