@@ -41,6 +41,8 @@ is_starting() {
   case $1 in
     synclined) ! syncline status ;;
     nginx | haproxy) ! listens 80 ;;
+    caddy) ! listens 443 ;;
+    site) ! listens 5000 ;;
     rsync) ! listens 873 ;;
     php-fpm) [[ ! -S /run/php/php-fpm.sock ]] ;;
   esac
@@ -51,6 +53,8 @@ start() {
     [synclined]="synclined run --home /var/lib/syncline"
     [nginx]="nginx -g 'daemon off;'"
     [haproxy]="haproxy -W -db -f /etc/haproxy/haproxy.cfg"
+    [caddy]="env HOME=/run XDG_DATA_HOME=/var/lib caddy run --config /etc/caddy/Caddyfile"
+    [site]="sh /var/www/site/start"
     [rsync]="rsync --daemon --no-detach"
     [php-fpm]="setpriv --reuid=www-data --regid=www-data --clear-groups \
       php-cgi -n -b /run/php/php-fpm.sock"
@@ -85,6 +89,7 @@ systemctl() {
     "start $unit" | "enable --now $unit") start "$unit" ;;
     "stop $unit" | "disable --now $unit") stop "$unit" ;;
     *"restart $unit"*) stop "$unit" && start "$unit" ;;
+    "reload caddy") caddy reload --config /etc/caddy/Caddyfile ;;
     "reload haproxy") reload_haproxy ;;
     *) echo "this stand-in does not know: systemctl $*" && return 1 ;;
   esac
