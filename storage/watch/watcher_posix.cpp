@@ -27,7 +27,8 @@ using posix::Fd;
 using EventKind = WatchEvent::Kind;
 using Id = WatchTree::Id;
 
-constexpr std::size_t kWalkMin = 64;  // keeps listings going under a steady stream of events
+constexpr std::size_t kWalkMin = 64;      // keeps listings going under a steady stream of events
+constexpr std::size_t kSearchMax = 4096;  // entries that one drain() lists ahead of its events
 
 std::string system_message(int error) { return std::generic_category().message(error); }
 
@@ -131,6 +132,7 @@ class InotifyWatcher final : public Watcher {
   void handle_name(Id parent, const Raw& raw, const Sink& sink);
   void handle_moved_to(Id parent, const Raw& raw, std::string path, const Sink& sink);
   void handle_root(const Raw& raw, const Sink& sink);
+  void search_new_directories(const Sink& sink);
   void end_of_events(const Sink& sink);
   void recheck_if_directory(Id parent, const Raw& raw, const Sink& sink);
 
@@ -142,6 +144,7 @@ class InotifyWatcher final : public Watcher {
   bool has_read_all_ = false;                     // the last drain() has emptied the kernel's queue
   std::map<std::uint32_t, Origin> open_renames_;  // by cookie; in the order of the renames
   std::vector<Later> later_;
+  std::size_t searched_ = 0;  // by search_new_directories(), in this drain()
 };
 
 WatchHealth InotifyWatcher::health() const {
@@ -176,8 +179,11 @@ std::optional<InotifyWatcher::Raw> InotifyWatcher::next() {
 
 bool InotifyWatcher::drain(const Sink& sink, std::size_t budget) {
   bool empty = false;
+  searched_ = 0;
   while (budget > 0 && !empty) {
     if (const auto raw = next()) {
+      if (!(raw->mask & IN_MOVED_TO) || !open_renames_.contains(raw->cookie))
+        search_new_directories(sink);
       handle(*raw, sink);
       --budget;
     } else {
@@ -299,8 +305,19 @@ void InotifyWatcher::handle_moved_to(Id parent, const Raw& raw, std::string path
   later_.push_back({origin.parent, origin.parent_watch, std::move(origin.name)});
 }
 
+// A rename has no second half if its target was not watched yet, as after `mkdir a && mv b a/`. So
+// the new directories are listed before b is given up, or another directory takes its name. The
+// listing recognizes b by its watch descriptor, and reports the rename.
+void InotifyWatcher::search_new_directories(const Sink& sink) {
+  while (!open_renames_.empty() && directories_.lists_new_directory() && searched_ < kSearchMax) {
+    directories_.walk(kWalkMin, sink);
+    searched_ += kWalkMin;
+  }
+}
+
 // Nothing is left to be read: renames without a second half went out of the folder.
 void InotifyWatcher::end_of_events(const Sink& sink) {
+  search_new_directories(sink);
   for (auto& [cookie, origin] : open_renames_) {
     sink({EventKind::vanished, std::move(origin.path), {}, origin.directory, origin.directory, {}});
     if (origin.directory)

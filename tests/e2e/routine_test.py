@@ -66,6 +66,22 @@ class Caches(Routine):
         self.assertEqual(["0"], os.listdir(first.folder / "css"))
 
 
+class Moves(Routine):
+    def test_a_directory_that_is_moved_into_a_new_one_is_renamed_elsewhere(self):
+        first, second = self.farm.nodes
+        self.fill(first.folder / "photos", 200)
+        self.wait_equal()
+        # The descriptor keeps the inode number from being used again.
+        before = os.open(second.folder / "photos", os.O_PATH)
+        self.addCleanup(os.close, before)
+        first.process.send_signal(signal.SIGSTOP)
+        (first.folder / "archive/2026").mkdir(parents=True)
+        (first.folder / "photos").rename(first.folder / "archive/2026/photos")
+        first.process.send_signal(signal.SIGCONT)
+        self.wait_equal()
+        self.assertEqual(os.fstat(before).st_ino, (second.folder / "archive/2026/photos").stat().st_ino)
+
+
 class Sessions(Routine):
     def setUp(self):
         super().setUp()

@@ -204,6 +204,32 @@ TEST(Watcher, ADirectoryFoundByAListingBeforeItsRenameWasReadIsFollowed) {
   folder.expect_all_watched();
 }
 
+TEST(Watcher, ADirectoryMovedIntoOneThatIsNotWatchedYetIsFollowed) {
+  const std::pair<const char*, std::function<void(WatchedFolder&)>> sequels[] = {
+      {"new/year/s", [](WatchedFolder&) {}},
+      {"new/year/s", [](WatchedFolder& folder) { folder.make("x/s"); }},
+      {"new/year/s", [](WatchedFolder& folder) { fs::remove(folder.path("x")); }},
+      {"newer/year/s", [](WatchedFolder& folder) { folder.rename("new", "newer"); }},
+  };
+  for (const auto& [target, sequel] : sequels) {
+    WatchedFolder folder;
+    folder.make("x/s/deep");
+    folder.write("x/s/deep/photo");
+    folder.open();
+    folder.make("new/year");
+    folder.rename("x/s", "new/year/s");
+    sequel(folder);
+    folder.pump();
+    const WatchEvent* moved = folder.find(EventKind::moved, target);
+    ASSERT_NE(moved, nullptr);
+    EXPECT_EQ(moved->from, "x/s");
+    const WatchEvent* vanished = folder.find(EventKind::vanished, "x/s");
+    EXPECT_TRUE(!vanished || vanished > moved) << "the new name is scanned first";
+    EXPECT_FALSE(folder.has(EventKind::arrived, std::string(target) + "/deep/photo"));
+    folder.expect_all_watched();
+  }
+}
+
 TEST(Watcher, DeletedDirectoriesAreForgotten) {
   WatchedFolder folder;
   folder.make("a/b/c");
