@@ -123,6 +123,27 @@ TEST_F(DebouncerTest, AFileThatKeepsGrowingIsReadAFewTimesAndAtItsEnd) {
   }
 }
 
+TEST_F(DebouncerTest, ASmallerFileBacksOffOnlyAfterItHasGrownForLong) {
+  // Writes the file twice a second, and returns how often it was read at once.
+  const auto prompt_reads = [this](const std::string& path, int writes, const auto& size_of) {
+    int reads = 0;
+    for (int n = 1; n <= writes; ++n, pass(500)) {
+      const auto bytes = static_cast<std::uint64_t>(size_of(n));
+      hear({file(EventKind::modified, path), closed(path, bytes)});
+      if (begin_reads().empty()) continue;
+      end_read(path, ReadEnd::done, bytes);
+      ++reads;
+    }
+    return reads;
+  };
+  EXPECT_EQ(prompt_reads("chunks", 16, [](int n) { return n * (256 << 10); }), 16);
+  EXPECT_EQ(prompt_reads("small log", 240, [](int n) { return 200'000 + n; }), 240);
+  EXPECT_EQ(prompt_reads("rewritten", 120, [](int n) { return 3'000'000 + n % 3; }), 120);
+  EXPECT_LT(prompt_reads("log", 120, [](int n) { return 3'000'000 + n; }), 24);
+  pass(1000);
+  EXPECT_THAT(read_all(), ElementsAre("log")) << "its last lines";
+}
+
 TEST_F(DebouncerTest, AnUploadersFlushDoesNotWaitForTheBackoff) {
   for (int reads = 0; reads < 4; ++reads) {
     pass(1000);
