@@ -17,6 +17,7 @@
 #include "node/daemon/folders/more_folders.h"
 #include "node/daemon/monitoring/alarms.h"
 #include "node/daemon/monitoring/disk_gauge.h"
+#include "node/daemon/monitoring/history_space.h"
 #include "node/daemon/monitoring/hook.h"
 #include "node/daemon/monitoring/server_watch.h"
 #include "node/daemon/monitoring/status_reporter.h"
@@ -335,6 +336,7 @@ void Daemon::execute(Effect& effect) {
 StatusReply Daemon::status(bool thorough) {
   const std::vector<NodeProblem> problems{
       {ProblemKind::disk_full, disks_.problem()},
+      {ProblemKind::disk_full, history_space_advice(driver_, folders_, disks_)},
       {ProblemKind::hook, hook_.problem()},
       {ProblemKind::hook, alarm_hook_.problem()},
       {ProblemKind::health_port, health_port_.problem()},

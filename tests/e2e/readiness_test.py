@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import re
+import shlex
 import shutil
 import socket
 import subprocess
@@ -212,6 +213,33 @@ class Health(e2e_case.ClusterTest):
         self.assertEqual(200, first.http("/healthz")[0])
         os.remove(first.folder / "does not")
         e2e_case.wait_until(lambda: second.http("/healthz")[0] == 200 and second.ready(), "it fits again", self.deadline(30))
+
+    @e2e_case.own_folders
+    def test_a_full_disk_names_the_history_and_a_command_that_frees_it(self):
+        first, second = self.farm.nodes
+        self.give_a_small_disk(second)
+        first.command("config", "set", "max_disk_percent", "100", "--yes")
+        first.command("config", "set", "min_free_percent", "0", "--yes")
+        first.command("config", "set", "mass_change", "off", "--yes")
+        first.stop()  # what a scan finds is protected at once
+        (first.folder / "old film").write_bytes(os.urandom(600_000))
+        (first.folder / "small").write_bytes(b"stays in the history")
+        first.start()
+        first.wait_ready(self.deadline(30))
+        disk = pathlib.Path(f"/proc/{second.process.pid}/root{second.folder}")
+        for name in ("old film", "small"):
+            e2e_case.wait_until((disk / name).exists, f"{name} has arrived", self.deadline(30))
+            (first.folder / name).unlink()
+            e2e_case.wait_until(lambda: not (disk / name).exists(), f"{name} has gone", self.deadline(30))
+        (first.folder / "upload").write_bytes(os.urandom(600_000))
+
+        def advice():
+            problems = " ".join(problem["problem"] for problem in second.status()["problems"])
+            return re.findall(r"`syncline (history purge [^`]*)`", problems)
+        e2e_case.wait_until(advice, lambda: f"it names the history: {second.status()['problems']}", self.deadline(30))
+        second.command(*shlex.split(advice()[0]), "--yes")
+        e2e_case.wait_until(lambda: (disk / "upload").exists() and second.ready(), "the upload fits", self.deadline(30))
+        first.command("restore", "small")
 
     def wait_for_problems(self, node, observer, kinds):
         """Waits until the node lists exactly these kinds, and its only peer has heard of them."""

@@ -55,7 +55,7 @@ DiskCapacity DiskGauge::read() {
 std::string DiskGauge::problem() const {
   std::vector<std::string> paths;
   for (const auto& folder : folders_.all())
-    if (std::ranges::count(latest_.full, folder->id()) > 0) paths.push_back(folder->path());
+    if (is_full(folder->id())) paths.push_back(folder->path());
   if (paths.empty()) return "";
   return fmt::format(
       "the disk is full, so the site's writes to {} may fail; free some space outside the folder",

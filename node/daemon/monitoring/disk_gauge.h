@@ -1,4 +1,6 @@
 #pragma once
+#include <algorithm>
+
 #include "node/daemon/folders/folders.h"
 #include "node/loop/scheduler.h"
 
@@ -15,6 +17,7 @@ class DiskGauge {
   DiskCapacity read();
   // Names the folders whose disks were out of bytes or inodes at the latest reading, or returns "".
   std::string problem() const;
+  bool is_full(FolderId folder) const { return std::ranges::count(latest_.full, folder) > 0; }
 
  private:
   struct Reading {
