@@ -18,6 +18,10 @@ constexpr unsigned kFailuresUntilScan = 3, kFailuresUntilStuck = 7;
 // rename that changes only the case finds the old name in its way for a moment.
 constexpr unsigned kFailuresUntilUnsupported = 4;
 constexpr unsigned kFailuresUntilCopy = 2;
+// A download that has vanished this often is reported. The pauses between further attempts grow to
+// the second limit, because each attempt transfers the whole file, and may fill a quarantine.
+constexpr unsigned kLossesUntilStuck = 3;
+constexpr std::uint64_t kMaxLostDownloadPauseMs = 600'000;
 // Up to this many jobs that write no data (see is_light()) run at normal priority. Further ones run
 // in the background, so that they do not delay uploads.
 constexpr std::size_t kMaxPromptLightJobs = 16;
@@ -183,6 +187,10 @@ void Applier::on_fetched(Task& task, const FetchResult& result) {
   // The download has filled the disk. Remove the partial file, so that smaller files still fit.
   if (RULE(full_disk_ends_fetch, result.disk_error && result.disk_error->code == Error::Code::full))
     return fail_for_space(task, target.content.size);
+  if (result.disk_error && result.disk_error->code == Error::Code::not_found) {
+    on_download_lost(target.path);
+    return end(task);
+  }
   if (result.disk_error)
     space.on_error(target.path);
   else if (folder_.problems.is_unavailable(target.path) ||
@@ -458,7 +466,7 @@ void Applier::finish(Task& task, const ApplyResult& result) {
                   "directory is not synced, or keeps changing");
       break;
     case Outcome::no_content:
-      retries.add(path);
+      on_no_content(task);
       break;
     case Outcome::full:
       return fail_for_space(task, same_bytes(task.expected.content, task.target.content)
@@ -596,6 +604,26 @@ void Applier::on_not_empty(const std::string& path) {
   folder_.env.info(
       folder_.env.shown(folder_.id, path) +
       ": deleted on another server, but kept here: it holds files that are not synced");
+}
+
+void Applier::on_no_content(const Task& task) {
+  const std::string& path = task.target.path;
+  if (!task.payload.bytes) return on_download_lost(path);
+  on_obstacle(path, "the other servers keep sending damaged content; run `syncline verify`",
+              ProblemKind::missing_content);
+}
+
+// Handles a staging file that was gone before it could be applied.
+void Applier::on_download_lost(const std::string& path) {
+  const unsigned losses = retries.count_lost_download(path);
+  if (losses < kLossesUntilStuck) return retries.add(path);
+  folder_.problems.report_stuck(
+      path,
+      "another program keeps removing this file from Syncline's staging directory; look for it in "
+      "the log of this server's virus scanner",
+      ProblemKind::stuck_path);
+  const unsigned doublings = std::min(losses - kLossesUntilStuck, 16U);
+  retries.add(path, std::min(kMaxRetryMs << doublings, kMaxLostDownloadPauseMs));
 }
 
 void Applier::on_obstacle(const std::string& path, std::string what, ProblemKind kind) {

@@ -71,6 +71,8 @@ class Applier {
   void on_changed(const Task& task);
   void read_attributes(const std::string& path);
   void on_not_empty(const std::string& path);
+  void on_no_content(const Task& task);
+  void on_download_lost(const std::string& path);
   void on_obstacle(const std::string& path, std::string what,
                    ProblemKind kind = ProblemKind::stuck_path);
   void on_disk_error(const std::string& path, std::string what, ProblemKind kind);

@@ -10,12 +10,17 @@ constexpr std::uint64_t kExpediteMs = 10, kRearmMs = 100;
 void Retries::add(const std::string& path, std::uint64_t min_delay_ms) {
   if (entries_.size() >= kMaxRetries && !contains(path)) return backlog_.defer();
   Entry& entry = entries_[path];
-  entry.backoff_ms = std::clamp(entry.backoff_ms * 2, min_delay_ms, kMaxRetryMs);
+  entry.backoff_ms = std::max(min_delay_ms, std::min(entry.backoff_ms * 2, kMaxRetryMs));
   ++entry.failures;
   entry.queued = false;
   if (const auto task = tasks_.find(path); task != tasks_.end())
     entry.since_ms = task->second.since_ms;
   timers_.set(path, folder_.now_ms() + entry.backoff_ms);
+}
+
+unsigned Retries::count_lost_download(const std::string& path) {
+  const bool fits = contains(path) || entries_.size() < kMaxRetries;
+  return fits ? ++entries_[path].lost_downloads : 1;
 }
 
 void Retries::erase(const std::string& path) {

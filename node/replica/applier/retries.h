@@ -33,6 +33,9 @@ class Retries {
   // Counts a failure and sets the path's timer. If the list is full, the Backlog, which walks over
   // all unapplied versions, retries the path instead.
   void add(const std::string& path, std::uint64_t min_delay_ms = kMinRetryMs);
+  // Counts a download that has vanished from the disk, and returns how many have since the back-off
+  // was last reset. Call add() next.
+  unsigned count_lost_download(const std::string& path);
   void erase(const std::string& path);
   // Resets the back-off of one waiting path, or of all paths: the obstacle may be gone.
   void expedite(const std::string& path);
@@ -52,7 +55,7 @@ class Retries {
  private:
   struct Entry {
     std::uint64_t backoff_ms = 0;
-    unsigned failures = 0;
+    unsigned failures = 0, lost_downloads = 0;
     std::uint64_t since_ms = kNever;
     bool queued = false;
   };

@@ -208,14 +208,16 @@ void Fetcher::on_resumed(Fetch& fetch, const StageProgress& progress) {
   proceed(fetch);
 }
 
+void Fetcher::on_disk_error(Fetch& fetch, const Error& error) {
+  const bool full = error.code == Error::Code::full;
+  folder_.problems.report_stuck(fetch.request.path, full ? kNoSpace : error.message,
+                                problem_kind_of(error), full);
+  finish(fetch, {.disk_error = error});
+}
+
 void Fetcher::on_written(Fetch& fetch, const Result<Staged>& result) {
   const std::vector<std::uint64_t> offsets = std::exchange(fetch.writing, {});
-  if (!result) {
-    const bool full = result.error().code == Error::Code::full;
-    folder_.problems.report_stuck(fetch.request.path, full ? kNoSpace : result.error().message,
-                                  problem_kind_of(result.error()), full);
-    return finish(fetch, {.disk_error = result.error()});
-  }
+  if (!result) return on_disk_error(fetch, result.error());
   fetch.progress_ms = folder_.now_ms();
   for (const std::uint64_t offset : offsets) {
     const std::uint64_t bytes = std::min<std::uint64_t>(fetch.total - offset, limits::range_bytes);
@@ -243,6 +245,10 @@ void Fetcher::proceed(Fetch& fetch) {
 
 void Fetcher::on_verified(Fetch& fetch, const Result<Staged>& result) {
   if (result) return finish(fetch, {.ok = true, .signature = result->signature});
+  // Only wrong bytes are the peer's fault. Another peer's copy would meet the same disk.
+  const Error& error = result.error();
+  if (error.code == Error::Code::not_found) return finish(fetch, {.disk_error = error});
+  if (error.code != Error::Code::invalid) return on_disk_error(fetch, error);
   fetch.phase = Fetch::Phase::receiving;
   fetch.written = 0;
   fail_over(fetch);

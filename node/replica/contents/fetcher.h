@@ -136,6 +136,7 @@ class Fetcher {
   void take_piece(Fetch& fetch, const Wants::Outstanding& want, const Piece& piece);
   void write_arrived(Fetch& fetch);
   void on_resumed(Fetch& fetch, const StageProgress& progress);
+  void on_disk_error(Fetch& fetch, const Error& error);
   void on_written(Fetch& fetch, const Result<Staged>& result);
   void on_verified(Fetch& fetch, const Result<Staged>& result);
   void proceed(Fetch& fetch);

@@ -1,6 +1,7 @@
 // A failed path is always retried.
-#include <gtest/gtest.h>
+#include <gmock/gmock.h>
 
+#include "storage/folder/names.h"
 #include "tests/unit/node/replica/farm.h"
 
 namespace syncline::retries_cases {
@@ -81,6 +82,43 @@ TEST(RetriesTest, EveryUnreadableFileIsReadAgainEvenIfTheListOfProblemsIsFull) {
   }
   EXPECT_EQ(published, kFiles);
   EXPECT_TRUE(machine.replica->problems().empty());
+}
+
+// A virus scanner moves each download into its quarantine, before or after it has been verified.
+TEST(RetriesTest, ADownloadThatKeepsVanishingIsReportedAndFetchedEverMoreRarely) {
+  const std::string bytes(300'000, 'x');
+  const Hash128 hash = HashKey(Key32{}).hash(bytes);
+  for (const std::string& name : {folder_names::staged(hash), folder_names::part(hash)}) {
+    SCOPED_TRACE(name);
+    Farm farm(2, true);
+    for (std::size_t n : {0u, 1u}) farm.feed(n, ScanFinished{1});
+    farm.link_all();
+    Farm::Machine& machine = farm.machines[1];
+    machine.slow = true;
+    farm.upload(0, "p", bytes);
+    std::size_t quarantined = 0;
+    for (int second = 0; second < 600; ++second) {
+      for (farm.advance(1000); !machine.done.empty(); farm.run()) {
+        const auto stat = machine.disk->app_stat(name);
+        if (stat && stat->fingerprint.size == bytes.size()) {
+          machine.disk->app_remove(name);
+          ++quarantined;
+        }
+        const FileDone done = machine.done.front();
+        machine.done.pop_front();
+        farm.feed(1, done);
+      }
+    }
+    EXPECT_LE(quarantined, 10u);
+    ASSERT_EQ(machine.replica->problems().size(), 1u);
+    EXPECT_THAT(machine.replica->problems()[0].text, ::testing::HasSubstr("virus scanner"));
+    EXPECT_TRUE(machine.replica->readiness().takes_readers());
+
+    machine.slow = false;
+    farm.advance(600'000);
+    EXPECT_TRUE(farm.shown(1, "p") == bytes);
+    EXPECT_TRUE(machine.replica->problems().empty());
+  }
 }
 
 }  // namespace
