@@ -328,6 +328,29 @@ std::vector<Conflict> Index::conflicts_of(FolderId folder, std::string_view path
   return out;
 }
 
+std::vector<Conflict> Index::open_conflicts_of(FolderId folder, std::string_view path) const {
+  if (counts(folder).open_conflicts == 0) return {};
+  return impl_->view().conflicts(conflict_key(Table::open_conflict, folder, path), SIZE_MAX);
+}
+
+std::vector<Conflict> Index::resolved_conflicts_of(FolderId folder, std::string_view path,
+                                                   const Dot& first, std::size_t limit) const {
+  const Bytes all = conflict_key(Table::resolved_conflict, folder, path);
+  const Bytes middle = conflict_key(Table::resolved_conflict, folder, path, first);
+  auto out = impl_->view().conflicts(middle, prefix_end(all), limit);
+  if (out.size() == limit) return out;
+  for (Conflict& c : impl_->view().conflicts(all, middle, limit - out.size()))
+    out.push_back(std::move(c));
+  return out;
+}
+
+void Index::erase_conflict(const Conflict& entry) {
+  const Record& loser = entry.loser;
+  CHECK(entry.resolved, loser.path);
+  impl_->drop(conflict_key(Table::resolved_conflict, loser.folder, loser.path, loser.dot));
+  impl_->move_log(entry.dot, {}, {.folder = loser.folder, .path = loser.path, .loser = loser.dot});
+}
+
 bool Index::conflict_needs(const Hash128& content) const {
   const Bytes prefix = loser_key(content);
   return !impl_->view().range(prefix, prefix_end(prefix), 1).empty();

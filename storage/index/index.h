@@ -118,8 +118,16 @@ class Index {
   void put_conflict(const Conflict& entry);
   // Returns the open conflicts first.
   std::vector<Conflict> conflicts(FolderId folder, bool include_resolved, std::size_t limit) const;
-  // Returns both open and resolved conflicts.
+  // Returns both open and resolved conflicts. A path can have very many resolved ones, so do not
+  // call this for every write.
   std::vector<Conflict> conflicts_of(FolderId folder, std::string_view path) const;
+  std::vector<Conflict> open_conflicts_of(FolderId folder, std::string_view path) const;
+  // Returns up to `limit` resolved conflicts of the path, ordered by their losers' dots. The list
+  // begins at `first`, and continues with the lowest dot after the highest.
+  std::vector<Conflict> resolved_conflicts_of(FolderId folder, std::string_view path,
+                                              const Dot& first, std::size_t limit) const;
+  // Erases a stored conflict, which must be resolved, together with its log entry.
+  void erase_conflict(const Conflict& entry);
   // True if the losing version of an open conflict has this content.
   bool conflict_needs(const Hash128& content) const;
   // True if a pending version has this content, and a restore from the history has written that

@@ -210,10 +210,10 @@ std::optional<Conflict> IndexView::conflict(FolderId folder, std::string_view pa
   return std::nullopt;
 }
 
-std::vector<Conflict> IndexView::conflicts(Bytes prefix, std::size_t limit) const {
+std::vector<Conflict> IndexView::conflicts(BytesView first, BytesView last,
+                                           std::size_t limit) const {
   std::vector<Conflict> out;
-  const Bytes last = prefix_end(prefix);
-  for (const auto& [key, value] : range(prefix, last, limit)) {
+  for (const auto& [key, value] : range(first, last, limit)) {
     Reader r(value);
     out.push_back(read_conflict(r));
     if (!r.done()) {

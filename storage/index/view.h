@@ -35,7 +35,11 @@ class IndexView {
 
   std::optional<Conflict> conflict(FolderId folder, std::string_view path, const Dot& loser) const;
   // Lists the conflicts whose keys begin with `prefix`.
-  std::vector<Conflict> conflicts(Bytes prefix, std::size_t limit) const;
+  std::vector<Conflict> conflicts(const Bytes& prefix, std::size_t limit) const {
+    return conflicts(prefix, prefix_end(prefix), limit);
+  }
+  // Lists the conflicts whose keys are at least `first`, and below `last`.
+  std::vector<Conflict> conflicts(BytesView first, BytesView last, std::size_t limit) const;
   std::vector<LogEntry> log(const ActorId& actor, std::uint64_t after, std::size_t max_entries,
                             std::size_t max_bytes) const;
   IndexCounts counts(FolderId folder) const;

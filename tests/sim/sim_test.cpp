@@ -376,10 +376,6 @@ TEST(ExpectedFailure, ARewindMayLeaveAnEmptyDirectory) {
   expect_failure("rewind_leaves_an_empty_directory", "rewind restores the tree");
 }
 
-TEST(ExpectedFailure, AFullDiskDropsTheLoserOfAConflictWhoseFileWasDeleted) {
-  expect_failure("closed_conflict_meets_a_full_disk", "no lost write");
-}
-
 TEST(ExpectedFailure, IdenticalFilesOfAnEvictedServerAreGivenUpOneByOne) {
   expect_failure("evicted_writer_of_identical_files", "liveness");
 }

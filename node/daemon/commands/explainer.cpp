@@ -88,8 +88,8 @@ std::vector<std::string> Explainer::notes_on(FolderId folder, const std::string&
   if (live && live->content.kind == Kind::deleted && live->cause != Cause::repeat)
     notes.push_back(fmt::format("deleted on {} at {}", members_.writer_name(*live),
                                 iso8601({arrival_ms(*live, current_time().wall_ms)})));
-  for (const Conflict& conflict : driver_.index().conflicts_of(folder, path)) {
-    if (conflict.resolved || notes.size() == kMaxNotes) continue;
+  for (const Conflict& conflict : driver_.index().open_conflicts_of(folder, path)) {
+    if (notes.size() == kMaxNotes) break;
     notes.push_back(
         fmt::format("a version from {} has lost a conflict; see: syncline conflicts show {}",
                     members_.writer_name(conflict.loser), conflict_id(conflict.loser)));

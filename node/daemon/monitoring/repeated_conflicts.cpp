@@ -4,8 +4,8 @@
 
 #include <map>
 
-#include "node/daemon/folders/command_paths.h"
 #include "node/daemon/monitoring/ignore_advice.h"
+#include "node/daemon/monitoring/log_pattern.h"
 #include "protocol/control/text.h"
 #include "protocol/limits.h"
 
@@ -25,9 +25,9 @@ const std::vector<std::string>& RepeatedConflicts::paths(const Index& index, Fol
   for (const Conflict& conflict : open) {
     const std::string& path = conflict.loser.path;
     if (++counts[path] != limit) continue;
-    const std::size_t ever = index.conflicts_of(folder, path).size();
-    next_search_ms_ += ever * kReuseMsPerConflict;
-    if (ever > limit) paths_.push_back(path);
+    if (!index.resolved_conflicts_of(folder, path, {}, 1).empty() ||
+        index.open_conflicts_of(folder, path).size() > limit)
+      paths_.push_back(path);
     if (paths_.size() == kMaxNamed) break;
   }
   return paths_;
@@ -37,7 +37,7 @@ std::string repeated_conflicts_text(const std::string& root, const std::string& 
   return fmt::format(
       "several servers write to this file, and only its newest conflicts stay open; if it is a "
       "log or a cache, {}, and run `syncline conflicts drop {}`",
-      ignore_advice(literal_pattern(path)), shell_word(root + '/' + path));
+      ignore_advice(log_pattern(path)), shell_word(root + '/' + path));
 }
 
 }  // namespace syncline

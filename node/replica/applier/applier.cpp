@@ -565,6 +565,7 @@ void Applier::record_success(const Task& task, const ApplyResult& result) {
   if (task.to_history) contents_.history.drop_if_unreferenced(task.expected.content.hash);
   if (target.cause == Cause::restore) contents_.history.drop_second_copy(target.content);
   contents_.kept.unpin(target.content.hash);
+  folder_.ledger.conflicts.resolve_repeated_by_live(folder_.id, path);
   folder_.progress_ms = folder_.now_ms();
   folder_.problems.clear_stuck(path);
   // A directory that was created in place, and not in staging, needs a read to learn its inode.

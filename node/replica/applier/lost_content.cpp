@@ -29,12 +29,11 @@ bool decides_for(const FolderScope& folder, const Dot& version) {
 std::optional<Record> newest_loser(const FolderScope& folder, const PathEntry& entry) {
   std::optional<Record> newest;
   if (!shows_version(entry)) return newest;
-  for (const Conflict& conflict : folder.conflicts_of(entry.live->path)) {
+  for (const Conflict& conflict : folder.open_conflicts_of(entry.live->path)) {
     const Record& loser = conflict.loser;
     // Such a loser is more recent than the file on disk, so it is the better substitute.
-    if (RULE(loser_stands_in_for_lost_bytes, !conflict.resolved &&
-                                                 loser.context.covers(entry.disk->dot) &&
-                                                 (!newest || newer(loser, *newest))))
+    if (RULE(loser_stands_in_for_lost_bytes,
+             loser.context.covers(entry.disk->dot) && (!newest || newer(loser, *newest))))
       newest = loser;
   }
   return newest;

@@ -126,12 +126,11 @@ void FolderHistory::close_conflicts(const VersionReplaced& event) {
       found_ms(tombstone) || !tombstone.context.covers(deleted->dot))
     return;
   if (needs_bytes(deleted->content) && !folder.path_with(deleted->content.hash).empty()) return;
-  for (const Conflict& conflict : folder.conflicts_of(tombstone.path)) {
+  for (const Conflict& conflict : folder.open_conflicts_of(tombstone.path)) {
     const auto row = store.table.get(history_position(conflict.loser));
     // Resolve the conflict only if the history has a row for the losing version, so that it can
     // still be restored.
-    if (RULE(deletion_closes_conflicts, !conflict.resolved && row))
-      folder.ledger.conflicts.resolve(conflict);
+    if (RULE(deletion_closes_conflicts, row.has_value())) folder.ledger.conflicts.resolve(conflict);
   }
 }
 

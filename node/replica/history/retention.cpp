@@ -1,12 +1,15 @@
 #include "node/replica/history/retention.h"
 
 #include "protocol/check.h"
+#include "protocol/rule.h"
 
 namespace syncline::core {
 
 constexpr std::uint64_t kHourMs = 3'600'000, kDayMs = 24 * kHourMs;
 constexpr std::uint64_t kTrimEveryMs = 1'000, kTrimSoonMs = 20, kMeasureIdleMs = 30'000;
 constexpr std::size_t kTrimRows = 512;
+// A path with more past versions than this is busy, as a log is.
+constexpr std::size_t kVersionsOfQuietPath = 8;
 
 static std::string retention_key(FolderId folder) { return "history/" + std::to_string(folder); }
 
@@ -96,7 +99,9 @@ Retention::Rank Retention::rank_of(const HistoryRow& row) const {
   const auto was_live = [&](std::uint64_t ms) { return Period{ms, ms}.overlaps(row); };
   const auto precedes = [&](const MassChange& alarm) { return was_live(alarm.period.first_ms); };
   if (was_live(rewind_ms_) || std::ranges::any_of(book_.open(), precedes)) return Rank::pinned;
-  return row.is_protected ? Rank::released : Rank::short_lived;
+  if (row.is_protected) return Rank::released;
+  return folder_.index.conflict(folder_.id, row.record.path, row.record.dot) ? Rank::loser
+                                                                             : Rank::short_lived;
 }
 
 // On a nearly full disk, the history may still use half of the minimum free space without an alarm,
@@ -197,6 +202,22 @@ static bool outgrows_folder(const FolderScope& folder, const Footprint& history)
          history.bytes > std::max(kAlwaysAllowedBytes, folder.counts().bytes);
 }
 
+// The newer row causes the drop, because the walks visit each row only once, and a version is still
+// its path's newest when it enters the history. Several rows are examined, because losers arrive
+// out of order, and are needed until their conflicts are resolved.
+void Retention::drop_older(const HistoryRow& row, std::size_t distance, Rank rank, bool with_row) {
+  constexpr std::size_t kRowsExamined = 8;
+  if (!with_row && !row.has_bytes) return;
+  auto older = store_.table.list(row.record.path, false, history_position(row.record),
+                                 distance - 1 + kRowsExamined);
+  for (; older.size() >= distance; older.pop_back()) {
+    HistoryRow& old = older.back();
+    // Released versions are left to their own walk, because dropping one shortens the history.
+    if (!old.is_protected && (with_row ? !is_in_use(old) : old.has_bytes) && rank_of(old) <= rank)
+      drop(old, with_row);
+  }
+}
+
 bool Retention::shrink() {
   const FreeSpace& space = store_.space;
   const auto too_large = [&] {
@@ -214,9 +235,11 @@ bool Retention::shrink() {
            });
   };
   // Drops only the contents. The row stays, so that a rewind can report what it cannot restore.
+  // Losers go only in their own walk, because it has a condition of its own.
   const auto bytes_of = [&](Rank rank) {
     return [this, rank](HistoryRow& row) {
-      if (row.has_bytes && rank_of(row) <= rank) drop(row, false);
+      const Rank own = row.has_bytes ? rank_of(row) : Rank::kept;
+      if (own == Rank::loser ? rank == own : own <= rank) drop(row, false);
     };
   };
   const auto rows_of = [&](Rank rank) {
@@ -225,10 +248,23 @@ bool Retention::shrink() {
     };
   };
   const auto second_copies = [&](HistoryRow& row) { store_.drop_second_copy(row.record.content); };
+  const auto older = [&](std::size_t distance, Rank rank, bool with_row) {
+    return [=, this](HistoryRow& row) { drop_older(row, distance, rank, with_row); };
+  };
+  // A loser may be the only copy of a user's write, so it stays on a full disk for as long as a
+  // protected version would stay without an alarm.
+  const auto losers_are_due = [&] {
+    return outgrows_folder(folder_, used()) ||
+           (too_large() && !RULE(few_losers_outlast_a_full_disk, used().fits(allowance())));
+  };
+  const auto is_urgent = [&] { return !space.urgent_deficit().empty(); };
   return pass(too_large, bytes_of(Rank::oversized)) ||
+         pass(too_large, older(kVersionsOfQuietPath, Rank::loser, false)) ||
+         pass(too_large, older(1, Rank::short_lived, false)) ||
          pass(too_large, bytes_of(Rank::short_lived)) || pass(too_large, second_copies) ||
-         pass(too_large, bytes_of(Rank::released)) ||
-         pass([&] { return !space.urgent_deficit().empty(); }, bytes_of(Rank::pinned)) ||
+         pass(too_large, bytes_of(Rank::released)) || pass(losers_are_due, bytes_of(Rank::loser)) ||
+         pass(is_urgent, bytes_of(Rank::pinned)) ||
+         pass(too_many, older(kVersionsOfQuietPath, Rank::loser, true)) ||
          pass(too_many, rows_of(Rank::short_lived)) || pass(too_many, rows_of(Rank::pinned));
 }
 

@@ -17,7 +17,8 @@ namespace syncline::core {
 // release a version.
 //
 // Other versions are dropped early if the history exceeds its quota, or the disk is below its
-// minimum free space, unless a conflict or a restore needs them. If that is not enough, the
+// minimum free space, unless a conflict or a restore needs them. A path with many versions gives up
+// its own first, so that a busy log does not push out a deleted upload. If that is not enough, the
 // MassChangeGuard raises an alarm. Times are milliseconds since 1970, and ages are measured by the
 // RetentionClock.
 class Retention {
@@ -65,8 +66,9 @@ class Retention {
 
  private:
   // The order in which rows are dropped to free space. Rows of the rank `kept` are never dropped
-  // for that.
-  enum class Rank { oversized, short_lived, released, pinned, kept };
+  // for that. A `loser` has lost a conflict that is resolved by now. Nobody may have seen its
+  // contents, whereas a `short_lived` version was replaced on purpose.
+  enum class Rank { oversized, short_lived, released, loser, pinned, kept };
   Rank rank_of(const HistoryRow& row) const;
   // True if an open conflict or an unfinished restore needs the row's contents.
   bool is_needed(const HistoryRow& row) const;
@@ -77,6 +79,9 @@ class Retention {
   bool walk(Bytes& cursor, const std::function<bool(HistoryRow&)>& visit);
   bool expire();
   bool shrink();
+  // Drops rows of the same path as `row`, up to `rank`, that are at least `distance` versions
+  // older.
+  void drop_older(const HistoryRow& row, std::size_t distance, Rank rank, bool with_row);
   void drop(HistoryRow& row, bool with_row);
   void flush();
   void save();
@@ -95,7 +100,7 @@ class Retention {
   // The positions at which the walks over the rows, oldest first, resume in the next tick. The
   // first is for expire(). The others are for shrink(), which makes a separate walk for each kind
   // of contents or rows that it may drop.
-  std::array<Bytes, 8> cursors_;
+  std::array<Bytes, 12> cursors_;
   bool has_more_ = true, flush_failed_ = false, is_over_limit_ = false;
 };
 

@@ -6,15 +6,15 @@
 namespace syncline::core {
 
 // Without a history, resolving a conflict destroys its loser. So further conflicts of a path stay
-// open for as long as its losers are too small to endanger a disk.
-constexpr std::uint64_t kHarmlessLoserBytes = 16 << 20;
+// open for as long as its losers are too small to endanger a disk, and too few to slow down
+// the path's writes, each of which reads them all.
+constexpr Footprint kHarmlessLosers{.bytes = 16 << 20, .inodes = 64};
 
 void close_surplus_conflicts(FolderScope& folder, const HistoryStore& store,
                              const std::string& path) {
   const std::size_t limit = max_open_conflicts_of_a_path(folder.ledger.members.ids().size());
   if (folder.counts().open_conflicts <= limit) return;
-  std::vector<Conflict> open = folder.conflicts_of(path);
-  std::erase_if(open, [](const Conflict& conflict) { return conflict.resolved; });
+  std::vector<Conflict> open = folder.open_conflicts_of(path);
   std::ranges::sort(open,
                     [](const Conflict& a, const Conflict& b) { return newer(a.loser, b.loser); });
   Footprint losers;
@@ -24,7 +24,7 @@ void close_surplus_conflicts(FolderScope& folder, const HistoryStore& store,
     if (rank < limit) continue;
     const bool may_close = store.policy.days > 0
                                ? store.table.get(history_position(loser)).has_value()
-                               : losers.bytes > kHarmlessLoserBytes;
+                               : !losers.fits(kHarmlessLosers);
     if (RULE(surplus_conflict_is_closed, may_close)) folder.ledger.conflicts.resolve(open[rank]);
   }
 }

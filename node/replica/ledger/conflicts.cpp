@@ -1,6 +1,7 @@
 #include "node/replica/ledger/conflicts.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "protocol/attributes.h"
 #include "protocol/limits.h"
@@ -12,6 +13,7 @@ namespace syncline::core {
 
 constexpr std::size_t kMaxOverwritten = 4096;
 constexpr std::size_t kMaxRowsSearched = 256;
+constexpr std::size_t kMaxResolvedSearched = 8;
 
 // True if the writer of `version` had `loser` on its disk, and replaced it. The context (the
 // versions that the writer had seen) does not prove that, because it covers all earlier versions
@@ -76,6 +78,17 @@ bool Conflicts::has_known_bytes(const Record& loser, const Record& winner) const
       });
 }
 
+// Returns the conflicts that can make one for `loser` needless. A log that several servers share
+// has thousands of resolved ones, so only a few of those are read: the loser's own, and those of
+// its writer's next versions first. To miss one can only cause a needless conflict.
+std::vector<Conflict> Conflicts::related_to(const Record& loser) const {
+  std::vector<Conflict> related = index_.open_conflicts_of(loser.folder, loser.path);
+  std::ranges::move(
+      index_.resolved_conflicts_of(loser.folder, loser.path, loser.dot, kMaxResolvedSearched),
+      std::back_inserter(related));
+  return related;
+}
+
 void Conflicts::open(const Record& loser, const Record& winner) {
   // A restored backup brings back files that were overwritten on purpose. Those are not listed.
   if (loser.folder == kClusterFolder || env_.disposable.contains(loser.folder) ||
@@ -84,7 +97,7 @@ void Conflicts::open(const Record& loser, const Record& winner) {
     return;
   Conflict conflict{.loser = loser, .winner = winner.dot, .detected = Hlc::at_ms(env_.now.wall_ms)};
   // The loser may arrive after its own successor, which may have lost as well.
-  for (const Conflict& known : index_.conflicts_of(loser.folder, loser.path)) {
+  for (const Conflict& known : related_to(loser)) {
     if (is_twin(known.loser, loser)) return list_under_new_dot(std::move(conflict));
     if (known.loser.dot == loser.dot || overwrites(known.loser, loser)) return;
     if (is_old_copy(loser) && same_data(known.loser.content, loser.content)) return;
@@ -127,13 +140,30 @@ void Conflicts::write_again(const Conflict& conflict) {
 }
 
 void Conflicts::resolve_overwritten_by(const Record& version) {
-  if (index_.counts(version.folder).open_conflicts == 0) return;
-  for (const Conflict& conflict : index_.conflicts_of(version.folder, version.path)) {
-    if (conflict.resolved || !overwrites(version, conflict.loser)) continue;
+  for (const Conflict& conflict : index_.open_conflicts_of(version.folder, version.path)) {
+    if (!overwrites(version, conflict.loser)) continue;
     // An application has replaced the loser on purpose, so nothing is lost with it. If the bytes
     // are the same, the resolution is left to the writer's node: see the declaration.
     if (RULE(overwritten_conflict_is_resolved,
              version.content.hash != conflict.loser.content.hash || members_.is_own(version.dot)))
+      resolve(conflict);
+  }
+}
+
+// Only a version that is later than the loser counts. Otherwise two nodes that have written the
+// same bytes, and have yet to hear of the winner, would resolve each other's conflicts. An old copy
+// does not count, because open() would not list it if it lost in turn. Nor does a version that the
+// node has written by itself, in the place of lost bytes.
+void Conflicts::resolve_repeated_by_live(FolderId folder, const std::string& path) {
+  const std::vector<Conflict> listed = index_.open_conflicts_of(folder, path);
+  const auto entry = listed.empty() ? std::nullopt : index_.get(folder, path);
+  if (!entry || !entry->live || entry->behind()) return;
+  const Record& live = *entry->live;
+  if (live.revision || live.cause == Cause::loss || is_old_copy(live) || !members_.is_own(live.dot))
+    return;
+  for (const Conflict& conflict : listed) {
+    if (RULE(live_bytes_end_conflict,
+             same_data(live.content, conflict.loser.content) && newer(live, conflict.loser)))
       resolve(conflict);
   }
 }
@@ -162,12 +192,13 @@ void Conflicts::accept(const Conflict& conflict) {
     return resolve(conflict);
   if (entry && entry->live) resolve_overwritten_by(*entry->live);
   resolve_overwritten_by(loser);
-  for (const Conflict& other : index_.conflicts_of(loser.folder, loser.path)) {
+  for (const Conflict& other : related_to(loser)) {
     // The loser was overwritten on purpose by a version that has lost, too. Only that one stays
     // listed.
     if (RULE(loser_of_a_loser_is_no_conflict, overwrites(other.loser, loser)))
       resolve_overwritten_by(other.loser);
   }
+  resolve_repeated_by_live(loser.folder, loser.path);
 }
 
 void Conflicts::remember_overwritten(const std::string& path, const Dot& version,

@@ -37,6 +37,10 @@ class Conflicts {
   // conflict. Peers then receive the version before the resolution, so that none of them drops the
   // bytes in favor of a version that it may never get.
   void resolve_overwritten_by(const Record& version);
+  // Resolves the conflicts whose losing bytes are the path's live file again, as after an
+  // administrator has copied them back. For the reason above, only the node that wrote the live
+  // version does that, once the version is on its disk.
+  void resolve_repeated_by_live(FolderId folder, const std::string& path);
   // Appends the conflict to this node's log as a new entry. This is needed after dots were used
   // twice, because a peer that has another entry under the old entry's dot would never ask for this
   // one. Does not reopen a conflict that has been resolved since.
@@ -62,6 +66,7 @@ class Conflicts {
   };
 
   bool overwrites(const Record& version, const Record& loser) const;
+  std::vector<Conflict> related_to(const Record& loser) const;
   bool was_overwritten_here(const Record& version) const;
   bool has_known_bytes(const Record& loser, const Record& winner) const;
   void list_under_new_dot(Conflict conflict);

@@ -68,8 +68,8 @@ class FolderScope {
   PathEntry get(std::string_view path) const { return ledger.get(id, path); }
   IndexCounts counts() const { return index.counts(id); }
   bool has_live_child(const std::string& path) const { return index.has_live_child(id, path); }
-  std::vector<Conflict> conflicts_of(const std::string& path) const {
-    return index.conflicts_of(id, path);
+  std::vector<Conflict> open_conflicts_of(const std::string& path) const {
+    return index.open_conflicts_of(id, path);
   }
   // Returns the entry without a copy. It is valid until the next access to the index.
   const PathEntry& peek(std::string_view path) const {
@@ -84,8 +84,8 @@ class FolderScope {
   }
   // Returns an open conflict of the path whose losing version has this content.
   std::optional<Conflict> conflict_with(const std::string& path, const Hash128& content) const {
-    for (const Conflict& conflict : conflicts_of(path)) {
-      if (!conflict.resolved && conflict.loser.content.hash == content) return conflict;
+    for (const Conflict& conflict : open_conflicts_of(path)) {
+      if (conflict.loser.content.hash == content) return conflict;
     }
     return std::nullopt;
   }

@@ -111,6 +111,7 @@ void Ledger::write(Draft draft, PathEntry entry) {
     log.append({std::move(record), std::move(draft.attachment)});
   else
     undo_loss(record.folder, record.path);
+  conflicts.resolve_repeated_by_live(entry.live->folder, entry.live->path);
   if (loser) keep_attributes(*loser);
 }
 
@@ -367,7 +368,7 @@ void Ledger::collect(const Record& live) {
                       is_at_or_below(live.path, "away");
   if (live.content.kind != Kind::deleted || !may_go || !is_old(live.hlc) ||
       !gc_watermark.held().covers(live.dot) || get(live.folder, live.path).disk ||
-      !std::ranges::all_of(index_.conflicts_of(live.folder, live.path), &Conflict::resolved))
+      !index_.open_conflicts_of(live.folder, live.path).empty())
     return;
   index_.erase(live.folder, live.path);
 }
@@ -377,6 +378,19 @@ void Ledger::delete_if_collected(const Record& version) {
       gc_watermark.held().covers(version.dot) && version.hlc.epoch() <= clock.epoch() &&
       version.hlc.ms() + kTombstoneMs < env_.now.wall_ms && !get(version.folder, version.path).live)
     repeat_deletion(version);
+}
+
+void Ledger::collect(const Conflict& conflict) {
+  if (conflict.resolved && is_old(conflict.detected) && gc_watermark.held().covers(conflict.dot))
+    index_.erase_conflict(conflict);
+}
+
+void Ledger::resolve_if_collected(const Conflict& conflict) {
+  const Record& loser = conflict.loser;
+  if (!conflict.resolved && gc_watermark.held().covers(conflict.dot) &&
+      conflict.detected.ms() + kTombstoneMs < env_.now.wall_ms &&
+      !index_.conflict(loser.folder, loser.path, loser.dot))
+    conflicts.resolve(conflict);
 }
 
 void Ledger::dispose(const PathEntry& entry) {

@@ -79,6 +79,10 @@ class Ledger {
   // Deletes the path again if this node once had `version`, and has garbage-collected the path's
   // tombstone since. For a peer that comes back from an old backup.
   void delete_if_collected(const Record& version);
+  // The same two for conflicts. The first erases a stored conflict that is resolved and old enough.
+  // The second resolves a peer's open conflict again, if this node has erased its resolution.
+  void collect(const Conflict& conflict);
+  void resolve_if_collected(const Conflict& conflict);
   // Garbage-collects the tombstone of a file in a disposable folder (one for a web site's session
   // files).
   void dispose(const PathEntry& entry);

@@ -38,7 +38,10 @@ void StalePeers::on_entries(const Peer& peer, const Entries& entries) {
   const Dot end = audit.unread.back();
   if (entries.actor != end.actor || entries.after != audit.read_seq) return;
   for (const Entries::Item& item : entries.items) {
-    if (const auto* record = std::get_if<Record>(&item.entry)) ledger_.delete_if_collected(*record);
+    if (const auto* record = std::get_if<Record>(&item.entry))
+      ledger_.delete_if_collected(*record);
+    else
+      ledger_.resolve_if_collected(std::get<Conflict>(item.entry));
   }
   audit.due_ms = 0;
   audit.read_seq = entries.upto < end.seq ? entries.upto : 0;

@@ -1,5 +1,6 @@
 // A *snapshot* is a copy of the version vector. Once it is old enough, it is merged into the *GC
-// watermark*, and a *sweep* through the logs then erases the tombstones below that watermark.
+// watermark*, and a *sweep* through the logs then erases the tombstones and the resolved conflicts
+// below that watermark.
 #include "node/replica/peers/tombstone_collector.h"
 
 namespace syncline::core {
@@ -118,8 +119,8 @@ void TombstoneCollector::sweep_slice() {
     const Dot end = unswept_.back();
     const auto slice = env_.index.log(end.actor, swept_seq_, kPageEntries - read, kBatchBytes);
     for (const LogEntry& logged : slice) {
-      const Record* record = std::get_if<Record>(&logged.item);
-      if (record && logged.seq <= end.seq) ledger_.collect(*record);
+      if (logged.seq <= end.seq)
+        std::visit([this](const auto& item) { ledger_.collect(item); }, logged.item);
     }
     read += std::max<std::size_t>(slice.size(), 1);
     swept_seq_ = slice.empty() || slice.back().seq >= end.seq ? 0 : slice.back().seq;

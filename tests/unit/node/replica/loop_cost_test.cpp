@@ -69,5 +69,33 @@ TEST_F(LoopCostTest, ARemovedDirectoryOfIgnoredFilesIsJudgedByItsChildrenAlone) 
   EXPECT_LT(kv_->items, kLevels / 2);
 }
 
+TEST(ConflictCostTest, ARaceReadsNoMoreAfterManyRaces) {
+  std::optional<CountingKv> kv;
+  ReplicaFarm farm(2, true);
+  farm.history = {};
+  farm.machines[0].replica.reset();
+  farm.machines[0].index = *Index::open(kv.emplace(*farm.machines[0].kv));
+  for (std::size_t n : {0u, 1u}) {
+    farm.restart(n);
+    farm.feed(n, ScanFinished{1});
+  }
+  farm.link_all();
+  std::size_t line = 0;
+  const auto items_of_races = [&](int races) {
+    kv->items = 0;
+    for (; races > 0; --races) {
+      for (std::size_t n : {0u, 1u}) farm.upload(n, "log", std::to_string(++line));
+      farm.run();
+      farm.advance(100);
+    }
+    return kv->items;
+  };
+  items_of_races(20);
+  const std::size_t early = items_of_races(20);
+  items_of_races(100);
+  EXPECT_LT(items_of_races(20), early * 5 / 4);
+  EXPECT_EQ(farm.machines[0].index->conflicts_of(1, "log").size(), 160u);
+}
+
 }  // namespace
 }  // namespace syncline::testing::loop_cost_cases

@@ -21,6 +21,34 @@ TEST_F(HistoryTest, TheQuotaTakesTheOldestShortLivedVersionsSilently) {
   EXPECT_GT(summary().short_lived_since_ms, since_ms + kHourMs);
 }
 
+TEST_F(HistoryTest, APathWithManyVersionsGivesUpItsOwnFirst) {
+  set_quota(12);
+  start(kNoWarning);
+  write("edited", 'a');
+  write("edited", 'b');
+  remove("edited");
+  for (char letter = 'c'; letter <= 'z'; ++letter) write("log", letter);
+  EXPECT_EQ(kept(), "abpqrstuvwxy");
+}
+
+TEST_F(HistoryTest, ALogThatFitsOnlyOnceIntoTheQuotaPushesOutNoDeletedUpload) {
+  set_quota(2);
+  start(kNoWarning);
+  write("upload", 'a');
+  remove("upload");
+  for (char letter = 'b'; letter <= 'f'; ++letter) write("log", letter);
+  EXPECT_EQ(kept(), "ae");
+}
+
+TEST_F(HistoryTest, ALogGivesUpItsOwnRowsFirstIfThereAreTooMany) {
+  start({.max_versions = 12, .mass_change = MassChangeMode::off});
+  write("upload", 'a');
+  remove("upload");
+  for (char letter = 'b'; letter <= 'z'; ++letter) write("log", letter);
+  EXPECT_LE(summary().versions, 12u);
+  EXPECT_THAT(kept(), ::testing::StartsWith("a"));
+}
+
 TEST_F(HistoryTest, ProtectedVersionsStayBeyondQuotaAndMinFreeUntilRetentionEnds) {
   set_quota(2);
   start(kNoWarning);

@@ -38,10 +38,11 @@ class Tombstones : public ::testing::Test {
     farm_.link(n, (n + 2) % 3);
   }
   // Deletes "d", waits until its tombstones are collected, and gives node 2 its earlier disks.
-  void go_back_to_an_old_backup() {
+  void go_back_to_an_old_backup(const std::function<void()>& meanwhile = [] {}) {
     auto& machine = farm_.machines[2];
     auto old_disk = machine.disk->copy();
     auto old_kv = machine.kv->copy();
+    meanwhile();
     remove_directory();
     pass_days(31);
     ASSERT_EQ(tombstones(0) + tombstones(1), 0u);
@@ -52,6 +53,19 @@ class Tombstones : public ::testing::Test {
     machine.folder = *Folder::open(*old_disk, HashKey({}), {});
     machine.kv = std::move(old_kv);
     machine.disk = std::move(old_disk);
+  }
+  void make_conflict(const std::string& path) {
+    farm_.upload(0, path, "loses");
+    farm_.upload(1, path, "wins");
+    pass_seconds(2);
+  }
+  void drop_conflict(const std::string& path) {
+    const Dot loser = farm_.machines[0].index->open_conflicts_of(1, path).at(0).loser.dot;
+    EXPECT_TRUE(farm_.machines[0].replica->drop_conflict(1, path, loser, farm_.now()));
+    pass_seconds(2);
+  }
+  std::size_t conflicts(std::size_t n, bool with_resolved) {
+    return farm_.machines[n].index->conflicts(1, with_resolved, SIZE_MAX).size();
   }
   void expect_deleted_everywhere() {
     for (std::size_t n = 0; n < 3; ++n) {
@@ -76,6 +90,31 @@ TEST_F(Tombstones, GoAfterThirtyDaysOfSeveralRuns) {
   farm_.upload(2, "d/gone", "again");
   farm_.run();
   EXPECT_EQ(farm_.shown(0, "d/gone"), "again");
+}
+
+TEST_F(Tombstones, ResolvedConflictsGoWithThem) {
+  make_conflict("open");
+  make_conflict("resolved");
+  drop_conflict("resolved");
+  pass_days(29);
+  EXPECT_EQ(conflicts(2, true), 2u);
+  pass_days(2);
+  for (std::size_t n = 0; n < 3; ++n) EXPECT_EQ(conflicts(n, true), 1u) << n;
+  farm_.replace(2);
+  restart(2);
+  pass_seconds(5);
+  EXPECT_EQ(conflicts(2, true), 1u) << "the logs are still whole";
+  EXPECT_EQ(conflicts(2, false), 1u);
+}
+
+TEST_F(Tombstones, AnOlderBackupLosesTheConflictsThatWereResolvedSince) {
+  make_conflict("open");
+  make_conflict("resolved");
+  go_back_to_an_old_backup([this] { drop_conflict("resolved"); });
+  ASSERT_EQ(conflicts(0, true), 1u);
+  restart(2);
+  pass_seconds(30);
+  for (std::size_t n = 0; n < 3; ++n) EXPECT_EQ(conflicts(n, false), 1u) << n;
 }
 
 TEST_F(Tombstones, WaitForAnAbsentMember) {

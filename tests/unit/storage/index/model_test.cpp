@@ -148,6 +148,11 @@ void expect_conflicts(const Index& index, const Model& model) {
       const auto of_path = index.conflicts_of(folder, c.loser.path);
       ASSERT_NE(std::find(of_path.begin(), of_path.end(), c), of_path.end());
       for (const Conflict& other : of_path) ASSERT_EQ(other.loser.path, c.loser.path);
+      const auto resolved = index.resolved_conflicts_of(folder, c.loser.path, dot, SIZE_MAX);
+      ASSERT_EQ(index.open_conflicts_of(folder, c.loser.path).size() + resolved.size(),
+                of_path.size());
+      if (!c.resolved) continue;
+      ASSERT_EQ(index.resolved_conflicts_of(folder, c.loser.path, dot, 1), std::vector{c});
     }
     ASSERT_EQ(index.conflicts(folder, false, SIZE_MAX).size(), open);
     ASSERT_EQ(index.conflicts(folder, true, SIZE_MAX).size(), all);
