@@ -88,7 +88,7 @@ Result<HomeSetup> HomeSetup::begin(const SetupOptions& options, MissingFolder mi
   Status good = take_name(options.name, setup.config_.name);
   if (good) good = take_address("--listen", options.listen, false, setup.config_.listen);
   if (good) good = take_address("--http", options.http, true, setup.config_.http);
-  if (good && missing == MissingFolder::create) good = setup.create_folder(options.folder);
+  if (good && missing == MissingFolder::create) good = setup.new_folder_.create(options.folder);
   if (good) good = setup.check_folder(options.folder);
   if (good) good = make_private_directory(setup.home_, setup.made_);
   if (!good) return tl::unexpected(good.error());
@@ -106,22 +106,6 @@ Result<HomeSetup> HomeSetup::begin(const SetupOptions& options, MissingFolder mi
   setup.written_.push_back(setup.home_ + "/lock");
   if (good = setup.check_marker(keyed); !good) return tl::unexpected(good.error());
   return setup;
-}
-
-Status HomeSetup::create_folder(const std::string& folder) {
-  std::error_code error;
-  fs::path path = fs::absolute(folder, error).lexically_normal();
-  if (!path.has_filename()) path = path.parent_path();  // "/srv/uploads/"
-  if (!path.has_relative_path() || fs::exists(fs::symlink_status(path, error))) return {};
-  const std::string above = path.parent_path().string();
-  if (const Status made = create_folder(above); !made) return made;
-  if (const Status good = check_writable_directory(above); !good) return good;
-  const auto parent = open_file_system(above);
-  if (!parent) return tl::unexpected(parent.error());
-  const std::string name = path.filename().string();
-  if (const Status made = (*parent)->make_directory(name, 0755); !made) return made;
-  made_folders_.push_back(path.string());
-  return (*parent)->set_attributes(name, 0755, std::nullopt);  // whatever the umask
 }
 
 Status HomeSetup::check_folder(const std::string& folder) {
@@ -200,14 +184,14 @@ Status HomeSetup::finish(const Identity& identity, const ClusterSecrets& cluster
   marked_ = false;
   written_.clear();
   made_.clear();
-  made_folders_.clear();
+  new_folder_.keep();
   std::error_code ignored;
   fs::remove(home_ + kPending, ignored);
   return {};
 }
 
 HomeSetup::~HomeSetup() {
-  if (!lock_ && made_.empty() && made_folders_.empty() && written_.empty()) return;
+  if (!lock_ && made_.empty() && written_.empty()) return;
   std::error_code ignored;
   if (marked_) {
     if (const auto files = open_file_system(folder_.path)) {
@@ -219,11 +203,6 @@ HomeSetup::~HomeSetup() {
   lock_.reset();  // Windows may keep the name of a removed file until it is closed
   for (auto directory = made_.rbegin(); directory != made_.rend(); ++directory)
     fs::remove(*directory + '/', ignored);  // never a file, even if a parent is a symlink by now
-  for (auto made = made_folders_.rbegin(); made != made_folders_.rend(); ++made) {
-    const fs::path directory = *made;
-    if (const auto parent = open_file_system(directory.parent_path().string()))
-      (void)(*parent)->remove_directory(directory.filename().string());
-  }
 }
 
 Result<Home> init_home(const SetupOptions& options) {

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "node/home/home.h"
+#include "node/home/new_folder.h"
 
 namespace syncline {
 
@@ -43,9 +44,8 @@ class HomeSetup {
   const std::string& home() const { return home_; }
   const Config& config() const { return config_; }
   const FolderSettings& folder() const { return folder_; }
-  std::string folder_name() const {
-    return folder_name_;
-  }  // the last component of the folder's path
+  // Returns the last component of the folder's path.
+  std::string folder_name() const { return folder_name_; }
 
   // Fails if finish() would refuse the folder's disk. Writes to the folder for a moment.
   Status probe_disk() const;
@@ -60,7 +60,6 @@ class HomeSetup {
 
  private:
   HomeSetup() = default;
-  Status create_folder(const std::string& folder);
   Status check_folder(const std::string& folder);
   Status check_marker(const std::optional<ClusterId>& keyed);
   Status write(const std::string& name, const std::string& text);
@@ -70,11 +69,11 @@ class HomeSetup {
   Config config_;
   FolderSettings folder_;  // enters `config_` once the cluster has named it
   std::string folder_name_;
-  std::optional<HomeLock> lock_;           // engaged until moved from
-  std::vector<std::string> made_;          // directories of the home, outermost first
-  std::vector<std::string> made_folders_;  // the same for the folder
-  std::vector<std::string> written_;       // files
-  bool marked_ = false;                    // by this set-up
+  std::optional<HomeLock> lock_;   // engaged until moved from
+  std::vector<std::string> made_;  // directories of the home, outermost first
+  NewFolder new_folder_;
+  std::vector<std::string> written_;  // files
+  bool marked_ = false;               // by this set-up
   bool found_marker_ = false;
 };
 
