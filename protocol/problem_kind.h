@@ -23,6 +23,8 @@ enum class ProblemKind : std::uint8_t {
   wrong_clock,
   disk_error,
   stalled,
+  backlog,
+  missing_folder,
   permission_denied,
   missing_content,
   refused_changes,

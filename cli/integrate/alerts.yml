@@ -66,6 +66,22 @@ groups:
           summary: "{{ $labels.instance }} is over a minute behind in {{ $labels.folder }}."
           description: "`syncline status --watch` shows the transfers in progress."
 
+      - alert: SynclineBacklog
+        expr: syncline_problems{kind="backlog"} > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Replication to or from {{ $labels.instance }} is not catching up."
+          description: "Check the network and the setting upload. `syncline status` has details."
+
+      - alert: SynclineMissingFolder
+        expr: syncline_problems{kind="missing_folder"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not sync one of the cluster's folders."
+          description: "`syncline status` names the folder, and shows the command that adds it."
+
       - alert: SynclineStalled
         expr: syncline_problems{kind="stalled"} > 0
         for: 5m

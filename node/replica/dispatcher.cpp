@@ -232,6 +232,7 @@ void Replica::Dispatcher::tick() {
     health.become_fully_synced("a server that is leaving has handed its files over");
   histories.tick_offers(exit());
   health.tick(drain.phase());
+  backlogs.tick();
 }
 
 std::uint64_t Replica::Dispatcher::next_tick_ms() const {

@@ -1,6 +1,7 @@
 #pragma once
 #include <map>
 
+#include "node/replica/health/backlog_watch.h"
 #include "node/replica/health/health.h"
 #include "node/replica/history/histories.h"
 #include "node/replica/queries/barriers.h"
@@ -26,6 +27,7 @@ class Replica::Dispatcher {
   core::Trees trees;
   core::Histories histories{env, gossip.peers, gossip.requests};
   core::Health health{env, ledger.members, gossip, trees};
+  core::BacklogWatch backlogs{env, ledger, gossip.peers, trees, health};
   core::Probes probes{env, trees, shared.durability};
   core::Waits waits{env, ledger.members, gossip, trees, health, shared.durability};
   core::Lookups lookups{env, ledger, gossip.requests, trees};

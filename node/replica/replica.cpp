@@ -340,6 +340,7 @@ std::vector<ProblemView> Replica::problems() const {
   if (std::string warning = core_->gossip.actor_limit_warning(); !warning.empty())
     views.push_back({kClusterFolder, "", std::move(warning), now_ms, ProblemKind::worn_cluster});
   core_->gossip.problems.append_to(views);
+  core_->backlogs.append_to(views);
   core_->gossip.receiver.early.append_to(views);
   for (const auto& [id, tree] : core_->trees) {
     if (const auto& rules = tree.folder().policy.rules) {

@@ -190,7 +190,6 @@ bool Health::is_catching_up_with(const Peer& peer) const {
   return !gossip_.peers.has_caught_up_with(peer) && !gossip_.clock.is_outvoted(peer);
 }
 
-// Returns the age of the oldest change that this node lacks.
 std::uint64_t Health::lag_ms() const {
   std::uint64_t oldest = readiness_.missing_ms;
   for (const FolderLag& lag : readiness_.folders) oldest = std::max(oldest, lag.behind_ms);

@@ -29,6 +29,9 @@ class Health {
   // Returns the result of the last tick().
   const Readiness& readiness() const { return readiness_; }
 
+  // Returns the age of the oldest change that this node lacks.
+  std::uint64_t lag_ms() const;
+
   void on_link_up(Peer& peer);
   // Call this when a connected peer has become one that a new node can sync from
   // (NodeRole::is_source()).
@@ -51,7 +54,6 @@ class Health {
   std::optional<Verdict> find_isolation();
   std::optional<Verdict> find_lag() const;
   bool is_catching_up_with(const Peer& peer) const;
-  std::uint64_t lag_ms() const;
   bool are_others_better() const;
   void tell_lag();
   void tell_role();
