@@ -56,6 +56,7 @@ void Network::pump(std::size_t from, std::size_t to, std::size_t lane, std::uint
       q.parcels.front().at_us > world_.queue.now_us())
     return;
   if (w.blocked || !way(to, from).up) return;
+  if (w.choked && lane != static_cast<std::size_t>(Lane::control)) return;
   Bytes message = std::move(q.parcels.front().message);
   q.parcels.pop_front();
   q.bytes -= message.size();
@@ -68,6 +69,8 @@ void Network::pump(std::size_t from, std::size_t to, std::size_t lane, std::uint
   }
   user_.received(to, from, static_cast<Lane>(lane), std::move(message));
 }
+
+bool Network::has_choked_link() const { return std::ranges::any_of(ways_, &Way::choked); }
 
 bool Network::carries_contents() const {
   return std::any_of(ways_.begin(), ways_.end(), [](const Way& w) {
@@ -155,7 +158,7 @@ void Network::mend(std::size_t a, std::size_t b) {
   if (a == b) return;
   for (const auto& [from, to] : {std::pair(a, b), std::pair(b, a)}) {
     if (std::exchange(way(from, to).slow, false)) hurry(from, to);
-    if (!way(from, to).blocked) continue;
+    if (!std::exchange(way(from, to).choked, false) && !way(from, to).blocked) continue;
     way(from, to).blocked = false;
     for (std::size_t lane = 0; lane < kLanes; ++lane) {  // what was held up arrives after all
       for (const Parcel& p : way(from, to).lanes[lane].parcels) {
@@ -206,6 +209,16 @@ void Network::node_down(std::size_t node) {
     way(node, peer).up = false;  // there is no process to notify
     for (Queue& q : way(node, peer).lanes) q = {};
     end_session(node, peer, kSilenceMaxUs);
+  }
+}
+
+void Network::heal_all_but_choked() {
+  for (std::size_t a = 0; a < nodes_; ++a) {
+    for (std::size_t b = a + 1; b < nodes_; ++b) {
+      const bool is_choked = way(a, b).choked;
+      mend(a, b);
+      if (is_choked) choke(a, b);
+    }
   }
 }
 

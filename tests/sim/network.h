@@ -36,9 +36,12 @@ class Network {
   // Like reset(), but `node` sends nothing more from now on, even if the session had already ended.
   void hang_up(std::size_t node, std::size_t peer);
   void slow(std::size_t a, std::size_t b) { way(a, b).slow = way(b, a).slow = true; }
+  void choke(std::size_t a, std::size_t b) { way(a, b).choked = way(b, a).choked = true; }
+  bool has_choked_link() const;
   void node_up(std::size_t node);
   void node_down(std::size_t node);
   void heal();
+  void heal_all_but_choked();
   // Returns whether either side believes that the link is up.
   bool is_linked(std::size_t a, std::size_t b) {
     return session(a, b) % 2 == 1 || way(a, b).up || way(b, a).up;
@@ -66,6 +69,7 @@ class Network {
     bool up = false;
     bool blocked = false;
     bool slow = false;
+    bool choked = false;  // only the control lane delivers
     std::array<Queue, kLanes> lanes;
   };
 

@@ -51,6 +51,7 @@ enum class Verb : std::uint8_t {
   mend,       // PEER
   reset,      // PEER         the link breaks and comes back
   slow,       // PEER         the link is a hundred times slower until mended
+  choke,      // PEER         the link stays up, but carries only control messages until mended
   crash,      // OPS          kill -9 after that many more file operations, or in 50 ms
   power,      // OPS          the same by power loss
   start,      //
@@ -214,6 +215,8 @@ Schedule with_windows(Schedule schedule);
 Schedule with_history(Schedule schedule);
 // Shrinks a random choice of the QueueLimits, and adds bulk operations that exceed them.
 Schedule with_small_limits(Schedule schedule);
+// Adds links that stay up but carry no data, from some step until the end.
+Schedule with_choked_links(Schedule schedule);
 // Removes power losses, and writes that race with an apply.
 Schedule make_fair(Schedule schedule);
 // Returns the text of the ignore file for the operand of Verb::ignore.

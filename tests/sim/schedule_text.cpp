@@ -57,6 +57,7 @@ constexpr std::array kVerbs = {
     VerbForm{"mend", Operands::peer},
     VerbForm{"reset", Operands::peer},
     VerbForm{"slow", Operands::peer},
+    VerbForm{"choke", Operands::peer},
     VerbForm{"crash", Operands::number},
     VerbForm{"power", Operands::number},
     VerbForm{"start", Operands::none},

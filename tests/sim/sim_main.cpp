@@ -151,7 +151,7 @@ int main(int argc, char** argv) {
   double minutes = 0;
   bool trace = false, fair = false, mixed = false, history = false, strict = false, windows = false;
   bool barriers = false, intruders = false, rollbacks = false, small_limits = false;
-  bool bursts = false, hostile = false, elastic = false, many_logs = false;
+  bool bursts = false, hostile = false, elastic = false, many_logs = false, choked = false;
   std::size_t events = 1000, replacements = 0;
   bool rules = false;
   std::uint64_t reseeds = 0;
@@ -183,6 +183,7 @@ int main(int argc, char** argv) {
   app.add_flag("--windows", windows, "with any profile: some nodes have Windows disks");
   app.add_flag("--small-limits", small_limits,
                "with any profile: each seed shrinks some queues, and has bulk operations");
+  app.add_flag("--choked", choked, "with any profile: some links stay up, but carry no data");
   app.add_flag("--many-logs", many_logs, "with any profile: nodes catch up as in an old cluster");
   app.add_flag("--history", history, "keep past versions, and rewind; --mixed does so too");
   app.add_option("--rewinds", rewinds,
@@ -222,6 +223,7 @@ int main(int argc, char** argv) {
     Schedule schedule =
         turn < profiles.size() ? profiles[turn].make(number) : make_schedule(number);
     if (small_limits) schedule = with_small_limits(std::move(schedule));
+    if (choked) schedule = with_choked_links(std::move(schedule));
     if (mixed || history) schedule = with_history(std::move(schedule));
     if (rewinds > 0) {
       schedule.conditions.history = 1;

@@ -104,6 +104,10 @@ TEST(SmallLimitsSeedTest, EveryInvariantHolds) {
   expect_all_hold(1, make_small_limits_schedule, "--small-limits ");
 }
 
+Schedule make_choked_schedule(std::uint64_t seed) { return with_choked_links(make_schedule(seed)); }
+
+TEST(ChokedSeedTest, EveryInvariantHolds) { expect_all_hold(1, make_choked_schedule, "--choked "); }
+
 // With the product's limits, this stall takes 256 renamed files.
 TEST(SmallLimitsSeedTest, FindsTheStallOfRenamedFiles) {
   const RuleWatch watch("old_name_gives_its_turn");

@@ -16,6 +16,7 @@ namespace {
 
 constexpr std::uint64_t kConvergeUs = 300 * kSecondUs;  // from healing to one tree
 constexpr std::uint64_t kQuietUs = 12 * kSecondUs;      // longer than any back-off of a replica
+constexpr std::uint64_t kChokedUs = 150 * kSecondUs;    // a backlog is reported after a minute
 constexpr std::uint64_t kSettleUs = 600 * kSecondUs;
 // The time that gossip needs to reach every node.
 constexpr std::uint64_t kNewsUs = 30 * kSecondUs;
@@ -244,6 +245,8 @@ void Simulator::perform(const Step& step) {
       return network_.reset(step.node, peer);
     case Verb::slow:
       return network_.slow(step.node, peer);
+    case Verb::choke:
+      return network_.choke(step.node, peer);
     case Verb::image:
       return node.take_image();
     case Verb::rewind:
@@ -372,15 +375,19 @@ bool Simulator::together() const {
          });
 }
 
-void Simulator::heal() {
-  world_.trace("==== heal");
-  network_.heal();
+void Simulator::heal_nodes() {
   barriers_.end_uploads();
   requests_.heal();
   for (const auto& node : nodes_) {
     if (world_.conditions.modes_end != 0) node->end_mode();
     node->heal();
   }
+}
+
+void Simulator::heal() {
+  world_.trace("==== heal");
+  network_.heal();
+  heal_nodes();
   // Allows time for lost events, pending crashes and busy files.
   world_.queue.run_until(world_.queue.now_us() + 15 * kSecondUs);
   // The scans below would hide a change that the nodes have dropped.
@@ -474,7 +481,17 @@ std::vector<NodeView> Simulator::views() {
   return out;
 }
 
+// Checks that a difference is reported while it lasts, and not only after the network has healed.
+// All other faults end first, because a status that is not OK for their sake would prove nothing.
+void Simulator::judge_choked_links() {
+  network_.heal_all_but_choked();
+  heal_nodes();
+  world_.queue.run_until(world_.queue.now_us() + kChokedUs);
+  check_differences_are_reported(world_, members());
+}
+
 void Simulator::judge() {
+  if (network_.has_choked_link()) judge_choked_links();
   heal_and_converge();
   // A wrong vector or status must not hide what has become of the files.
   std::vector<Violation> wrong_claims;

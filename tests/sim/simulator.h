@@ -46,7 +46,9 @@ class Simulator : private Network::User {
   void expect(const Step& step);
   bool together() const;
   std::vector<Node*> members() const;  // Without departed nodes.
+  void heal_nodes();
   void heal();
+  void judge_choked_links();
   bool converge(std::uint64_t begin);  // Returns false on a timeout, counted from `begin`.
   void fix_rot();
   void heal_and_converge();
