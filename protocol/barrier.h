@@ -42,7 +42,7 @@ struct LastSeen {
 enum class Coverage : std::uint8_t {
   complete,
   partial,  // some changes take too long to become versions
-  none,     // a folder is stopped or paused
+  none,     // a folder is stopped or paused, or the node does not have it
 };
 
 struct BarrierResult {

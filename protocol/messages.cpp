@@ -13,6 +13,9 @@ namespace {
 constexpr unsigned kIsReady = 1, kIsFullySynced = 2, kIsHalted = 4, kIsLeaving = 8;
 constexpr unsigned kIsArchive = 16, kIsEphemeral = 32, kTakesVisitors = 64;
 constexpr std::uint64_t kLastSeenTag = 1;  // in the extensions of a PositionReply
+constexpr std::uint64_t kSubtreeTag = 1;   // in those of a Settle
+constexpr std::uint64_t kUntilTag = 1;     // in those of a TreeQuery
+constexpr std::uint64_t kWhatTag = 1;      // in those of a Settled
 
 void put_state(Writer& w, bool ready, const NodeRole& s) {
   w.u8(static_cast<std::uint8_t>((ready ? kIsReady : 0) | (s.fully_synced ? kIsFullySynced : 0) |
@@ -25,6 +28,19 @@ void get_state(Reader& r, bool& ready, NodeRole& s) {
   ready = (flags & kIsReady) != 0;
   s = {(flags & kIsFullySynced) != 0, (flags & kIsHalted) != 0,    (flags & kIsLeaving) != 0,
        (flags & kIsArchive) != 0,     (flags & kIsEphemeral) != 0, (flags & kTakesVisitors) != 0};
+}
+
+// For messages whose extensions have a single field.
+void put_extension(Writer& w, std::uint64_t tag, const Writer& field) {
+  Writer extensions;
+  extensions.varint(tag);
+  extensions.bytes(field.data());
+  write_extensions(w, extensions.data());
+}
+// Returns an empty reader, on which every read fails, if the message has no such field.
+Reader get_extension(Reader& r, std::uint64_t tag) {
+  Reader fields(read_trailing_extensions(r));
+  return Reader(fields.varint() == tag ? fields.bytes(limits::extension_bytes) : BytesView{});
 }
 
 // Each message has one pair of functions. Its type byte is its index in the variant plus one.
@@ -247,14 +263,37 @@ void get(Reader& r, LookupAnswer& m) {
 void put(Writer& w, const Settle& m) {
   w.varint(m.id), w.varint(m.folders.size());
   for (const FolderId folder : m.folders) w.u32(folder);
+  if (!m.subtree) return;
+  Writer field;
+  field.bytes(m.subtree->directory);
+  field.u8(m.subtree->durable);
+  put_extension(w, kSubtreeTag, field);
 }
 void get(Reader& r, Settle& m) {
   m.id = r.varint();
   for (std::size_t n = r.count(limits::folders); n > 0 && r.ok(); --n) m.folders.push_back(r.u32());
+  Reader field = get_extension(r, kSubtreeTag);
+  Settle::Subtree subtree;
+  subtree.directory = field.bytes(limits::path_bytes);
+  subtree.durable = field.u8() != 0;
+  const bool is_valid = subtree.directory.empty() || is_canonical_path(subtree.directory);
+  if (field.ok() && is_valid && m.folders.size() == 1) m.subtree = std::move(subtree);
 }
 
-void put(Writer& w, const Settled& m) { w.varint(m.id); }
-void get(Reader& r, Settled& m) { m.id = r.varint(); }
+void put(Writer& w, const Settled& m) {
+  w.varint(m.id);
+  if (m.what == Settled::What::applied) return;
+  Writer field;
+  field.u8(static_cast<std::uint8_t>(m.what));
+  put_extension(w, kWhatTag, field);
+}
+void get(Reader& r, Settled& m) {
+  m.id = r.varint();
+  const std::uint8_t what = get_extension(r, kWhatTag).u8();
+  // An answer that only a later release knows must not pass for a confirmation.
+  const bool is_known = what <= static_cast<std::uint8_t>(Settled::What::unsupported);
+  m.what = is_known ? static_cast<Settled::What>(what) : Settled::What::differs;
+}
 
 void put(Writer& w, const Ping& m) { w.varint(m.id); }
 void get(Reader& r, Ping& m) { m.id = r.varint(); }
@@ -405,11 +444,17 @@ void put(Writer& w, const TreeQuery& m) {
   w.varint(m.id);
   w.varint(m.folder);
   w.bytes(m.after);
+  if (!m.until) return;
+  Writer field;
+  field.u64(m.until->value);
+  put_extension(w, kUntilTag, field);
 }
 void get(Reader& r, TreeQuery& m) {
   m.id = r.varint();
   m.folder = static_cast<FolderId>(r.count(UINT32_MAX));
   m.after = r.bytes(limits::path_bytes);
+  Reader field = get_extension(r, kUntilTag);
+  if (const Hlc until{field.u64()}; field.ok()) m.until = until;
 }
 
 void put(Writer& w, const TreeSum& m) {

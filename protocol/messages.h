@@ -191,15 +191,30 @@ struct ClockRefusal {
   bool operator==(const ClockRefusal&) const = default;
 };
 
-// Asks for Settled once the receiver has stored all that the sender has announced, with contents.
-// Sent by a draining node. It replaces an unanswered Settle.
+// Asks for Settled once the receiver has applied all that the sender has announced to its disk.
+// Without `subtree` it comes from a draining node, and replaces an unanswered Settle of that kind.
 struct Settle {
+  // Limits the question to one directory of the only folder in `folders`.
+  struct Subtree {
+    std::string directory{};  // "" is the root of the folder
+    bool durable = false;     // the files must also survive a power loss
+    bool operator==(const Subtree&) const = default;
+  };
   std::uint64_t id = 0;             // chosen by the sender, unique on the link
   std::vector<FolderId> folders{};  // the sender's folders; at most limits::folders
+  std::optional<Subtree> subtree{};
   bool operator==(const Settle&) const = default;
 };
 struct Settled {
+  // All but the first value answer only a Settle with a subtree.
+  enum class What : std::uint8_t {
+    applied = 0,
+    durable = 1,      // applied, and safe from a power loss
+    differs = 2,      // the folder is missing or stopped, or some path deliberately differs
+    unsupported = 3,  // the disk cannot hold some path
+  };
   std::uint64_t id = 0;  // of the Settle
+  What what = What::applied;
   bool operator==(const Settled&) const = default;
 };
 
@@ -315,6 +330,8 @@ struct TreeQuery {
   std::uint64_t id = 0;  // chosen by the sender
   FolderId folder = 0;
   std::string after{};  // a path; empty for the first page
+  // Leaves out the versions after this time, so that a busy cluster's sums can be equal.
+  std::optional<Hlc> until{};
   bool operator==(const TreeQuery&) const = default;
 };
 struct TreeSum {

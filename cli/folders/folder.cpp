@@ -46,6 +46,20 @@ std::string render_folder(const FolderReply& reply) {
   return reply.note.empty() ? line : line + printable(with_local_times(reply.note)) + "\n";
 }
 
+std::string render_added(const FolderReply& reply) {
+  if (reply.founded) return render_folder(reply);
+  return render_folder(reply) +
+         "This server is not ready until the folder's files have arrived. To follow the progress, "
+         "run: syncline status --watch\n";
+}
+
+std::string render_removed(const FolderReply& reply) {
+  if (reply.path.empty())
+    return fmt::format("{}: this server does without the folder\n", printable(reply.name));
+  return fmt::format("{}: no longer synced on this server; its files stay in {}\n",
+                     printable(reply.name), printable(reply.path));
+}
+
 std::string render_reverted(const RevertReply& reply) {
   return fmt::format("reverting {} path{}\n", reply.paths, reply.paths == 1 ? "" : "s");
 }
@@ -69,7 +83,7 @@ int run_folder_add(const Context& context, FolderAddRequest request, const LossO
     if (const Status meant = options.yes ? Status{} : confirm_first_sync(context, preview); !meant)
       return failed(meant.error());
     if (preview) announce(context, losses_line(*preview));
-    return ask_and_tell(context, request, render_folder);
+    return ask_and_tell(context, request, render_added);
   }
   return preview ? tell(context, *preview, render_preview(*preview)) : failed(preview.error());
 }
@@ -165,8 +179,11 @@ void declare_folder_remove(Command remove) {
   auto& request = remove.values<FolderRemoveRequest>();
   remove.option("NAME", request.name, "the folder's name, as shown by `syncline folder list`")
       .required();
-  remove.runs(
-      [&request](const Context& context) { return ask_and_tell(context, request, render_folder); });
+  remove.flag("--force", request.force,
+              "remove the folder even if no other server confirms that it has all files");
+  remove.runs([&request](const Context& context) {
+    return ask_and_tell(context, request, render_removed);
+  });
 }
 
 void declare_folder_revert(Command revert) {

@@ -29,15 +29,21 @@ std::string render_verified(const VerifyReply& v) {
     out +=
         fmt::format("repaired: {} of {}\n", human_count(v.repaired), human_count(v.damaged_count));
   return out + name_line("servers with the same versions", v.agree) +
-         name_line("servers that differ at this moment", v.differ) +
-         name_line("not connected", v.absent);
+         name_line("servers that differ or are behind", v.differ) +
+         name_line("not connected", v.absent) +
+         name_line("not compared, because the server does not sync the folder", v.declined);
 }
 
 int judge_comparison(const VerifyReply& reply) {
   if (!reply.unreplicated.empty())
     return failed({Error::Code::refused,
                    "some files are not replicated, so the servers differ; see: syncline status"});
-  if (reply.diverged.empty() && reply.absent.empty()) return kDone;
+  if (reply.differ.empty() && reply.absent.empty()) return kDone;
+  if (reply.diverged.empty() && reply.absent.empty())
+    return failed({Error::Code::refused,
+                   fmt::format("this server's files are intact, but {} could not be shown to have "
+                               "the same files; see: syncline status",
+                               reply.differ.front())});
   if (reply.diverged.empty()) {
     fmt::print(stderr,
                "syncline: this server's files are intact, but {} could not be compared; see: "

@@ -17,7 +17,7 @@ struct WaitOptions {
 
 std::string render_confirmed(const WaitReply& wait) {
   return name_line("confirmed by", wait.have) + name_line("not confirmed yet", wait.lacking) +
-         name_line("NOT confirmed (down, cut off or catching up)", wait.absent);
+         name_line("NOT confirmed (down, behind, or not syncing these files)", wait.absent);
 }
 
 int tell_waited(const Context& context, const WaitReply& reply, bool strict) {
@@ -73,7 +73,8 @@ void add_wait_command(Command above) {
   auto& options = command.values<WaitOptions>();
   WaitRequest& request = options.request;
   command.option("PATH", request.path,
-                 "a file or directory (default: wait until this server has all files)");
+                 "a file, or a directory with all files below it (default: wait until this server "
+                 "has all files)");
   command
       .option("--nodes", options.nodes,
               "how many servers must have the file; `all` means all that are in service")

@@ -4,6 +4,8 @@
 #include "cli/ask.h"
 #include "cli/commands.h"
 #include "cli/output.h"
+#include "cli/recover/losses.h"
+#include "protocol/control/plural.h"
 #include "protocol/limits.h"
 
 namespace syncline {
@@ -11,8 +13,12 @@ namespace {
 
 std::string render_drained(const DrainReply& drain) {
   const bool left = drain.state == NodeState::stopped;
-  return name_line(left ? "left the cluster; all files are on" : "drained; all files are on",
-                   drain.have) +
+  const std::string head = fmt::format("{}; {} files are on", left ? "left the cluster" : "drained",
+                                       drain.left_out.empty() ? "all" : "the other");
+  std::string left_out;
+  for (const std::string& path : drain.left_out)
+    left_out += "may exist only on this server: " + printable(path) + '\n';
+  return left_out + name_line(head.c_str(), drain.have) +
          name_line("may be missing files", drain.lacking) +
          name_line("out of service", drain.absent);
 }
@@ -49,6 +55,34 @@ int tell_drained(const Context& context, const Result<DrainReply>& answer) {
   return kTimedOut;
 }
 
+// Returns a line for each folder whose latest changes cannot reach another server.
+std::string unsent_folders(const StatusReply& status) {
+  std::string lines;
+  for (const FolderStatus& f : status.folders) {
+    if (f.state == FolderState::paused)
+      lines += fmt::format("The folder {} is paused, so some of its files may exist only here.\n",
+                           printable(f.name));
+    else if (f.unpublished > 0)
+      lines += fmt::format("The folder {} is receive-only, and has {} that no other server has.\n",
+                           printable(f.name), counted(f.unpublished, "change"));
+  }
+  return lines;
+}
+
+// The question comes first, because a server that has begun to leave is out of service.
+int run_leave(const Context& context, LeaveRequest request) {
+  const auto status = ask(context.home, StatusRequest{});
+  if (!status) return failed(status.error());
+  if (const std::string unsent = unsent_folders(*status);
+      !unsent.empty() && !request.abandons_changes) {
+    announce(context, unsent);
+    if (const Status meant = confirm("Leave the cluster all the same?"); !meant)
+      return failed(meant.error());
+    request.abandons_changes = true;
+  }
+  return tell_drained(context, ask(context.home, request));
+}
+
 }  // namespace
 
 void add_drain_command(Command above) {
@@ -73,9 +107,9 @@ void add_leave_command(Command above) {
   command.duration(
       "--timeout", request.timeout_ms, "1m", limits::wait_timeout_ms,
       "how long to wait; after a timeout the server stays in the cluster, out of service");
-  command.runs([&request](const Context& context) {
-    return tell_drained(context, ask(context.home, request));
-  });
+  command.flag("--yes", request.abandons_changes,
+               "do not ask if a folder is paused, or has changes that it does not send");
+  command.runs([&request](const Context& context) { return run_leave(context, request); });
 }
 
 }  // namespace syncline

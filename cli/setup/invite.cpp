@@ -10,6 +10,20 @@
 namespace syncline {
 namespace {
 
+// Returns the commands for the folders after the first. A folder that only other servers sync has
+// no path here, so its line has a placeholder.
+std::string more_folder_lines(const StatusReply& status) {
+  std::string lines;
+  const auto add = [&](const std::string& path, const std::string& name) {
+    lines += fmt::format("  syncline folder add {} --name {}\n", path, shell_word(printable(name)));
+  };
+  for (std::size_t i = 1; i < status.folders.size(); ++i)
+    add(shell_word(printable(status.folders[i].path)), status.folders[i].name);
+  for (const std::string& name : status.elsewhere) add("PATH", name);
+  if (lines.empty()) return "";
+  return "Then add the cluster's other folders there, before you start the application:\n" + lines;
+}
+
 int run_invite(const Context& context, const InviteRequest& request) {
   const auto reply = ask(context.home, request);
   if (!reply) return failed(reply.error());
@@ -24,6 +38,7 @@ int run_invite(const Context& context, const InviteRequest& request) {
                   "to the cluster.\n"
                   "  {}\n",
                   join_command(reply->token, folder)));
+  if (status) print(more_folder_lines(*status));
   return kDone;
 }
 

@@ -67,6 +67,9 @@ Result<StatusReply> only_folder(StatusReply s, const std::string& folder) {
     count -= std::min<std::uint64_t>(count, std::erase_if(problems, is_of_another));
   };
   s.elsewhere.clear();
+  std::erase_if(s.peers, [&](const PeerStatus& peer) {
+    return std::ranges::count(peer.declined, folder) > 0;
+  });
   std::erase_if(s.transfers, is_of_another);
   drop_problems(s.problems, s.totals.problems);
   for (PeerStatus& peer : s.peers) drop_problems(peer.problems, peer.problem_count);

@@ -9,6 +9,7 @@
 #include "node/daemon/commands/conflict_commands.h"
 #include "node/daemon/commands/deleted_files.h"
 #include "node/daemon/commands/explainer.h"
+#include "node/daemon/commands/folder_removals.h"
 #include "node/daemon/commands/history_commands.h"
 #include "node/daemon/commands/losses.h"
 #include "node/daemon/commands/refiller.h"
@@ -100,12 +101,13 @@ class Daemon final : private ControlHandler {
   Availability availability_{loop_, driver_, members_, folders_, links_};
   HealthPort health_port_{home_, loop_, links_, availability_, *this};
   Handover handover_{home_, loop_, driver_, members_, folders_, availability_};
-  SiteHandovers site_handovers_{loop_, driver_, members_};
+  SiteHandovers site_handovers_{loop_, driver_, members_, folders_};
   ConflictCommands conflicts_{driver_, members_, folders_};
   HistoryCommands history_{driver_, members_, folders_};
   DeletedFiles deleted_{driver_, members_, folders_};
   Alarms alarms_{driver_, members_, folders_, events_};
-  Verifier verifier_{home_, loop_, scheduler_, driver_, members_, folders_};
+  Verifier verifier_{home_, loop_, scheduler_, driver_, members_, folders_, links_};
+  FolderRemovals removals_{loop_, driver_, folders_};
   Refiller refiller_{loop_, scheduler_, driver_, folders_, links_};
   DiskGauge disks_{scheduler_, folders_};
   StatusReporter status_{home_, driver_, members_, folders_, links_, activity_, owners_};
@@ -233,6 +235,7 @@ void Daemon::turn() {
   handover_.poll();
   site_handovers_.poll();
   verifier_.poll();
+  removals_.poll();
   refiller_.poll();
   if (must_start_anew()) {
     end_ = End::other_key;
@@ -388,7 +391,7 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
         if (!folder) return answer(tl::unexpected(folder.error()));
         preview_folder(*folder, driver_.index(), scheduler_, answer);
       },
-      [&](const FolderRemoveRequest& r) { folders_.remove(r, answer); },
+      [&](const FolderRemoveRequest& r) { removals_.remove(r, answer); },
       [&](const FolderPauseRequest& r) { answer(folders_.pause(r)); },
       [&](const FolderResumeRequest& r) { answer(folders_.resume(r)); },
       [&](const LossesRequest& r) { survey_losses(r, folders_, driver_, scheduler_, answer); },

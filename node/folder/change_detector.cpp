@@ -494,7 +494,7 @@ void ChangeDetector::on_event(WatchEvent event) {
 void ChangeDetector::answer_flushes(bool complete) {
   if (!flushes_.empty()) report_scans();
   for (const FlushChanges& order : std::exchange(flushes_, {}))
-    context_.tell(ChangesFlushed{order.folder, order.round, complete});
+    context_.tell(ChangesFlushed{order.folder, order.round, complete, has_unwatched_paths()});
 }
 
 std::string ChangeDetector::watch_problem() const {

@@ -130,8 +130,8 @@ void Replica::Dispatcher::dispatch(Peer& peer, Message& message) {
       [&](Probe& m) { probes.on_probe(peer.node, std::move(m)); },
       [&](Lookup& m) { lookups.on_lookup(peer.node, m); },
       [&](Settle& m) {
-        other_visitors.on_settle(peer);
-        drain.on(peer, std::move(m));
+        if (!m.subtree) other_visitors.on_settle(peer);
+        settlements.on(peer, std::move(m));
       },
       [&](HistoryQuery& m) { histories.on_query(peer.node, m); },
       [&](HistoryOffer& m) { histories.on_offer(peer.node, std::move(m)); },
@@ -178,6 +178,7 @@ void Replica::Dispatcher::on_link_down(const LinkDown& event) {
   probes.on_link_down(peer);
   lookups.on_link_down(peer);
   gossip.requests.on_link_down(peer);
+  settlements.on_link_down(peer);
   drain.on_link_down(peer);
 }
 
@@ -228,8 +229,9 @@ void Replica::Dispatcher::tick() {
   deliver_internal_events();
   waits.tick();
   comparisons.tick();
-  if (drain.tick())
+  if (settlements.tick())
     health.become_fully_synced("a server that is leaving has handed its files over");
+  drain.tick();
   histories.tick_offers(exit());
   health.tick(drain.phase());
   backlogs.tick();
@@ -240,7 +242,8 @@ std::uint64_t Replica::Dispatcher::next_tick_ms() const {
   due = std::min({due, gossip.next_tick_ms(), health.next_tick_ms(), waits.next_tick_ms(),
                   finds.next_tick_ms(), drain.next_tick_ms(), histories.next_tick_ms(),
                   positions.next_tick_ms(), barriers.next_tick_ms(), gossip.requests.next_tick_ms(),
-                  comparisons.next_tick_ms(), own_visitors.next_tick_ms()});
+                  comparisons.next_tick_ms(), own_visitors.next_tick_ms(),
+                  settlements.next_tick_ms()});
   for (const auto& [id, each] : trees) due = std::min(due, each.next_tick_ms());
   return std::max(due, env.ticked_ms + 1);
 }

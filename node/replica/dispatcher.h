@@ -29,14 +29,16 @@ class Replica::Dispatcher {
   core::Health health{env, ledger.members, gossip, trees};
   core::BacklogWatch backlogs{env, ledger, gossip.peers, trees, health};
   core::Probes probes{env, trees, shared.durability};
-  core::Waits waits{env, ledger.members, gossip, trees, health, shared.durability};
   core::Lookups lookups{env, ledger, gossip.requests, trees};
   core::Finds finds{env, ledger.members, gossip, trees, lookups};
-  core::Comparisons comparisons{env, gossip, trees};
+  core::Comparisons comparisons{env, ledger, gossip, trees};
   core::RecentClients clients{env};
   core::OtherVisitors other_visitors{env, ledger.members, gossip, trees};
   core::Positions positions{env, ledger, gossip, trees, clients, other_visitors};
-  core::Drain drain{env, ledger, gossip, trees, positions};
+  core::Settlements settlements{env, ledger, gossip, trees, shared.durability};
+  core::Waits waits{env,    ledger.members,    gossip,    trees,
+                    health, shared.durability, positions, settlements};
+  core::Drain drain{env, ledger, gossip, trees, positions, settlements};
   core::OwnVisitors own_visitors{env, gossip, clients, other_visitors, positions};
   core::Barriers barriers{env,    ledger.members, gossip,         trees,
                           health, clients,        other_visitors, own_visitors};

@@ -103,6 +103,10 @@ std::string Replica::forget_disk(FolderId folder, const std::string& after) {
   return page.empty() ? std::string() : page.back().first;
 }
 
+bool Replica::has_had_folder(FolderId folder) const {
+  return core_->env.index.meta(core::FolderScope::scanned_key(folder)).has_value();
+}
+
 void Replica::disown(FolderId folder, const std::string& path, const DiskState& found) {
   core_->ledger.forget_disk(folder, path);
   core::Tree* tree = core_->tree(folder);

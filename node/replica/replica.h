@@ -78,6 +78,8 @@ class Replica {
   // Makes the index forget what is on disk, for one page of paths after `after` (pass "" for the
   // first page). Returns the last of these paths, or "" at the end.
   std::string forget_disk(FolderId folder, const std::string& after);
+  // True if this node has ever scanned the folder, or forget_disk() was called for it.
+  bool has_had_folder(FolderId folder) const;
   // Like forget_disk(), for one path of a stopped folder. If `found` describes an existing entry,
   // the index records it as belonging to no version. In both cases the path's *live* version (the
   // winner among all known ones) is applied again.
@@ -176,6 +178,7 @@ class Replica {
   // follows. Error::not_found: no such path. refused: it is not published. full: too many waits.
   // With WaitGoal::catches_up, `path` may be empty, and then `folder` may be 0 for all folders.
   // Such a wait ends when this disk shows all that the connected members had finished writing.
+  // A wait for a directory, or with WaitGoal::whole_folder, covers all closed files below it.
   Result<std::uint64_t> start_wait(FolderId folder, const std::string& path, const WaitGoal& goal,
                                    Now now);
   WaitView wait_state(std::uint64_t wait) const;

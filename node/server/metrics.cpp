@@ -57,7 +57,8 @@ void add_node_metrics(Families& out, const StatusReply& s) {
   add("syncline_state", kGauge, "Always 1; the label says in which state the server is.", 1,
       {{"state", std::string(state_name(s.state))}});
   add("syncline_fully_synced_copies", kGauge,
-      "Connected servers that are fully synced, including this one.", s.fully_synced_copies);
+      "Connected servers, including this one, that are fully synced; the least of all folders.",
+      s.fully_synced_copies);
   add("syncline_persistent_copies", kGauge, "Fully synced servers that are not ephemeral.",
       s.persistent_copies);
   // Without these two, the alert rules of release 1.0 would fall silent.

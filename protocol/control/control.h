@@ -162,8 +162,9 @@ struct WaitReply {
   std::vector<std::string> reasons{};              // after a timeout: see open_reasons()
   bool operator==(const WaitReply&) const = default;
 };
-// Waits until this node and others have the latest version of a path. Fails with Error::not_found
-// if there is none. Without a path, waits until this node has all that was closed anywhere.
+// Waits until this node and others have the latest version of a path, and of everything below it.
+// Fails with Error::not_found if there is none. Without a path, waits until this node has all that
+// was closed anywhere.
 struct WaitRequest {
   using Reply = WaitReply;
   std::string folder;  // name; optional with a single folder or an absolute path
@@ -193,6 +194,8 @@ struct DrainReply {
   bool done = false;  // false after a timeout; the node keeps draining
   NodeState state = NodeState::draining;
   std::vector<std::string> have, lacking, absent;  // names of the other members; absent: not linked
+  // What the members in `have` may lack all the same, as "PATH (WHY)"; at most limits::status_held.
+  std::vector<std::string> left_out{};
   bool operator==(const DrainReply&) const = default;
 };
 // Takes the node out of service, once another member has all its files. Fails with Error::refused
@@ -207,6 +210,8 @@ struct DrainRequest {
 struct LeaveRequest {
   using Reply = DrainReply;
   std::uint64_t timeout_ms = 60'000;  // at most limits::wait_timeout_ms
+  // Leave even if a folder is paused, or has changes that it does not send.
+  bool abandons_changes = false;
   bool operator==(const LeaveRequest&) const = default;
 };
 
@@ -257,7 +262,7 @@ struct VerifyReply {
   std::uint64_t pending = 0;           // paths on their way to this node's disk
   std::uint64_t damaged_count = 0, unreadable_count = 0, repaired = 0;
   std::vector<std::string> damaged, unreadable;  // at most limits::status_held paths
-  // The members that have the same versions, that have other versions, and that are not linked.
+  // The members that were shown to have the same files, the other linked ones, and the rest.
   std::vector<std::string> agree, differ, absent;
   // Those of `differ` that have other files although no change is on its way.
   std::vector<std::string> diverged{};
@@ -266,6 +271,8 @@ struct VerifyReply {
   std::uint64_t replacing = 0;             // the damaged files that the repair is going to replace
   std::vector<std::string> directories{};  // absolute; they have copies of the damaged files
   std::string copy_error{};                // why a file was not copied, and so not repaired
+  // The folders that a member is not meant to sync, as "FOLDER on SERVER". They are not compared.
+  std::vector<std::string> declined{};
   bool operator==(const VerifyReply&) const = default;
 };
 // Scans the folders, reads all files and kept versions, and compares them with the index. Repeat
@@ -298,8 +305,8 @@ struct FolderReply {
   bool operator==(const FolderReply&) const = default;
 };
 // Starts to sync the cluster's folder of this name, and creates it if it is new.
-// Fails with Error::refused if the path or the name is unusable or taken, with Error::not_found if
-// the node does not see the path, and with Error::unsupported if it is read-only for the node.
+// Creates a missing directory. Fails with Error::refused if the path or the name is unusable or
+// taken, and with Error::unsupported if the path is read-only for the node.
 struct FolderAddRequest {
   using Reply = FolderReply;
   std::string path;        // absolute
@@ -314,11 +321,13 @@ struct FolderPreviewRequest {
   FolderAddRequest add;
   bool operator==(const FolderPreviewRequest&) const = default;
 };
-// Stops syncing a folder on this node. The files stay on the disk.
-// Fails with Error::not_found, or with Error::refused for the node's first folder.
+// Stops syncing a folder on this node. The files stay on the disk. For a folder that only other
+// members sync, records that this node is not meant to have it. Fails with Error::not_found, or
+// with Error::refused for the node's first folder, and if no other member confirms the files.
 struct FolderRemoveRequest {
   using Reply = FolderReply;
   std::string name;
+  bool force = false;  // do not ask the other members
   bool operator==(const FolderRemoveRequest&) const = default;
 };
 // Suspends scanning, applying and serving a folder. The pause survives restarts.

@@ -54,6 +54,7 @@ void fields(Io& io, T& v) {
   io("problems", v.problems, PeerStatus::kMaxProblems);
   io("now", v.now);
   io("archive", v.archive);
+  io("declined", v.declined, limits::folders);
 }
 
 template <class Io, json::Is<Progress> T>
@@ -182,6 +183,7 @@ template <class Io, json::Is<DrainReply> T>
 void fields(Io& io, T& v) {
   io("done", v.done), io("state", v.state), io("have", v.have, limits::members);
   io("lacking", v.lacking, limits::members), io("absent", v.absent, limits::members);
+  io("left_out", v.left_out, limits::status_held);
 }
 
 template <class Io, json::Is<MemberStatus> T>
@@ -299,9 +301,15 @@ template <class Io, json::Is<InviteRequest> T>
 void fields(Io& io, T& v) {
   io("uses", v.uses, limits::invite_uses), io("ttl_ms", v.ttl_ms, limits::invite_ttl_ms);
 }
-template <class Io, class T>
-requires json::Is<T, DrainRequest> || json::Is<T, LeaveRequest>
-void fields(Io& io, T& v) { io("timeout_ms", v.timeout_ms, limits::wait_timeout_ms); }
+template <class Io, json::Is<DrainRequest> T>
+void fields(Io& io, T& v) {
+  io("timeout_ms", v.timeout_ms, limits::wait_timeout_ms);
+}
+template <class Io, json::Is<LeaveRequest> T>
+void fields(Io& io, T& v) {
+  io("timeout_ms", v.timeout_ms, limits::wait_timeout_ms);
+  io("abandons_changes", v.abandons_changes);
+}
 template <class Io, json::Is<VerifyRequest> T>
 void fields(Io& io, T& v) {
   io("repair", v.repair), io("run", v.run), io("timeout_ms", v.timeout_ms, limits::wait_timeout_ms);
@@ -320,6 +328,7 @@ void fields(Io& io, T& v) {
   io("diverged", v.diverged, limits::members);
   io("unreplicated", v.unreplicated, limits::status_held);
   io("replacing", v.replacing);
+  io("declined", v.declined, limits::status_held);
   io("directories", v.directories, limits::folders);
   io("copy_error", v.copy_error, limits::control_request_bytes);
 }
@@ -380,9 +389,15 @@ void fields(Io& io, T& v) {
   io("equal", v.equal), io("added", v.added), io("newer", v.newer), io("older", v.older);
   io("deleted", v.deleted), io("held", v.held), io("incoming", v.incoming);
 }
-template <class Io, class T>
-requires json::Is<T, FolderRemoveRequest> || json::Is<T, FolderPauseRequest>
-void fields(Io& io, T& v) { io("name", v.name, limits::name_bytes); }
+template <class Io, json::Is<FolderRemoveRequest> T>
+void fields(Io& io, T& v) {
+  io("name", v.name, limits::name_bytes);
+  io("force", v.force);
+}
+template <class Io, json::Is<FolderPauseRequest> T>
+void fields(Io& io, T& v) {
+  io("name", v.name, limits::name_bytes);
+}
 template <class Io, json::Is<FolderResumeRequest> T>
 void fields(Io& io, T& v) {
   io("name", v.name, limits::name_bytes), io("accept_deletions", v.accept_deletions);

@@ -7,25 +7,42 @@ namespace syncline {
 
 constexpr std::size_t kMaxReportNumber = std::size_t{1} << 48;  // so that sums cannot overflow
 
-constexpr std::uint64_t kProblemKindsTag = 1;
+constexpr std::uint64_t kProblemKindsTag = 1, kDeclinedTag = 2;
 
-static Bytes extension_of_kinds(std::span<const ProblemStatus> problems) {
-  if (std::ranges::count(problems, ProblemKind::unknown, &ProblemStatus::kind) ==
-      std::ssize(problems))
-    return {};
-  Writer kinds, field;
-  for (const ProblemStatus& p : problems.first(std::min(problems.size(), PeerStatus::kMaxProblems)))
-    kinds.bytes(traits_of(p.kind).name);
-  field.varint(kProblemKindsTag);
-  field.bytes(kinds.data());
-  return field.take();
+static Bytes extensions_of(const Report& report) {
+  const std::span<const ProblemStatus> problems = report.problems;
+  Writer fields;
+  if (std::ranges::count(problems, ProblemKind::unknown, &ProblemStatus::kind) <
+      std::ssize(problems)) {
+    Writer kinds;
+    for (const ProblemStatus& p :
+         problems.first(std::min(problems.size(), PeerStatus::kMaxProblems)))
+      kinds.bytes(traits_of(p.kind).name);
+    fields.varint(kProblemKindsTag);
+    fields.bytes(kinds.data());
+  }
+  if (!report.declined.empty()) {
+    Writer ids;
+    for (std::size_t i = 0; i < std::min<std::size_t>(report.declined.size(), limits::folders); ++i)
+      ids.u32(report.declined[i]);
+    fields.varint(kDeclinedTag);
+    fields.bytes(ids.data());
+  }
+  return fields.take();
 }
 
-static void read_problem_kinds(BytesView extensions, std::vector<ProblemStatus>& problems) {
-  Reader field(extensions);
-  if (field.varint() != kProblemKindsTag) return;
-  Reader kinds(field.bytes(limits::extension_bytes));
-  for (ProblemStatus& p : problems) p.kind = problem_kind_named(kinds.bytes(limits::name_bytes));
+static void read_extensions_of(Report& report, BytesView extensions) {
+  for (Reader fields(extensions); fields.left() > 0;) {
+    const std::uint64_t tag = fields.varint();
+    Reader field(fields.bytes(limits::extension_bytes));
+    if (tag == kProblemKindsTag) {
+      for (ProblemStatus& p : report.problems)
+        p.kind = problem_kind_named(field.bytes(limits::name_bytes));
+    }
+    while (tag == kDeclinedTag && field.left() >= sizeof(FolderId) &&
+           report.declined.size() < limits::folders)
+      report.declined.push_back(field.u32());
+  }
 }
 
 Bytes encode_report(const Report& report) {
@@ -55,7 +72,7 @@ Bytes encode_report(const Report& report) {
                                     report.disk.free, report.disk.total})
     w.varint(std::min<std::uint64_t>(bytes, kMaxReportNumber));
   w.varint(std::min<std::uint64_t>(report.sent.ms, kMaxReportNumber));
-  write_extensions(w, extension_of_kinds(report.problems));
+  write_extensions(w, extensions_of(report));
   return w.take();
 }
 
@@ -80,7 +97,7 @@ std::optional<Report> decode_report(BytesView message) {
   report.progress.bytes_left = number();
   report.disk = {number(), number()};
   report.sent = {number()};
-  read_problem_kinds(read_trailing_extensions(r), report.problems);
+  read_extensions_of(report, read_trailing_extensions(r));
   return r.done() ? std::optional(std::move(report)) : std::nullopt;
 }
 

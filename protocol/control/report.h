@@ -24,6 +24,8 @@ struct Report {
   std::vector<Latency> latencies;  // since its last report
   DiskCapacity disk{};
   WallTime sent{};  // by the sender's clock
+  // The cluster's folders that the node is not meant to sync; see Folders::declined().
+  std::vector<FolderId> declined{};
   bool operator==(const Report&) const = default;
 };
 

@@ -65,6 +65,7 @@ struct PeerStatus {
   bool fully_synced = false;
   WallTime now{};  // its clock at the moment of StatusReply::now; unknown without a link
   bool archive = false;
+  std::vector<std::string> declined{};  // this node's folders that it is not meant to sync
 
   std::optional<std::uint64_t> lacks() const { return behind ? *behind + pending : behind; }
   bool operator==(const PeerStatus&) const = default;
@@ -208,8 +209,9 @@ struct StatusReply {
   bool ephemeral = false, fully_synced = false;  // as in PeerStatus
   // Ephemeral members that have vanished without a hand-over. They are not among `peers`.
   std::vector<std::string> absent{};
-  std::uint64_t fully_synced_copies = 0;  // on this node and its peers
-  std::uint64_t persistent_copies = 0;    // those of them that are not ephemeral
+  // On this node and its peers, of the folder that has the fewest.
+  std::uint64_t fully_synced_copies = 0;
+  std::uint64_t persistent_copies = 0;  // those of them that are not ephemeral
   BarrierStatus barriers{};
   bool archive = false;
   bool operator==(const StatusReply&) const = default;

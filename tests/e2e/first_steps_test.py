@@ -59,6 +59,12 @@ class FirstSteps(e2e_case.ClusterTest):
         self.assertIn(f"syncline join - {second.folder}\nJoined web1", done.stdout)
         self.assertEqual("", done.stderr)
 
+    def test_the_invitation_has_a_line_for_each_further_folder(self):
+        first = self.farm.nodes[0]
+        keys = first.folder.with_name("login keys")
+        first.command("folder", "add", keys, "--name", "keys")
+        self.assertIn(f"  syncline folder add '{keys}' --name keys", self.on_terminal("invite", "--home", first.home))
+
     def test_a_token_as_an_argument_works_with_a_warning(self):
         first, second = self.farm.nodes[0], self.farm.new_node()
         done = second.cli("join", first.invite(), second.folder, "--json", *second._addresses())

@@ -5,6 +5,7 @@ import shutil
 
 import e2e_case
 from farm import tree
+from farm.cluster import give_to_site
 
 
 class Folders(e2e_case.ClusterTest):
@@ -95,11 +96,53 @@ class Folders(e2e_case.ClusterTest):
         first.command("folder", "remove", "media")
         for node in (first, third):
             self.wait_state(node, "media", "elsewhere")
-        second.command("folder", "remove", "media")
+        second.command("folder", "remove", "media")  # it is empty, so no file exists only here
         for node in self.farm.nodes:
             self.wait_state(node, "media", None)
         self.add(third)
         self.wait_state(first, "media", "elsewhere")
+
+    def problems(self, node):
+        return [problem["kind"] for problem in node.status()["problems"]]
+
+    def test_a_missing_folder_is_a_problem_until_it_is_added_or_declined(self):
+        first, second, third = self.farm.nodes
+        give_to_site(self.media(first))
+        (self.media(first) / "key.xml").write_text("key")
+        self.add(first)
+        for node in (second, third):
+            e2e_case.wait_until(lambda: self.problems(node) == ["missing_folder"], "it is reported", self.deadline(30))
+        self.assertIn("syncline folder add PATH --name media", second.command("status"))
+        self.assertEqual(1, second.cli("verify").returncode)
+
+        created = second.folder.with_name("not") / "there/yet"
+        self.assertIn("not ready until", second.command("folder", "add", created, "--name", "media"))
+        e2e_case.wait_until((created / "key.xml").exists, "the file arrives", self.deadline(30))
+        self.assertEqual(self.media(first).stat().st_uid, created.stat().st_uid)
+        self.assertNotIn("missing_folder", self.problems(second))
+
+        third.command("folder", "remove", "media")
+        third.stop()
+        third.start()
+        self.farm.wait_linked(self.deadline(30))
+        self.wait_state(third, "media", "elsewhere")
+        self.assertEqual([], self.problems(third))
+        e2e_case.wait_until(lambda: first.json("status", "--folder", "media")["summary"].startswith("2 of 2 servers"),
+                            "web3 does not count", self.deadline(30))
+        self.assertEqual(["media on web3"], first.json("verify")["declined"])
+
+    def test_leaving_with_a_paused_folder_is_confirmed_first(self):
+        first, second, _ = self.farm.nodes
+        for node in (first, second):
+            self.add(node)
+        first.command("folder", "pause", "media")
+        (self.media(first) / "only here").write_text("x")
+        asked = first.cli("cluster", "leave")
+        self.assert_refused(asked, 1, "--yes")
+        self.assertIn("media is paused", asked.stdout)
+        self.assertEqual("paused", first.status()["state"])
+        left = first.command("cluster", "leave", input="y\n")
+        self.assertRegex(left, r"may exist only on this server: .*media is paused.*\nleft the cluster; the other files")
 
     def test_refusals(self):
         first = self.farm.nodes[0]
@@ -112,7 +155,8 @@ class Folders(e2e_case.ClusterTest):
         self.assert_refused(first.cli("folder", "add", first.folder), 1, "inside")
         self.assert_refused(first.cli("folder", "add", other, "--name", "media"), 1, "already", "--name")
         self.assert_refused(first.cli("folder", "add", other, "--name", "a/b"), 1, "name")
-        self.assert_refused(first.cli("folder", "add", other / "missing"), 1, "no such file")
+        self.assert_refused(first.cli("folder", "add", inside / "missing/too"), 1, "inside")
+        self.assertEqual([], os.listdir(inside))
         self.assert_refused(first.cli("folder", "remove", first.folder.name), 1, "pause")
         self.assert_refused(first.cli("folder", "remove", "nothing"), 1, "folder list")
         self.assertEqual(2, first.cli("folder", "add", other, "--mode", "sideways").returncode)

@@ -3,11 +3,14 @@
 A test cannot damage a real file without changing its timestamps, so repair_test.cpp covers bit rot
 in live files. Kept versions are verified regardless of timestamps.
 """
+import concurrent.futures
 import ctypes
+import itertools
 import json
 import os
 import pathlib
 import re
+import threading
 
 import e2e_case
 import needs
@@ -64,6 +67,27 @@ class Verify(e2e_case.ClusterTest):
         self.farm.nodes[2].stop()
         e2e_case.wait_until(lambda: "not connected" in first.cli("verify").stdout, "web3 is missed", self.deadline(20))
         self.assert_refused_with_output(first.cli("verify"), "not connected: web3", "could not be compared")
+
+    def test_a_farm_that_is_never_at_rest_passes(self):
+        stop = threading.Event()
+
+        def upload(node):
+            for number in itertools.count():
+                (node.folder / f"{node.name}-{number}").write_bytes(os.urandom(2000))
+                (node.folder / f"{node.name}-counter").write_text(str(number))
+                if stop.wait(0.02):
+                    return
+
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            writers = [pool.submit(upload, node) for node in self.farm.nodes]
+            try:
+                for node in self.farm.nodes:
+                    self.assertEqual(2, len(node.json("verify")["agree"]))
+                    node.command("wait", node.folder, "--strict", "--timeout", "50s")
+            finally:
+                stop.set()
+        for writer in writers:
+            writer.result()
 
     def test_a_rotten_kept_version(self):
         first, second, third = self.farm.nodes

@@ -39,6 +39,20 @@ class Wait(e2e_case.ClusterTest):
         self.assert_refused(worker.cli("wait", "e/job", "--timeout", "50s"), 1, "no such path")
         self.assertFalse((worker.folder / "e/job").exists())
 
+    def test_a_deploy_is_on_all_servers_when_the_wait_for_the_root_returns(self):
+        first = self.farm.nodes[0]
+        for number in range(1500):
+            file = first.folder / f"bin/{number % 30}/{number}.dll"
+            file.parent.mkdir(parents=True, exist_ok=True)
+            file.write_bytes(os.urandom(400_000 if number % 100 == 0 else 3000))
+        first.command("wait", first.folder, "--timeout", "5m", timeout=310)
+        for node in self.farm.nodes[1:]:
+            self.assertEqual(1500, len(list(node.folder.glob("bin/*/*.dll"))))
+        for file in first.folder.glob("bin/7/*"):
+            file.chmod(0o600)
+        self.assertEqual(200, first.http("/v1/wait", {"path": "bin/7", "durable": True, "timeout_ms": 50_000}, 60)[0])
+        self.assertEqual({0o600}, {file.stat().st_mode & 0o777 for node in self.farm.nodes for file in node.folder.glob("bin/7/*")})
+
     def test_over_a_symlink(self):
         first = self.farm.nodes[0]
         (first.folder / "sub").mkdir()

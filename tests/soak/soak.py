@@ -142,6 +142,7 @@ def soak(arguments, diary):
     watch.start()
     visitors.start()
     play_month(month, diary)
+    diary.play("`verify` passes while the visitors upload", watch.check_verify_passes)
     visitors.stop()
     diary.play("the history has the album's originals", month.check_history)
     diary.play("the uploads in chunks are whole", month.check_appended)

@@ -17,6 +17,9 @@ def _needs_administrator(status):
             yield "has an alarm that needs a command", alarms
         if folder["state"] == "stopped":
             yield "has stopped its folder", folder["reason"]
+    for entry in status["problems"]:
+        if entry["kind"] in ("backlog", "missing_folder"):
+            yield "warns without a reason", entry["problem"]
 
 
 def _is_well(status):
@@ -49,6 +52,10 @@ class Watch:
         for server in self._farm.nodes:
             wait_until(lambda: _is_well(server.status()),
                        lambda: f"all is well on {server.name}; it says: {server.cli('status').stdout}", self._farm.patience, PAUSE_S)
+
+    def check_verify_passes(self):
+        """Raises AssertionError unless `verify` finds that the servers agree."""
+        self._farm.nodes[0].command("verify", timeout=2 * self._farm.patience)
 
     def _run(self):
         try:

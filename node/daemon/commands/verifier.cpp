@@ -11,7 +11,7 @@
 namespace syncline {
 
 constexpr std::size_t kVerifyBatch = 64;           // paths
-constexpr std::chrono::seconds kPhaseTimeout{60};  // for the repairs, and for the comparison
+constexpr std::chrono::seconds kPhaseTimeout{60};  // for the scan and for the repairs
 constexpr std::size_t kMaxRepairs = 100'000;       // a further run repairs the rest
 constexpr std::uint64_t kOverdueReadMs = 60'000;   // an ordinary upload is published sooner
 
@@ -79,11 +79,9 @@ void Verifier::read_more() {
 
 void Verifier::begin(Phase phase) {
   run_.phase = phase;
-  const bool is_timed = phase != Phase::reading && phase != Phase::copying;
+  const bool is_timed = phase == Phase::scanning || phase == Phase::repairing;
   run_.deadline = is_timed ? Clock::now() + kPhaseTimeout : Clock::time_point::max();
-  if (phase != Phase::comparing) return;
-  driver_.replica().start_comparison(current_time());
-  driver_.post(Tick{});
+  if (phase == Phase::comparing && run_.error.empty()) agreement_.start(run_.only_folder);
 }
 
 // Calls `take` on the loop with the result of `read`. The strand keeps applies off the file.
@@ -233,7 +231,7 @@ void Verifier::list_unreplicated() {
     const auto add = [&](const std::string& path, const char* why) {
       paths.push_back(fmt::format("{}/{} ({})", f->path(), replica.shown(f->id(), path), why));
     };
-    std::ranges::move(unpublished_in(*f, driver_, Promise::leave, kOverdueReadMs),
+    std::ranges::move(unpublished_in(*f, driver_, Promise::hand_over, kOverdueReadMs),
                       std::back_inserter(paths));
     for (const LongWait& wait : replica.long_waits(f->id(), current_time().mono_ms, kOverdueReadMs))
       if (!wait.is_open) add(wait.path, "not read yet");
@@ -259,12 +257,6 @@ bool Verifier::is_repaired() {
   return run_.repairing.empty() && run_.repairing_kept.empty();
 }
 
-bool Verifier::is_compared() const {
-  return std::ranges::none_of(members_.peers(), [this](const NodeId& node) {
-    return driver_.replica().comparison_result(node) == ComparisonResult::comparing;
-  });
-}
-
 void Verifier::poll() {
   VerifyReply& r = run_.reply;
   const auto is_over = [this] { return Clock::now() >= run_.deadline || !run_.error.empty(); };
@@ -273,30 +265,15 @@ void Verifier::poll() {
     read_more();
   }
   if (run_.phase == Phase::repairing && (is_repaired() || is_over())) begin(Phase::comparing);
-  if (run_.phase == Phase::comparing && !r.done && (is_compared() || is_over())) {
+  if (run_.phase == Phase::comparing && !r.done && (!run_.error.empty() || agreement_.poll())) {
     r.done = true;
-    compare_with_peers(r);
+    if (run_.error.empty()) agreement_.add_to(r);
     list_unreplicated();
   }
   const auto reply = [&] {
     return run_.error.empty() ? Result<ControlReply>(r) : fail(Error::Code::refused, run_.error);
   };
-  clients_.answer(r.done, reply, run_.deadline);
-}
-
-void Verifier::compare_with_peers(VerifyReply& reply) const {
-  const auto views = driver_.replica().peers();
-  for (const NodeId& node : members_.peers()) {
-    const auto view = std::ranges::find(views, node, &PeerView::node);
-    const bool linked = view != views.end() && view->linked;
-    const ComparisonResult comparison_result = driver_.replica().comparison_result(node);
-    const bool equal = linked && comparison_result == ComparisonResult::same;
-    (equal ? reply.agree : linked ? reply.differ : reply.absent).push_back(members_.name_of(node));
-    if (linked && comparison_result == ComparisonResult::diverged)
-      reply.diverged.push_back(members_.name_of(node));
-  }
-  for (const auto& f : folders_.all())
-    if (covers(*f)) reply.pending += driver_.index().counts(f->id()).pending;
+  clients_.answer(r.done, reply, std::min(run_.deadline, agreement_.deadline()));
 }
 
 }  // namespace syncline

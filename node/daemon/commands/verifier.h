@@ -1,4 +1,6 @@
 #pragma once
+#include "node/daemon/cluster/links.h"
+#include "node/daemon/commands/agreement.h"
 #include "node/daemon/drivers/member_driver.h"
 #include "node/daemon/drivers/pending_replies.h"
 #include "node/daemon/folders/folders.h"
@@ -8,18 +10,18 @@
 namespace syncline {
 
 // Carries out `syncline verify`: scans for changes that the watcher has missed, rereads every file
-// at low priority and compares it with the index. Then compares the index with those of the other
-// members. A repair first copies each damaged file aside, because the damage may be an edit that
-// has left the file's times alone.
+// at low priority and compares it with the index. Then finds out whether the other members have the
+// same files (Agreement). A repair first copies each damaged file aside, because the damage may be
+// an edit that has left the file's times alone.
 class Verifier {
  public:
   Verifier(const Home& home, Loop& loop, WorkScheduler& scheduler, ReplicaDriver& driver,
-           const Members& members, const Folders& folders)
+           const Members& members, const Folders& folders, const Links& links)
       : hash_key_(home.cluster.hash_key),
         scheduler_(scheduler),
         driver_(driver),
-        members_(members),
         folders_(folders),
+        agreement_(driver, members, folders, links),
         clients_(loop, [this] { poll(); }) {}
 
   // Starts or joins the one run. Answers when it ends, or at the timeout with the progress so far.
@@ -62,15 +64,13 @@ class Verifier {
   void take_kept(const Record& loser, bool intact);
   void list(std::vector<std::string>& paths, const PathKey& key) const;
   bool is_repaired();
-  bool is_compared() const;
   void begin(Phase phase);
-  void compare_with_peers(VerifyReply& reply) const;
 
   const HashKey hash_key_;
   WorkScheduler& scheduler_;
   ReplicaDriver& driver_;
-  const Members& members_;
   const Folders& folders_;
+  Agreement agreement_;
   PendingReplies clients_;
   Run run_;  // the latest
   std::uint64_t runs_ = 0;

@@ -61,6 +61,11 @@ Result<Folders::Location> CommandPaths::locate(const std::string& name,
                           shell_word(relative->folder->path() + '/' + relative->path)));
 }
 
+Result<Folders::Location> CommandPaths::locate_literal(const std::string& name,
+                                                       const std::string& path) const {
+  return is_absolute_path(path) ? locate_absolute(name, path) : locate_relative(name, path);
+}
+
 Result<Folders::Location> CommandPaths::locate_entry(const std::string& name,
                                                      const std::string& path) const {
   const auto place = locate(name, path);

@@ -15,6 +15,8 @@ class CommandPaths {
 
   // The path of a folder's root is "". Error::invalid: the path has two meanings, and both exist.
   Result<Folders::Location> locate(const std::string& name, const std::string& path) const;
+  // Like locate(), for programs: the first name of a relative path is never that of a folder.
+  Result<Folders::Location> locate_literal(const std::string& name, const std::string& path) const;
   // Like locate(), but refuses a folder's root.
   Result<Folders::Location> locate_entry(const std::string& name, const std::string& path) const;
   // Returns the known path at and below which all matches of the pattern are, or "".

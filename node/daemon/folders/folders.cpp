@@ -8,6 +8,7 @@
 #include "node/folder/tree_origin.h"
 #include "node/home/folder_owner.h"
 #include "node/home/home_folders.h"
+#include "node/home/new_folder.h"
 #include "protocol/control/native_path.h"
 #include "protocol/control/text.h"
 #include "protocol/limits.h"
@@ -147,6 +148,17 @@ std::vector<ClusterFolder> Folders::cluster_folders() const {
   return out;
 }
 
+std::vector<FolderId> Folders::declined() const {
+  std::vector<FolderId> ids;
+  for (const ClusterFolder& f : cluster_folders()) {
+    const LocalFolder* local = find(f.id);
+    if (local ? local->home.removing
+              : home_.config.archive || driver_.replica().has_had_folder(f.id))
+      ids.push_back(f.id);
+  }
+  return ids;
+}
+
 Status Folders::save() const {
   std::vector<HomeFolder> list;
   for (const auto& f : folders_) list.push_back(f->home);
@@ -248,6 +260,9 @@ Result<HomeFolder> Folders::validate(const FolderAddRequest& request) const {
 
 Result<ControlReply> Folders::add(const FolderAddRequest& request,
                                   const std::function<void()>& before_start) {
+  NewFolder directory;
+  if (const Status made = directory.create(request.path); !made)
+    return tl::unexpected(made.error());
   auto add = validate(request);
   if (!add) return tl::unexpected(add.error());
   if (const Status good = check_writable_directory(add->settings.path); !good)
@@ -264,6 +279,7 @@ Result<ControlReply> Folders::add(const FolderAddRequest& request,
   const Status saved =
       save().and_then([&] { return write_folder_settings(home_.path, add->name, add->settings); });
   if (!saved) return tl::unexpected(saved.error());
+  directory.keep();
   LocalFolder& f = open_folder(*std::move(add));
   ClusterFolder known{f.id(), f.home.name, read_folder_owner(home_, f.home)};
   for (const ClusterFolder& other : cluster_folders())

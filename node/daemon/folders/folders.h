@@ -50,6 +50,9 @@ class Folders final : private IndexListener {
   Result<Location> locate(const std::string& name, const std::string& given) const;
   // Returns the folders that any member has added, not counting the first.
   std::vector<ClusterFolder> cluster_folders() const;
+  // Returns those of them that this node is not meant to sync: the folders that an administrator
+  // has removed here, and on an archive all that it does not have.
+  std::vector<FolderId> declined() const;
   // These two are thread-safe. The slots may outlive this object.
   std::optional<FolderId> id_of(const std::string& name) const;
   const std::shared_ptr<FolderSlots>& slots() const { return slots_; }

@@ -3,7 +3,6 @@
 #include <filesystem>
 #include <sstream>
 
-#include "node/home/home_folders.h"
 #include "protocol/control/native_path.h"
 #include "protocol/control/text.h"
 
@@ -18,9 +17,6 @@ static Status add_if_missing(Folders& folders, const std::string& path,
     return f->path() == path || std::filesystem::equivalent(f->path(), path, error);
   };
   if (std::ranges::any_of(folders.all(), is_same)) return {};
-  const std::filesystem::path folder = lasting_path(path);
-  if (const auto parent = open_file_system(folder.parent_path().string()))
-    (void)(*parent)->make_directory(folder.filename().string(), 0755);  // add() reports a failure
   FolderAddRequest request;
   request.path = path;
   const auto added = folders.add(request, before_start);

@@ -5,6 +5,7 @@
 
 #include "protocol/control/plural.h"
 #include "protocol/control/text.h"
+#include "protocol/subtree.h"
 
 namespace syncline {
 namespace {
@@ -32,9 +33,11 @@ bool is_still_unread(FileSystem& disk, const std::string& path) {
 }  // namespace
 
 std::vector<std::string> unpublished_in(const LocalFolder& folder, const ReplicaDriver& driver,
-                                        Promise promise, std::uint64_t open_ms) {
+                                        Promise promise, std::uint64_t open_ms,
+                                        const std::string& directory) {
   std::vector<std::string> found;
   const auto add = [&](const std::string& path, std::string_view why) {
+    if (!path.empty() && !is_at_or_below(path, directory) && !is_below(directory, path)) return;
     found.push_back(fmt::format(
         "{} ({})", printable(folder.path() + "/" + driver.replica().shown(folder.id(), path)),
         why));
@@ -42,19 +45,34 @@ std::vector<std::string> unpublished_in(const LocalFolder& folder, const Replica
   const FolderRunner& runner = *folder.runner;
   const auto open = runner.open();
   if (!open || !runner.stopped().empty()) {
-    if (!runner.paused() || promise == Promise::hand_over) add("", "the folder is not synced now");
+    if (!runner.paused())
+      add("", "the folder is not synced now");
+    else if (promise == Promise::hand_over)
+      add("", "the folder " + printable(folder.home.name) + " is paused");
     return found;
   }
   for (const std::string& path : driver.replica().unread_paths(folder.id())) {
     if (is_still_unread(*open->fs, path)) add(path, "cannot be read or synced");
   }
   if (promise == Promise::drain) return found;
+  for (const std::string& path : runner.elsewhere()) add(path, "on another file system");
+  if (promise == Promise::wait) return found;
   for (const std::string& path : open_files_of(folder, driver, open_ms))
     add(path, "open for writing");
-  for (const std::string& path : runner.elsewhere()) add(path, "on another file system");
-  if (driver.index().counts(folder.id()).unpublished > 0)
-    add("", "has changes that it does not send");
+  if (promise == Promise::hand_over && driver.index().counts(folder.id()).unpublished > 0)
+    add("", "the folder " + printable(folder.home.name) + " has changes that it does not send");
   return found;
+}
+
+std::vector<std::string> unpublished_in(const Folders& folders, const ReplicaDriver& driver,
+                                        Promise promise, std::uint64_t open_ms) {
+  std::vector<std::string> paths;
+  for (const auto& folder : folders.all()) {
+    if (folder->runner && !folder->home.removing)
+      std::ranges::move(unpublished_in(*folder, driver, promise, open_ms),
+                        std::back_inserter(paths));
+  }
+  return paths;
 }
 
 bool has_open_files(const Folders& folders, const ReplicaDriver& driver) {
@@ -63,12 +81,7 @@ bool has_open_files(const Folders& folders, const ReplicaDriver& driver) {
   });
 }
 
-Status check_published(const Folders& folders, const ReplicaDriver& driver, Promise promise) {
-  std::vector<std::string> paths;
-  for (const auto& folder : folders.all()) {
-    if (folder->runner && !folder->home.removing)
-      std::ranges::move(unpublished_in(*folder, driver, promise), std::back_inserter(paths));
-  }
+static Status refuse_unpublished(std::vector<std::string> paths) {
   if (paths.empty()) return {};
   const std::size_t count = paths.size();
   if (count > kUnpublishedNamed) {
@@ -77,6 +90,19 @@ Status check_published(const Folders& folders, const ReplicaDriver& driver, Prom
   }
   return fail(Error::Code::refused, fmt::format("no other server has {}: {}",
                                                 counted(count, "path"), fmt::join(paths, ", ")));
+}
+
+Status check_published(const Folders& folders, const ReplicaDriver& driver, Promise promise) {
+  return refuse_unpublished(unpublished_in(folders, driver, promise));
+}
+
+Status check_closed_files_published(const Folders& folders, const ReplicaDriver& driver) {
+  return refuse_unpublished(unpublished_in(folders, driver, Promise::hand_over, UINT64_MAX));
+}
+
+Status check_published(const LocalFolder& folder, const std::string& directory,
+                       const ReplicaDriver& driver, Promise promise) {
+  return refuse_unpublished(unpublished_in(folder, driver, promise, 0, directory));
 }
 
 }  // namespace syncline

@@ -33,6 +33,7 @@ Report ServerWatch::report_of(const StatusReply& s) const {
   report.version = s.version;
   for (const auto& folder : folders_.all())
     if (!folder->home.removing) report.folders.push_back(folder->id());
+  report.declined = folders_.declined();
   report.pending = s.totals.pending;
   report.progress = s.progress;
   report.disk = s.disk;

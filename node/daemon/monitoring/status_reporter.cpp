@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "node/daemon/monitoring/alarms.h"
+#include "node/daemon/monitoring/folder_copies.h"
 #include "node/home/folder_owner.h"
 #include "node/replica/api/conflict_limit.h"
 #include "protocol/hidden_name.h"
@@ -28,6 +29,14 @@ static std::string held_text(const FolderStatus& f) {
       "send-only, and paths that were changed on other servers differ from this one: {}; see "
       "`syncline folder list` on this server",
       f.unapplied);
+}
+
+static std::string missing_folder_text(const std::string& name) {
+  return fmt::format(
+      "this server does not sync the cluster's folder {0}; on this server, run `syncline folder "
+      "add "
+      "PATH --name {0}`, or `syncline folder remove {0}` if it does not need that folder",
+      shell_word(name));
 }
 
 StatusReply StatusReporter::report(const ReadyReply& ready, std::string http,
@@ -71,9 +80,12 @@ StatusReply StatusReporter::report(const ReadyReply& ready, std::string http,
     if (std::string held = held_text(f); !held.empty())
       s.problems.push_back({f.name, "", std::move(held), s.now, ProblemKind::one_way});
   }
+  for (const std::string& name : missing_folders(folders_, members_, links_))
+    s.problems.push_back({name, "", missing_folder_text(name), s.now, ProblemKind::missing_folder});
   s.progress = activity_.progress();
   activity_.add_to(s);
   add_peers(s);
+  count_copies(s, folders_, links_);
   drop_repeated_alarms(s);
   add_transfers(s);
   add_problems(s, problems, thorough);
@@ -96,8 +108,7 @@ void StatusReporter::hide_names(std::vector<ProblemStatus>& problems) const {
 // A folder's record outlasts its removal. A peer that has not reported yet may have the folder.
 bool StatusReporter::is_offered(FolderId folder) const {
   return std::ranges::any_of(members_.peers(), [&](const NodeId& peer) {
-    const Report* report = links_.report_of(peer);
-    return !report || std::ranges::count(report->folders, folder) > 0;
+    return !links_.report_of(peer) || syncs_folder(links_, peer, folder);
   });
 }
 
@@ -146,8 +157,6 @@ void StatusReporter::add_peers(StatusReply& s) const {
   s.ephemeral = home_.config.ephemeral;
   s.archive = home_.config.archive;
   s.fully_synced = is_fully_synced_copy(driver_.replica().role());
-  s.fully_synced_copies = s.fully_synced;
-  s.persistent_copies = s.fully_synced && !s.ephemeral;
   for (const Member& m : members_.all()) {
     if (m.node == home_.identity.node && !m.addresses.empty()) s.address = m.addresses.front();
     if (m.node == home_.identity.node || m.state != MemberState::joined) continue;
@@ -174,8 +183,6 @@ void StatusReporter::add_peers(StatusReply& s) const {
     p.ephemeral = m.ephemeral;
     p.archive = traits_of(m).archive;
     p.fully_synced = p.linked && is_fully_synced_copy(view->role);
-    s.fully_synced_copies += p.fully_synced;
-    s.persistent_copies += p.fully_synced && !p.ephemeral;
     describe(p);
     s.peers.push_back(std::move(p));
   }
@@ -187,6 +194,10 @@ void StatusReporter::describe(PeerStatus& p) const {
   if (report) {
     p.version = report->version;
     p.pending = report->pending;
+    for (const FolderId id : report->declined) {
+      if (std::string name = folders_.name_of(id); !name.empty())
+        p.declined.push_back(std::move(name));
+    }
   }
   if (!p.linked) {
     p.behind = driver_.replica().behind_of_absent(p.id);

@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "protocol/limits.h"
+
 namespace syncline {
 
 // HAProxy keeps an agent's "drain" until it reads "ready". But "ready" also overrides a state that
@@ -107,6 +109,7 @@ void Availability::leave(const LeaveRequest& request, ControlAnswer answer) {
                        "this server is no longer in the cluster; run the command on another one"));
   if (const Status s = driver_.replica().drain(current_time(), true); !s)
     return answer(tl::unexpected(s.error()));
+  leave_promise_ = request.abandons_changes ? Promise::leave : Promise::hand_over;
   leaves_.add(std::move(answer), request.timeout_ms);
   driver_.post(Tick{});
 }
@@ -140,11 +143,14 @@ Result<ControlReply> Availability::drain_reply(bool done, bool gone) const {
     return fail(Error::Code::refused, "cancelled by `syncline resume`");
   const NodeState state =
       view.phase == Phase::replicating ? NodeState::draining : NodeState::drained;
+  std::vector<std::string> left_out = unpublished_in(folders_, driver_, Promise::hand_over);
+  left_out.resize(std::min<std::size_t>(left_out.size(), limits::status_held));
   return DrainReply{.done = done,
                     .state = gone ? NodeState::stopped : state,
                     .have = members_.names_of(view.have),
                     .lacking = members_.names_of(view.lacking),
-                    .absent = members_.names_of(view.absent)};
+                    .absent = members_.names_of(view.absent),
+                    .left_out = std::move(left_out)};
 }
 
 // A drain needs one member with all folders. Returns what the linked members lack, or "" if such a
@@ -193,7 +199,7 @@ void Availability::poll() {
   const bool resumed = driver_.replica().drain_view().phase == DrainView::Phase::off;
   const bool drained = is_drained();
   const bool may_leave = drained && !gone && !leaves_.empty() && !has_open_files(folders_, driver_);
-  const bool must_stay = may_leave && !check_promise(Promise::leave);
+  const bool must_stay = may_leave && !check_promise(leave_promise_);
   if (may_leave && !must_stay) members_.handle(Leave{});
   const auto reply = [&](Promise promise, bool done, bool is_gone) {
     const Status kept = drained && !gone ? check_promise(promise) : Status();
@@ -201,7 +207,7 @@ void Availability::poll() {
   };
   drains_.answer(drained || resumed, [&] { return reply(Promise::drain, drained, false); });
   leaves_.answer(left || must_stay || (resumed && !gone),
-                 [&] { return reply(Promise::leave, left, gone); });
+                 [&] { return reply(leave_promise_, left, gone); });
 }
 
 }  // namespace syncline

@@ -42,6 +42,7 @@ class Availability {
   const Folders& folders_;
   const Links& links_;
   PendingReplies drains_, resumes_, leaves_;
+  Promise leave_promise_ = Promise::hand_over;    // of the latest LeaveRequest
   std::optional<Clock::time_point> ready_since_;  // as told to agents; reset by resume()
   std::atomic<Clock::time_point> balancer_seen_at_{Clock::time_point::min()};
 };

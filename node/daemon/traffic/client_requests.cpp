@@ -5,6 +5,7 @@
 #include <spdlog/spdlog.h>
 
 #include "node/daemon/folders/command_paths.h"
+#include "node/daemon/folders/unpublished.h"
 #include "node/server/file_open.h"
 #include "protocol/limits.h"
 #include "storage/folder/version_files.h"
@@ -35,9 +36,9 @@ bool ClientRequests::need_every_member() const {
 // A place without a path is a whole folder, and with the id 0 it is all folders.
 Result<ClientRequests::Place> ClientRequests::place_of(const WaitRequest& request) const {
   if (!request.path.empty()) {
-    const auto place = request.typed
-                           ? CommandPaths(driver_, folders_).locate(request.folder, request.path)
-                           : folders_.locate(request.folder, request.path);
+    const CommandPaths paths(driver_, folders_);
+    const auto place = request.typed ? paths.locate(request.folder, request.path)
+                                     : paths.locate_literal(request.folder, request.path);
     return place.map([](const Folders::Location& found) {
       return Place{found.folder->id(), found.path};
     });
@@ -56,6 +57,7 @@ void ClientRequests::wait(const WaitRequest& request, ControlAnswer answer) {
   const auto deadline = Clock::now() + std::chrono::milliseconds(request.timeout_ms);
   WaitGoal goal;
   goal.catches_up = true;
+  goal.whole_folder = place->second.empty() && !request.path.empty();
   goal.durable = request.durable;
   goal.count = request.nodes.count;
   goal.who = request.nodes.what == WaitFor::What::all        ? WaitGoal::Who::all
@@ -125,13 +127,19 @@ void ClientRequests::end_wait(std::uint64_t id) {
   if (view.is_missing)
     return wait.mapped().answer(
         fail(Error::Code::not_found, path + ": this server has no such path"));
+  if (!view.refusal.empty()) return wait.mapped().answer(fail(Error::Code::refused, view.refusal));
+  const LocalFolder* folder = folders_.find(wait.mapped().place.first);
+  if (view.done && view.is_subtree && folder && folder->runner) {
+    const Status published = check_published(*folder, path, driver_, Promise::wait);
+    if (!published) return wait.mapped().answer(tl::unexpected(published.error()));
+  }
   WaitReply reply{.done = view.done,
                   .have = members_.names_of(view.have),
                   .lacking = members_.names_of(view.lacking),
                   .absent = members_.names_of(view.absent),
                   .never = members_.names_of(view.never)};
   if (view.over) return wait.mapped().answer(std::move(reply));
-  if (path.empty()) {
+  if (path.empty() || view.is_subtree) {
     const std::string& unready = driver_.replica().readiness().reason;
     reply.reasons = {unready.empty() ? "files are still being replicated; see: syncline status"
                                      : "this server is not ready: " + unready};

@@ -2,9 +2,11 @@
 
 namespace syncline {
 
-SiteHandovers::SiteHandovers(Loop& loop, ReplicaDriver& driver, const MemberDriver& members)
+SiteHandovers::SiteHandovers(Loop& loop, ReplicaDriver& driver, const MemberDriver& members,
+                             const Folders& folders)
     : driver_(driver),
       members_(members),
+      folders_(folders),
       this_round_(loop, [this] { poll(); }),
       next_round_(loop, [this] { poll(); }) {}
 
@@ -31,7 +33,11 @@ void SiteHandovers::poll() {
                       members_.names_of(view.lacking), members_.names_of(view.absent)};
   };
   const bool done = is_confirmed(view);
-  this_round_.answer(done, [&] { return reply(done); });
+  this_round_.answer(done, [&]() -> Result<ControlReply> {
+    const Status published = done ? check_closed_files_published(folders_, driver_) : Status();
+    if (!published) return tl::unexpected(published.error());
+    return reply(done);
+  });
   next_round_.answer(false, [&] { return reply(false); });
   if (!this_round_.empty()) return;
   this_round_.take_all_of(next_round_);

@@ -1,6 +1,7 @@
 #pragma once
 #include "node/daemon/drivers/member_driver.h"
 #include "node/daemon/drivers/pending_replies.h"
+#include "node/daemon/folders/unpublished.h"
 
 namespace syncline {
 
@@ -8,7 +9,8 @@ namespace syncline {
 // here. Unlike in a drain, this node stays in service.
 class SiteHandovers {
  public:
-  SiteHandovers(Loop& loop, ReplicaDriver& driver, const MemberDriver& members);
+  SiteHandovers(Loop& loop, ReplicaDriver& driver, const MemberDriver& members,
+                const Folders& folders);
 
   // The answer is a DrainReply.
   void add(std::uint64_t timeout_ms, ControlAnswer answer);
@@ -19,6 +21,7 @@ class SiteHandovers {
 
   ReplicaDriver& driver_;
   const MemberDriver& members_;
+  const Folders& folders_;
   // A round covers only what was written before it. Those who come later share the next one.
   PendingReplies this_round_, next_round_;
 };

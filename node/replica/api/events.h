@@ -268,6 +268,8 @@ struct ChangesFlushed {
   FolderId folder = 0;
   std::uint64_t round = 0;
   bool complete = true;  // false if the watcher may not have reported all of those changes
+  // True if some directories cannot be watched, so that only a scan finds the changes in them.
+  bool needs_scans = false;
 };
 // Brings no news, but lets the replica run its timers and return its pending effects.
 struct Tick {};

@@ -68,7 +68,7 @@ enum class ComparisonResult : std::uint8_t {
   unknown,    // the member was not connected when the comparison began
   comparing,  // the answer is not complete yet
   same,
-  changing,  // changes are still being replicated, or the member did not answer
+  changing,  // changes have kept the versions apart for too long, or the member did not answer
   diverged,  // the files differ, although both nodes have received all changes
 };
 
@@ -112,11 +112,14 @@ struct HeldView {
 
 // How many members must have a version for Replica::start_wait() to succeed.
 struct WaitGoal {
-  enum class Who : std::uint8_t { all, majority, count } who = Who::all;
+  // `all` are the members in service. `connected` also includes those that are not ready.
+  enum class Who : std::uint8_t { all, majority, count, connected } who = Who::all;
   std::size_t count = 0;
   bool durable = false;     // the version must survive a power loss
   bool passive = false;     // only measures the delay; the members do not prioritize the file
   bool catches_up = false;  // first asks the other members, which may have written a later version
+  bool whole_folder = false;      // the empty path stands for the folder's root directory
+  bool needs_other_copy = false;  // another member that stays must be among those that have it
 };
 
 // The progress of Replica::start_wait().
@@ -128,6 +131,10 @@ struct WaitView {
   std::vector<NodeId> absent;   // not connected, not ready, or will never have the version
   std::vector<NodeId> never{};  // those of `absent` whose disks cannot hold the path
   bool is_missing = false;      // this node has caught up, and there is no such path
+  bool is_subtree = false;      // the wait covers everything below a directory
+  // For a subtree: this node has checked its own disk, and whether some path stays different there.
+  bool is_checked_here = false, differs_here = false;
+  std::string refusal{};  // why the wait has failed on this node itself, or ""
 };
 
 // The progress of Replica::start_find(), which fetches a requested file that is missing here.

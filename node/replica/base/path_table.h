@@ -114,9 +114,14 @@ class PathTable {
   // Returns whether a flush still has to wait for changes up to the ticket, and makes their delayed
   // reads due. With a `path`, only the changes at, above and below it count.
   Obstacle::Kind flush(ClientRole role, ChangeTicket upto, const std::string& path);
-  // A stricter flush(), which also covers changes of attributes, files that are open, and scans.
-  // Returns true once nothing up to the ticket is left.
-  bool has_read_everything(ChangeTicket upto);
+  // A stricter flush(), which also covers changes of attributes, files that are open, and the
+  // scans that this table has ordered. Returns true once nothing up to the ticket is left at, above
+  // or below `directory` ("": anywhere).
+  bool has_read_everything(ChangeTicket upto, const std::string& directory) const;
+  // Makes the delayed reads at and below `directory` due. Call it once before the above.
+  void expedite_below(const std::string& directory);
+  // True while any scan runs, even a periodic one.
+  bool is_scanning() const { return are_scans_running_; }
 
   // ---- Queries
 
@@ -210,7 +215,6 @@ class PathTable {
   // The ordered scans that have not ended, by directory.
   std::map<std::string, ChangeTicket> scans_;
   std::size_t running_reads_ = 0, publishing_ = 0, scan_backlog_ = 0;
-  ChangeTicket expedited_upto_ = 0;
   std::map<Priority, std::uint64_t> read_ended_ms_;  // when each priority last made progress
   bool are_scans_running_ = false;
 };

@@ -2,6 +2,7 @@
 // have finished so far (closed files, renames and deletions) have been read and published. Each
 // change has a *ticket*, which is its sequence number.
 #include "node/replica/base/path_table.h"
+#include "protocol/subtree.h"
 
 namespace syncline::core {
 
@@ -119,17 +120,23 @@ std::optional<PathReason> PathTable::why_unread(const std::string& path) const {
   return read && read->request.closed ? std::optional(PathReason::not_read_yet) : std::nullopt;
 }
 
+void PathTable::expedite_below(const std::string& directory) {
+  for (const auto& [path, read] : waiting_) {
+    if ((read.delay != Delay::none || read.busy_reads > 0) && is_at_or_below(path, directory))
+      expedite(path);
+  }
+}
+
 // A file that stays open does not block this for ever. It counts as read after one attempt, because
 // the next attempt gets a ticket above `upto`.
-bool PathTable::has_read_everything(ChangeTicket upto) {
-  if (upto > expedited_upto_) {
-    expedited_upto_ = upto;
-    for (const auto& [path, read] : waiting_) {
-      if (read.delay != Delay::none || read.busy_reads > 0) expedite(path);
-    }
-  }
-  const auto is_old = [upto](const PendingRead* read) { return read && read->ticket <= upto; };
-  return !are_scans_running_ && scans_.empty() &&
+bool PathTable::has_read_everything(ChangeTicket upto, const std::string& directory) const {
+  const auto matters = [&](const std::string& path) {
+    return is_at_or_below(path, directory) || is_below(directory, path);
+  };
+  const auto is_old = [&](const PendingRead* read) {
+    return read && read->ticket <= upto && matters(read->request.path);
+  };
+  return std::ranges::none_of(scans_, [&](const auto& scan) { return matters(scan.first); }) &&
          std::ranges::none_of(queue_, [&](const auto& slot) { return is_old(slot.second); }) &&
          std::ranges::none_of(claims_,
                               [&](const auto& at) { return is_old(at.second.read.get()); });

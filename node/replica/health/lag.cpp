@@ -29,8 +29,8 @@ bool LagMeter::has_pending_goal() const {
   if (!any_tree(trees_, [](const Tree& tree) { return tree.folder().counts().pending > 0; }))
     return false;
   return any_tree(trees_, [&](const Tree& tree) {
-    return tree.has_pending(start_vector_, false) || gossip_.peers.any([&](const Peer& peer) {
-      return tree.has_pending(peer.catch_up_goal.vector(), false);
+    return tree.has_pending(start_vector_) || gossip_.peers.any([&](const Peer& peer) {
+      return tree.has_pending(peer.catch_up_goal.vector());
     });
   });
 }

@@ -94,6 +94,8 @@ class Requests {
     const AnyHandler handler = take(answer.id);
     std::get<Handler<Answer>>(handler)(std::move(answer));
   }
+  // False once the request is answered, has failed, or was cancelled.
+  bool is_open(std::uint64_t id) const { return open_.contains(id); }
   // Call after the peer is removed from Peers.
   void on_link_down(const NodeId& peer);
   void tick();

@@ -11,12 +11,14 @@ namespace syncline::core {
 // `syncline verify`. Comparing version vectors is not enough, because a machine that was reverted
 // to a snapshot can give two different versions the same ID (see Forks).
 //
-// Each node computes a checksum of its versions, one page of paths at a time. The checksums are
-// combined with XOR, so the total does not depend on where the pages end.
+// The peer sends a checksum for one page of paths at a time, and this node compares it with that of
+// the same range in its own index. Versions written after the start are left out, and a page
+// that differs is asked for again, because a change may have been in flight. So the nodes need
+// never be at rest, and a busy farm can pass.
 class Comparisons {
  public:
-  Comparisons(Env& env, Gossip& gossip, const Trees& trees)
-      : env_(env), gossip_(gossip), trees_(trees) {}
+  Comparisons(Env& env, const Ledger& ledger, Gossip& gossip, const Trees& trees)
+      : env_(env), ledger_(ledger), gossip_(gossip), trees_(trees) {}
 
   // Starts a comparison, and abandons the one that may be running. There is no overall timeout, so
   // the caller needs its own.
@@ -26,37 +28,30 @@ class Comparisons {
   // Returns the checksum of the requested page of this node's versions.
   TreeSum sum_up(const TreeQuery& query) const;
   void tick();
-  std::uint64_t next_tick_ms() const { return is_done(own_) ? kNever : 0; }
+  std::uint64_t next_tick_ms() const;
 
  private:
-  // The running checksum of one node's versions.
-  struct Checksum {
-    std::size_t folder = 0;  // the index in `folders_` of the folder that is being summed
-    // The next page begins after this path.
-    std::string after{};
-    Hash128 sum{};
-    // True if the node's version vector matched `vector_hash_` on every page. Only then does a
-    // different checksum prove that the nodes have diverged.
-    bool has_same_vector = true;
-    // True if the node has versions that are not on its disk yet.
-    bool has_pending_files = false;
+  // The progress of the comparison with one peer.
+  struct Comparison {
+    ComparisonResult result = ComparisonResult::comparing;
+    std::size_t folder = 0;  // the index in `folders_` of the folder that is being compared
+    std::string after{};     // the next page begins after this path
+    std::uint64_t again_ms = kNever;    // when to ask again for a page that has differed
+    std::uint64_t give_up_ms = kNever;  // when to stop doing that
     Request request{};
   };
 
-  bool is_done(const Checksum& checksum) const { return checksum.folder >= folders_.size(); }
-  TreeQuery next_query(const Checksum& checksum) const {
-    return {0, folders_[checksum.folder], checksum.after};
-  }
-  void add(Checksum& checksum, const TreeSum& page) const;
-  void ask(const NodeId& node, Checksum& checksum);
+  void ask(const NodeId& node, Comparison& comparison);
+  void compare(const NodeId& node, Comparison& comparison, const TreeSum& page);
+  bool matches(FolderId folder, std::string after, const TreeSum& page) const;
 
   Env& env_;
+  const Ledger& ledger_;
   Gossip& gossip_;
   const Trees& trees_;
   std::vector<FolderId> folders_;
-  Hash128 vector_hash_;  // of this node's version vector when the comparison started
-  Checksum own_;
-  std::map<NodeId, Checksum> peers_;
+  Hlc until_;  // when the comparison started
+  std::map<NodeId, Comparison> peers_;
 };
 
 }  // namespace syncline::core

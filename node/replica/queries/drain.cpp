@@ -5,14 +5,15 @@
 namespace syncline::core {
 
 constexpr std::string_view kDrainKey = "drain";
-constexpr std::uint64_t kCheckRequestsMs = 50;
 
-Drain::Drain(Env& env, const Ledger& ledger, Gossip& gossip, Trees& trees, Positions& positions)
+Drain::Drain(Env& env, const Ledger& ledger, Gossip& gossip, Trees& trees, Positions& positions,
+             Settlements& settlements)
     : env_(env),
       ledger_(ledger),
       gossip_(gossip),
       trees_(trees),
       positions_(positions),
+      settlements_(settlements),
       phase_(env.load(kDrainKey) == "1" ? Phase::leaving : Phase::off) {}
 
 Status Drain::start(bool for_good) {
@@ -43,18 +44,14 @@ void Drain::want_copies(bool wanted) {
 }
 
 void Drain::ask(Peer& peer) {
-  // Announce the whole version vector, because the peer must know what to wait for. An ordinary
-  // announcement leaves out the log entries that were sent to the peer unasked, even if a full send
-  // queue has dropped them.
-  gossip_.announcer.announce(peer, true);
   Settle message;
   for (const auto& [id, tree] : trees_) {
     if (!tree.folder().paused) message.folders.push_back(id);
   }
-  asked_[peer.node] = gossip_.requests.ask(peer.node, message, kNever,
-                                           [this, node = peer.node](const auto& answer) {
-                                             if (answer) on_settled(*gossip_.peers.find(node));
-                                           });
+  asked_[peer.node] =
+      settlements_.ask(peer, message, kNever, [this, node = peer.node](const auto& answer) {
+        if (answer) on_settled(*gossip_.peers.find(node));
+      });
 }
 
 void Drain::on_settled(const Peer& peer) {
@@ -76,58 +73,13 @@ void Drain::on_settled(const Peer& peer) {
   }
 }
 
-void Drain::on(const Peer& peer, Settle request) {
-  requests_[peer.node] = {std::move(request), peer.vector};
-  check_requests_ms_ = 0;
-  if (ledger_.members.absent().empty()) return;
-  // Look again for the contents that went missing with a member that has stopped answering, because
-  // the draining peer may have received them in the meantime.
-  for (auto& [id, tree] : trees_) tree.search_again();
-}
-
-// True if this node has all records that the draining peer had, and the contents of all current
-// versions and open conflicts.
-bool Drain::has_everything(const Question& request) const {
-  if (!env_.index.vector().covers(request.vector)) return false;
-  for (const FolderId folder : request.message.folders) {
-    if (!trees_.contains(folder)) return false;
-    const IndexCounts counts = env_.index.counts(folder);
-    if (counts.unapplied + counts.unpublished > 0) return false;
-  }
-  return !any_tree(trees_, [&](const Tree& tree) {
-    return !tree.folder().scanned || !tree.contents().kept.is_complete() ||
-           tree.has_pending(request.vector, true);
-  });
-}
-
 void Drain::on_link_up(Peer& peer) {
   if (round_ == Round::asking) ask(peer);
 }
 
-void Drain::on_link_down(const NodeId& peer) {
-  requests_.erase(peer);
-  confirmed_.erase(peer);
-}
+void Drain::on_link_down(const NodeId& peer) { confirmed_.erase(peer); }
 
-// Answers each Settle whose files have all arrived, and returns the result for tick(). A node that
-// is leaving the cluster confirms nothing, because two leaving nodes could otherwise each rely on
-// the other's copy.
-bool Drain::answer_requests() {
-  const NodeRole& own = gossip_.announcer.role;
-  check_requests_ms_ = env_.now.mono_ms + kCheckRequestsMs;
-  if (own.leaving || !ledger_.members.departure().empty()) return false;
-  bool has_fully_synced_copy = false;
-  std::erase_if(requests_, [&](const auto& entry) {
-    if (!has_everything(entry.second)) return false;
-    env_.send(entry.first, Lane::control, Settled{entry.second.message.id});
-    has_fully_synced_copy |= gossip_.peers.find(entry.first)->role.is_source();
-    return true;
-  });
-  return has_fully_synced_copy && !own.fully_synced;
-}
-
-bool Drain::tick() {
-  const bool became_fully_synced = env_.now.mono_ms >= check_requests_ms_ && answer_requests();
+void Drain::tick() {
   // A node that is leaving the cluster drains again if files were written after the last
   // confirmation, because those files would be lost with it.
   if (phase_ == Phase::drained && gossip_.announcer.role.leaving &&
@@ -138,7 +90,6 @@ bool Drain::tick() {
     round_ = Round::none;
   }
   begin_round_if_due();
-  return became_fully_synced;
 }
 
 static bool is_unscanned(const Tree& tree) {
@@ -174,8 +125,7 @@ void Drain::on_flushed(Coverage coverage) {
 
 std::uint64_t Drain::next_tick_ms() const {
   const std::uint64_t ask_ms = unready_ms_ + to_ms(kBalancerDelay);
-  return std::min(requests_.empty() ? kNever : check_requests_ms_,
-                  phase_ == Phase::leaving && ask_ms > env_.ticked_ms ? ask_ms : kNever);
+  return phase_ == Phase::leaving && ask_ms > env_.ticked_ms ? ask_ms : kNever;
 }
 
 DrainView Drain::view() const {

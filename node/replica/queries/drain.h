@@ -4,11 +4,11 @@
 
 #include "node/replica/peers/gossip.h"
 #include "node/replica/queries/positions.h"
-#include "node/replica/tree/tree.h"
+#include "node/replica/queries/settlements.h"
 
 namespace syncline::core {
 
-// Implements both sides of `syncline drain` (see Replica::drain()), which takes a node out of
+// Implements `syncline drain` (see Replica::drain()), which takes a node out of
 // service once a peer has all of its versions and their contents.
 //
 // The draining node works in *rounds*: it sends Settle to its peers, and each peer answers Settled
@@ -17,7 +17,8 @@ namespace syncline::core {
 // uploads are confirmed, too.
 class Drain {
  public:
-  Drain(Env& env, const Ledger& ledger, Gossip& gossip, Trees& trees, Positions& positions);
+  Drain(Env& env, const Ledger& ledger, Gossip& gossip, Trees& trees, Positions& positions,
+        Settlements& settlements);
 
   // Begins to drain. `for_good` means that the node is leaving the cluster. Fails with
   // Error::refused if there is no other member.
@@ -27,13 +28,9 @@ class Drain {
   DrainView::Phase phase() const { return phase_; }
   DrainView view() const;
 
-  void on(const Peer& peer, Settle request);
   void on_link_up(Peer& peer);
   void on_link_down(const NodeId& peer);
-  // Returns true if this node is not *fully synced* yet (it has never had a complete copy of the
-  // cluster's files), but has just confirmed that it has everything that a fully synced peer has.
-  // The caller can then declare this node fully synced.
-  bool tick();
+  void tick();
   std::uint64_t next_tick_ms() const;
 
  private:
@@ -41,15 +38,8 @@ class Drain {
   // The steps of a round. It first *flushes* (turns all local changes into versions), because peers
   // can confirm only versions, and then asks the peers.
   enum class Round : std::uint8_t { none, flushing, asking };
-  // A peer's Settle that this node has not answered yet.
-  struct Question {
-    Settle message;
-    VersionVector vector;  // the peer's version vector when its Settle arrived
-  };
   void ask(Peer& peer);
   void on_settled(const Peer& peer);
-  bool has_everything(const Question& request) const;
-  bool answer_requests();
   void begin_round_if_due();
   void on_flushed(Coverage coverage);
 
@@ -58,6 +48,7 @@ class Drain {
   Gossip& gossip_;
   Trees& trees_;
   Positions& positions_;
+  Settlements& settlements_;
 
   Phase phase_;
   bool wants_copies_ = false;  // run a round even if the node is not draining
@@ -67,9 +58,6 @@ class Drain {
   std::uint64_t asked_seq_ = 0;      // the end of this node's log when they were sent
   std::uint64_t unready_ms_ = 0;     // when Phase::leaving began
   std::set<NodeId> confirmed_;       // the connected peers that have answered them
-
-  std::map<NodeId, Question> requests_;
-  std::uint64_t check_requests_ms_ = 0;
 };
 
 }  // namespace syncline::core

@@ -25,19 +25,37 @@ void Positions::on_query(const Peer& peer, const PositionQuery& query) {
   enqueue({.role = last_seen.role, .needs_scan = took_upload}, open);
 }
 
-// Only a query for whole folders waits for the first scan. A query for one path typically comes
-// from an application that has just stored an upload, and cannot wait that long.
+// A query for one file does not wait for the first scan. It typically comes from an application
+// that has just stored an upload, and cannot wait that long.
 void Positions::on_query(const Peer& peer, const ChangesQuery& query) {
-  enqueue({ClientRole::uploader, query.path.empty(), query.folder, query.path},
-          {peer.node, query.id});
+  const bool needs_scan =
+      query.path.empty() || live_kind(ledger_.get(query.folder, query.path)) == Kind::directory;
+  enqueue({ClientRole::uploader, needs_scan, query.folder, query.path}, {peer.node, query.id});
+}
+
+Request Positions::flush_own(const Scope& scope, Requests::Handler<PositionReply> done) {
+  Request request = gossip_.requests.expect(env_.options.self, kNever, std::move(done));
+  ++queries_;
+  arrived_[scope].push_back({env_.options.self, request.id()});
+  return request;
 }
 
 Request Positions::flush(Extent extent, Requests::Handler<PositionReply> done) {
-  Request request = gossip_.requests.expect(env_.options.self, kNever, std::move(done));
-  ++queries_;
-  const Scope scope{.role = ClientRole::uploader, .everything = extent == Extent::everything};
-  arrived_[scope].push_back({env_.options.self, request.id()});
-  return request;
+  return flush_own({.role = ClientRole::uploader, .everything = extent == Extent::everything},
+                   std::move(done));
+}
+
+Request Positions::flush(const PathKey& directory, Requests::Handler<PositionReply> done) {
+  return flush_own({ClientRole::uploader, true, directory.folder, directory.path, true},
+                   std::move(done));
+}
+
+// Any local user can ask for the flush of a directory, which has no timeout. So those that nobody
+// waits for any more must not pile up behind a stalled read.
+bool Positions::is_abandoned(const Round& round) const {
+  const auto is_awaited = [this](const Query& query) { return gossip_.requests.is_open(query.id); };
+  return round.scope.everything && round.scope.folder != 0 &&
+         std::ranges::none_of(round.queries, is_awaited);
 }
 
 void Positions::enqueue(const Scope& scope, const Query& query) {
@@ -63,6 +81,7 @@ void Positions::on(const ChangesFlushed& event) {
   if (found == rounds_.end()) return;
   Round& round = found->second;
   round.unflushed.erase(event.folder);
+  round.needs_scans |= event.needs_scans;
   if (!event.complete) round.coverage = std::max(round.coverage, Coverage::partial);
 }
 
@@ -74,7 +93,11 @@ bool Positions::is_published(Tree& tree, Round& round) {
   }
   const Scope& scope = round.scope;
   const Obstacle::Kind obstacle = folder.table.flush(scope.role, *round.upto, scope.path);
-  if (scope.everything && !folder.table.has_read_everything(*round.upto)) return false;
+  if (scope.everything) {
+    if (round.expedited.insert(folder.id).second) folder.table.expedite_below(scope.path);
+    if (!folder.table.has_read_everything(*round.upto, scope.path)) return false;
+    if (folder.table.is_scanning() && (scope.folder == 0 || round.needs_scans)) return false;
+  }
   if (obstacle == Obstacle::Kind::awaited || (scope.needs_scan && !folder.scanned)) return false;
   if (obstacle == Obstacle::Kind::overdue)
     round.coverage = std::max(round.coverage, Coverage::partial);
@@ -83,7 +106,11 @@ bool Positions::is_published(Tree& tree, Round& round) {
 
 // Returns true if the round can be answered.
 bool Positions::advance(Round& round) {
-  if (env_.now.mono_ms >= round.deadline_ms) {
+  if (round.scope.folder != 0 && !trees_.contains(round.scope.folder)) {
+    round.coverage = Coverage::none;
+    return true;
+  }
+  if (env_.now.mono_ms >= round.deadline_ms || is_abandoned(round)) {
     round.coverage = std::max(round.coverage, Coverage::partial);
     return true;
   }

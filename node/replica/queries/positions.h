@@ -34,6 +34,9 @@ class Positions {
   enum class Extent : std::uint8_t { visitors_files, everything };
   // Flushes all folders for this node itself. `done` always gets a reply, never an error.
   [[nodiscard]] Request flush(Extent extent, Requests::Handler<PositionReply> done);
+  // Like Extent::everything, for one directory. An empty path is the root of the folder. The flush
+  // does not wait for a periodic scan, and ends early if the request is cancelled.
+  [[nodiscard]] Request flush(const PathKey& directory, Requests::Handler<PositionReply> done);
   void on(const ChangesFlushed& event);
   void on_link_down(const NodeId& peer);
   // Call after Gossip::flush(), so that the versions leave before the replies that name them.
@@ -69,9 +72,13 @@ class Positions {
     // The last change that must be published. It is set once `unflushed` is empty.
     std::optional<ChangeTicket> upto{};
     Coverage coverage = Coverage::complete;
+    std::set<FolderId> expedited{};  // the folders whose delayed reads were made due
+    bool needs_scans = false;        // see ChangesFlushed
   };
 
   void enqueue(const Scope& scope, const Query& query);
+  Request flush_own(const Scope& scope, Requests::Handler<PositionReply> done);
+  bool is_abandoned(const Round& round) const;
   void begin_round(const Scope& scope, std::vector<Query> queries);
   bool advance(Round& round);
   bool is_published(Tree& tree, Round& round);

@@ -21,6 +21,7 @@ std::string Waits::find_refusal(const FolderScope& folder, const std::string& pa
   if (std::string why = gossip_.exclusion(); !why.empty()) return why;
   if (needs_second_copy() && !gossip_.peers.any(stays))
     return "this server is ephemeral or leaving, and cannot reach a server that stays";
+  if (path.empty()) return {};
   if (folder.policy.ignores(path, Kind::file))
     return path + ": is ignored by " + std::string(kIgnoreFile);
   if (folder.peek(path).held == Held::unpublished)
@@ -30,7 +31,7 @@ std::string Waits::find_refusal(const FolderScope& folder, const std::string& pa
 
 Status Waits::check_start(const PathKey& key, const WaitGoal& goal) const {
   const Tree* tree = find_tree(trees_, key.folder);
-  if (key.path.empty() && goal.catches_up) {
+  if (key.path.empty() && goal.catches_up && !goal.whole_folder) {
     if (tree && tree->folder().stopped())
       return fail(Error::Code::refused, "the folder is stopped: " + tree->folder().stop_reason);
     const bool syncs = any_tree(trees_, [](const Tree& each) { return !each.folder().stopped(); });
@@ -39,7 +40,8 @@ Status Waits::check_start(const PathKey& key, const WaitGoal& goal) const {
   }
   if (std::string why = tree ? find_refusal(tree->folder(), key.path) : ""; !why.empty())
     return fail(Error::Code::refused, std::move(why));
-  if (!tree || (!goal.catches_up && !shows_version(tree->folder().peek(key.path))))
+  const bool may_be_missing = goal.catches_up || goal.whole_folder;
+  if (!tree || (!may_be_missing && !shows_version(tree->folder().peek(key.path))))
     return fail(Error::Code::not_found, key.path + ": this server has no such path");
   return {};
 }
@@ -55,6 +57,17 @@ Result<std::uint64_t> Waits::start(const PathKey& key, const WaitGoal& goal) {
   if (goal.catches_up) wait.catch_up = std::make_unique<CatchUp>(env_, gossip_, trees_, key);
   advance(wait);
   return id;
+}
+
+// True if the disk lacks versions that a wait without a path does not wait for, so that one bad
+// file does not stop all of a site's jobs.
+static bool lacks_skipped_files(const Tree& tree) {
+  const FolderScope& folder = tree.folder();
+  std::vector<ProblemView> blocked;
+  tree.blocked().append_to(blocked);
+  const IndexCounts counts = folder.counts();
+  return folder.paused || counts.unapplied > 0 || !blocked.empty() ||
+         (counts.pending > 0 && folder.problems.stuck_count() > 0);
 }
 
 // Advances a wait for whole folders, which only brings this node up to date. In such a wait, `have`
@@ -75,29 +88,47 @@ void Waits::advance_without_path(Wait& wait) {
       wait.absent.insert(member);
   }
   if (!wait.done) return;
+  const auto is_incomplete = [&](const Tree& tree) {
+    return (wait.probe.folder == 0 || wait.probe.folder == tree.folder().id) &&
+           lacks_skipped_files(tree);
+  };
+  if (any_tree(trees_, is_incomplete)) wait.absent.insert(wait.have.extract(env_.options.self));
   wait.catch_up.reset();
   finish(wait);
 }
 
+static bool is_for_subtree(const Tree& tree, const std::string& path) {
+  return path.empty() || disk_kind(tree.folder().peek(path)) == Kind::directory;
+}
+
 // While this node catches up, the members are already asked for the version that is on this disk,
 // which saves time if the file was written here. If catching up brings another version, the wait
-// starts again with that one.
+// starts again with that one. A wait for a subtree always starts again, so that the members also
+// confirm the files that have just arrived here.
 void Waits::advance_catch_up(Wait& wait, const Tree& tree) {
   if (!wait.catch_up->advance()) return;
-  wait.catch_up.reset();
+  const std::unique_ptr<CatchUp> catch_up = std::move(wait.catch_up);
   const PathEntry& entry = tree.folder().peek(wait.probe.path);
-  if (shows_version(entry) && entry.disk->dot == wait.probe.dot) return;
+  if (!wait.subtree && shows_version(entry) && entry.disk->dot == wait.probe.dot) return;
   wait = {wait.id, wait.probe, wait.goal};
   wait.probe.dot = {};
+  if (!is_for_subtree(tree, wait.probe.path)) return;
+  std::set<NodeId>& heard = wait.subtree.emplace(Subtree{}).heard.emplace();
+  for (const auto& [node, peer] : gossip_.peers) {
+    if (peer.role.archive || catch_up->has_complete_reply(node)) heard.insert(node);
+  }
 }
 
 void Waits::advance(Wait& wait) {
   if (wait.over) return;
   Probe& probe = wait.probe;
-  if (probe.path.empty()) return advance_without_path(wait);
-  const Tree* tree = find_tree(trees_, probe.folder);
+  if (probe.path.empty() && !wait.goal.whole_folder) return advance_without_path(wait);
+  Tree* tree = find_tree(trees_, probe.folder);
   if (!tree) return finish(wait);
   if (wait.catch_up) advance_catch_up(wait, *tree);
+  if (!wait.subtree && probe.dot.seq == 0 && is_for_subtree(*tree, probe.path))
+    wait.subtree.emplace(Subtree{});
+  if (wait.subtree) return advance_subtree(wait, *tree);
   if (probe.dot.seq == 0) {
     if (tree->is_changing(probe.path)) return;
     const PathEntry entry = tree->folder().get(probe.path);
@@ -113,11 +144,16 @@ void Waits::advance(Wait& wait) {
       if (peer.greeted) ask(wait, node);
     }
   }
+  count_own_copy(wait);
+  count(wait);
+}
+
+void Waits::count_own_copy(Wait& wait) {
+  const Probe& probe = wait.probe;
   const NodeId& self = env_.options.self;
   if (probe.durable && !can_become_durable(trees_, probe.folder)) wait.never.insert(self);
   if (!wait.never.contains(self) && (!probe.durable || durability_.is_durable(wait.own_sync)))
     wait.have.insert(self);
-  count(wait);
 }
 
 // Ends the wait if it has succeeded, or cannot succeed any more.
@@ -125,16 +161,24 @@ void Waits::count(Wait& wait) {
   const bool for_all = wait.goal.who == WaitGoal::Who::all;
   const Peers& peers = gossip_.peers;
   const std::set<NodeId> members = everybody();
+  // Many new files can take a peer out of service until it has them, and then are the very files
+  // that a wait for their directory is about.
+  const auto is_in_service = [&](const NodeId& member) {
+    const Peer* peer = peers.greeted(member);
+    return peers.may_have_readers(member) ||
+           (wait.subtree && peer && peer->role.is_source() && !peer->role.archive);
+  };
   wait.absent.clear();
   for (const NodeId& member : members) {
-    const bool counts = member == env_.options.self || (for_all ? peers.may_have_readers(member)
-                                                                : peers.greeted(member) != nullptr);
+    const bool counts = member == env_.options.self ||
+                        (for_all ? is_in_service(member) : peers.greeted(member) != nullptr);
     if (!wait.have.contains(member) && (!counts || wait.never.contains(member)))
       wait.absent.insert(member);
   }
   std::size_t goal =
       wait.goal.who == WaitGoal::Who::count ? wait.goal.count : members.size() / 2 + 1;
-  if (for_all) goal = std::max<std::size_t>(members.size() - wait.absent.size(), 1);
+  if (for_all || wait.goal.who == WaitGoal::Who::connected)
+    goal = std::max<std::size_t>(members.size() - wait.absent.size(), 1);
   // A wait for all members also needs a quorum (at least half of the permanent web servers). In a
   // partition the users are sent to the majority, so confirmations from a minority do not mean that
   // users can see the file.
@@ -152,14 +196,15 @@ void Waits::count(Wait& wait) {
   const bool is_missed = for_all && !wait.unsupported.empty();
   const auto keeps_it = [&](const Peer& p) { return stays(p) && wait.have.contains(p.node); };
   const auto may_keep_it = [&](const Peer& p) { return stays(p) && !wait.never.contains(p.node); };
-  const bool is_reached = are_enough(has_it) && (!needs_second_copy() || peers.any(keeps_it));
+  const bool needs_peer = needs_second_copy() || wait.goal.needs_other_copy;
+  const bool is_reached = are_enough(has_it) && (!needs_peer || peers.any(keeps_it));
   if (is_reached && wait.catch_up) {
     if (env_.now.mono_ms >= wait.started_ms + to_ms(kOptionalPeerTimeout))
       wait.catch_up->skip_silent_peers(wait.have);
     return;
   }
   wait.done = is_reached && !is_missed;
-  if (is_reached || !are_enough(may_get_it) || (needs_second_copy() && !peers.any(may_keep_it)))
+  if (is_reached || !are_enough(may_get_it) || (needs_peer && !peers.any(may_keep_it)))
     finish(wait);
 }
 
@@ -177,6 +222,7 @@ std::set<NodeId> Waits::everybody() const {
 // A peer with too many open probes drops new ones without an answer, so a probe that times out is
 // sent again.
 void Waits::ask(Wait& wait, const NodeId& peer) {
+  if (wait.subtree) return ask_to_settle(wait, peer);
   wait.requests[peer] = gossip_.requests.ask(
       peer, wait.probe, kProbeLifetimeMs / 3,
       [this, &wait, peer](const auto& answer) { on_answer(wait, peer, answer); });
@@ -195,7 +241,7 @@ void Waits::on_answer(Wait& wait, const NodeId& peer, const Result<ProbeAnswer>&
 
 void Waits::ask_again(const NodeId& peer) {
   for (auto& [id, wait] : waits_) {
-    if (wait.over || wait.probe.dot.seq == 0 || wait.have.contains(peer)) continue;
+    if (wait.over || !wait.has_begun_asking() || wait.have.contains(peer)) continue;
     wait.never.erase(peer);
     wait.unsupported.erase(peer);
     if (!wait.requests[peer].is_open()) ask(wait, peer);
@@ -208,8 +254,10 @@ void Waits::tick() {
 
 std::uint64_t Waits::next_tick_ms() const {
   if (waits_.empty()) return kNever;
-  const bool catches_up = std::ranges::any_of(
-      waits_, [](const auto& each) { return each.second.catch_up && !each.second.over; });
+  const bool catches_up = std::ranges::any_of(waits_, [](const auto& each) {
+    const Wait& wait = each.second;
+    return !wait.over && (wait.catch_up || (wait.subtree && !wait.subtree->has_checked));
+  });
   return std::min(gossip_.peers.next_readers_change_ms(),
                   catches_up ? env_.ticked_ms + to_ms(kCatchUpCheck) : kNever);
 }
@@ -221,8 +269,12 @@ WaitView Waits::view(std::uint64_t id) const {
   WaitView view{wait.over, wait.done, {},
                 {},        {},        {wait.unsupported.begin(), wait.unsupported.end()}};
   view.is_missing = wait.is_missing;
+  view.is_subtree = wait.subtree.has_value();
+  view.is_checked_here = wait.subtree && wait.subtree->has_checked;
+  view.differs_here = wait.never.contains(env_.options.self);
+  view.refusal = wait.refusal;
   for (const NodeId& member : everybody()) {
-    if (wait.probe.path.empty() && members_.is_archive(member)) continue;
+    if (wait.probe.path.empty() && !wait.subtree && members_.is_archive(member)) continue;
     const bool is_awaited = !wait.over && wait.catch_up && wait.catch_up->awaits(member);
     if (!is_awaited && wait.have.contains(member))
       view.have.push_back(member);

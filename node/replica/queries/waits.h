@@ -4,23 +4,30 @@
 
 #include "node/replica/health/health.h"
 #include "node/replica/queries/catch_up.h"
+#include "node/replica/queries/positions.h"
 #include "node/replica/queries/probes.h"
+#include "node/replica/queries/settlements.h"
 
 namespace syncline::core {
 
 // The asking side of `syncline wait` (see Replica::start_wait()). A wait sends a Probe for a path's
 // version to the peers, and ends when enough members have that version on their disks. If its goal
 // says so, it first brings this node up to date (CatchUp). Probes is the answering side.
+//
+// A wait for a directory covers its whole *subtree*. It sends a Settle in the place of the Probe,
+// and counts the answers in the same way (waits_subtree.cpp).
 class Waits {
  public:
   Waits(Env& env, const MemberIds& members, Gossip& gossip, Trees& trees, const Health& health,
-        Durability& durability)
+        Durability& durability, Positions& positions, Settlements& settlements)
       : env_(env),
         members_(members),
         gossip_(gossip),
         trees_(trees),
         health_(health),
-        durability_(durability) {}
+        durability_(durability),
+        positions_(positions),
+        settlements_(settlements) {}
 
   // Returns the ID of a new wait, which exists until end(). A WaitOver notification reports its
   // result.
@@ -34,6 +41,17 @@ class Waits {
   std::uint64_t next_tick_ms() const;
 
  private:
+  // The further state of a wait for a subtree.
+  struct Subtree {
+    enum class Step : std::uint8_t { starting, flushing, asking } step = Step::starting;
+    Request flush{};
+    std::uint64_t flush_ms = 0;  // when to leave Step::starting
+    // Set from the end of the CatchUp until this disk is known to have the peers' files.
+    std::optional<AppliedCheck> own_check{};
+    bool has_checked = false;
+    // The peers whose own changes the CatchUp has covered; unset until it has ended.
+    std::optional<std::set<NodeId>> heard{};
+  };
   struct Wait {
     std::uint64_t id = 0;
     Probe probe;  // its version ID (`dot`) is zero until the path's version is known
@@ -46,6 +64,11 @@ class Waits {
     std::uint64_t started_ms = 0;
     std::unique_ptr<CatchUp> catch_up{};  // null once this disk has caught up
     bool over = false, done = false, is_missing = false;
+    std::optional<Subtree> subtree{};
+    std::string refusal{};
+    bool has_begun_asking() const {
+      return subtree ? subtree->step == Subtree::Step::asking : probe.dot.seq != 0;
+    }
   };
   std::string find_refusal(const FolderScope& folder, const std::string& path) const;
   std::set<NodeId> everybody() const;
@@ -56,6 +79,12 @@ class Waits {
   void advance_catch_up(Wait& wait, const Tree& tree);
   void ask(Wait& wait, const NodeId& peer);
   void on_answer(Wait& wait, const NodeId& peer, const Result<ProbeAnswer>& answer);
+  void advance_subtree(Wait& wait, Tree& tree);
+  void on_flushed(Wait& wait, Coverage coverage);
+  bool has_checked_own_disk(Wait& wait, Tree& tree);
+  void ask_to_settle(Wait& wait, const NodeId& peer);
+  void on_settled(Wait& wait, const NodeId& peer, const Result<Settled>& answer);
+  void count_own_copy(Wait& wait);
   void count(Wait& wait);
   void finish(Wait& wait);
 
@@ -65,6 +94,8 @@ class Waits {
   Trees& trees_;
   const Health& health_;
   Durability& durability_;
+  Positions& positions_;
+  Settlements& settlements_;
   std::map<std::uint64_t, Wait> waits_;
   std::uint64_t last_id_ = 0;
 };

@@ -222,7 +222,7 @@ bool Tree::is_with_absent_member(const std::string& path) const {
   return live && folder_.ledger.members.has_absent_writer(*live);
 }
 
-bool Tree::has_pending(const VersionVector& vector, bool count_stuck) const {
+bool Tree::has_pending(const VersionVector& vector) const {
   constexpr std::size_t kMaxInspected = 256;
   const std::size_t limit = kMaxInspected + folder_.problems.stuck_count();
   const std::uint64_t pending = folder_.counts().pending;
@@ -230,7 +230,7 @@ bool Tree::has_pending(const VersionVector& vector, bool count_stuck) const {
   const auto is_covered = [&](const auto& seen) { return vector.get(seen.actor) >= seen.seq; };
   std::size_t inspected = 0;
   for (const std::string& path : folder_.index.pending(folder_.id, "", limit)) {
-    if (count_stuck ? is_with_absent_member(path) : folder_.problems.is_stuck(path)) continue;
+    if (folder_.problems.is_stuck(path)) continue;
     const auto& live = folder_.peek(path).live;
     if (++inspected > kMaxInspected ||
         (live &&

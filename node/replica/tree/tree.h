@@ -88,10 +88,11 @@ class Tree {
   bool is_publishing() const { return folder_.table.is_publishing(); }
   std::string growing_file() const { return reader_.debouncer.growing_file(); }
   // True if a version that `vector` covers, or a successor of one, may not be on the disk yet.
-  // Paths that `syncline status` lists as impossible to apply count only with `count_stuck`. Even
-  // then, a file does not count if only an ephemeral member (such as a container) that has stopped
-  // answering has its content.
-  bool has_pending(const VersionVector& vector, bool count_stuck) const;
+  // Paths that `syncline status` lists as impossible to apply do not count.
+  bool has_pending(const VersionVector& vector) const;
+  // True if only an ephemeral member (such as a container) that has stopped answering has the
+  // content of the pending path.
+  bool is_with_absent_member(const std::string& path) const;
   // Asks the peers again for the contents that all of them have said they do not have.
   void search_again();
   // Returns how long the oldest change has been pending. Costs O(tasks + retries).
@@ -103,7 +104,6 @@ class Tree {
   PathView explain_pending(const std::string& path);
   PathView explain_entries(const std::string& directory);
   PathView explain_task(const Task& task) const;
-  bool is_with_absent_member(const std::string& path) const;
 
   FolderScope folder_;
   TransferQueue transfers_;

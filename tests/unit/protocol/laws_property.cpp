@@ -225,9 +225,11 @@ Message example() {
       LookupAnswer{6, LookupAnswer::What::live, r.dot},
       LookupAnswer{6, LookupAnswer::What::none, {}},
       LookupAnswer{6, LookupAnswer::What::unsure, {}}, Settle{7, {1, folder_id_of("media")}},
-      Settled{7}, Ping{8}, Pong{8},
+      Settle{7, {1}, Settle::Subtree{"a/b", true}}, Settle{7, {1}, Settle::Subtree{}},
+      Settled{7, Settled::What::unsupported}, Settled{7}, Ping{8}, Pong{8},
       HistoryOffer{8, 1, {{{r, 3, 5, r.dot.actor, Kind::file, true}, 6, true}}, 2},
-      OfferAnswer{8, OfferAnswer::What::declined}, TreeQuery{8, 1, "a"}, TreeSum{8, {}, "b", {}, 3},
+      OfferAnswer{8, OfferAnswer::What::declined}, TreeQuery{8, 1, "a"},
+      TreeQuery{8, 1, "a", r.hlc}, TreeSum{8, {}, "b", {}, 3},
       PositionQuery{9, UINT64_MAX, Visit::Kind::upload, ClientRole::writer, true},
       PositionReply{9, r.dot, Coverage::none, {{NodeId{}, 5}}, 0}, PositionReply{9},
       PositionReply{.last_seen = {LastSeen::Kind::seen, ClientRole::writer, 9}},
@@ -272,6 +274,9 @@ RC_GTEST_PROP(MessageLaws, DecodesWhatItEncodes, ()) {
 // Returns the message as a release writes it that does not know its trailing extension.
 Message without_extension(Message message) {
   if (auto* reply = std::get_if<PositionReply>(&message)) reply->last_seen = {};
+  if (auto* query = std::get_if<TreeQuery>(&message)) query->until.reset();
+  if (auto* settle = std::get_if<Settle>(&message)) settle->subtree.reset();
+  if (auto* settled = std::get_if<Settled>(&message)) settled->what = {};
   return message;
 }
 

@@ -17,7 +17,10 @@ class ComparisonTest : public ::testing::Test {
     replica.start_comparison(farm_.now());
     EXPECT_EQ(replica.comparison_result(ReplicaFarm::node(1)), ComparisonResult::comparing);
     for (int i = 0; i < 3; ++i) farm_.advance(1);
-    return replica.comparison_result(ReplicaFarm::node(1));
+    return result();
+  }
+  ComparisonResult result() const {
+    return farm_.machines[0].replica->comparison_result(ReplicaFarm::node(1));
   }
 
   ReplicaFarm farm_{2, true};
@@ -33,10 +36,33 @@ TEST_F(ComparisonTest, EqualPositionsHideNoMissingFile) {
 TEST_F(ComparisonTest, AChangeOnItsWayIsNoDivergence) {
   farm_.held = [](const ReplicaFarm::Packet& packet) { return packet.is<Entries>(); };
   farm_.upload(1, "d", "new");
-  EXPECT_EQ(compare(), ComparisonResult::changing);
+  farm_.advance(10);
+  EXPECT_EQ(compare(), ComparisonResult::comparing);
+  for (int i = 0; i < 40; ++i) farm_.advance(1000);
+  EXPECT_EQ(result(), ComparisonResult::changing);
   farm_.held = nullptr;
   farm_.run();
   EXPECT_EQ(compare(), ComparisonResult::same);
+}
+
+TEST_F(ComparisonTest, ChangesAfterItsStartDoNotDelayIt) {
+  farm_.held = [](const ReplicaFarm::Packet& packet) { return !packet.is<Announce>(); };
+  ASSERT_EQ(compare(), ComparisonResult::comparing);
+  farm_.upload(0, "d", "new here");
+  farm_.upload(1, "e", "new there");
+  farm_.held = [](const ReplicaFarm::Packet& packet) { return packet.is<Entries>(); };
+  farm_.advance(1);
+  EXPECT_EQ(result(), ComparisonResult::same);
+}
+
+TEST_F(ComparisonTest, APageIsComparedAgainOnceItsChangeHasArrived) {
+  farm_.held = [](const ReplicaFarm::Packet& packet) { return packet.is<Entries>(); };
+  farm_.upload(0, "d", "beyond the end of the peer's last page");
+  ASSERT_EQ(compare(), ComparisonResult::comparing);
+  farm_.held = nullptr;
+  farm_.run();
+  farm_.advance(200);
+  EXPECT_EQ(result(), ComparisonResult::same);
 }
 
 }  // namespace

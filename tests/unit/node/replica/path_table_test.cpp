@@ -203,11 +203,16 @@ TEST_F(PathTableTest, AFlushOfEverythingTriesAnOpenFileOnceAndWaitsForScans) {
   pass(50);
   begin_reads();
   end_read("open", ReadEnd::busy);
-  EXPECT_FALSE(table_.has_read_everything(upto));
+  EXPECT_FALSE(table_.has_read_everything(upto, ""));
+  EXPECT_TRUE(table_.has_read_everything(upto, "another directory"));
   end_read("photo");
-  EXPECT_TRUE(table_.has_read_everything(upto));
+  EXPECT_TRUE(table_.has_read_everything(upto, ""));
   table_.on({1, true, 0});
-  EXPECT_FALSE(table_.has_read_everything(upto));
+  EXPECT_TRUE(table_.is_scanning());
+  table_.order_scan("d", "");
+  EXPECT_FALSE(table_.has_read_everything(upto, ""));
+  EXPECT_FALSE(table_.has_read_everything(upto, "d/e"));
+  EXPECT_TRUE(table_.has_read_everything(upto, "another directory"));
 }
 
 class ClaimTest : public ::testing::Test {

@@ -1,0 +1,43 @@
+#include "node/daemon/monitoring/folder_copies.h"
+
+namespace syncline {
+
+bool syncs_folder(const Links& links, const NodeId& peer, FolderId folder) {
+  const Report* report = links.report_of(peer);
+  return report && std::ranges::count(report->folders, folder) > 0;
+}
+
+std::vector<std::string> missing_folders(const Folders& folders, const Members& members,
+                                         const Links& links) {
+  const std::vector<FolderId> declined = folders.declined();
+  std::vector<std::string> names;
+  for (const ClusterFolder& f : folders.cluster_folders()) {
+    if (folders.find(f.id) || std::ranges::count(declined, f.id) > 0) continue;
+    const auto syncs_it = [&](const NodeId& peer) { return syncs_folder(links, peer, f.id); };
+    if (std::ranges::any_of(members.peers(), syncs_it)) names.push_back(f.name);
+  }
+  return names;
+}
+
+void count_copies(StatusReply& s, const Folders& folders, const Links& links) {
+  const auto count = [&](bool is_synced_here, const auto& syncs_it) {
+    std::uint64_t copies = is_synced_here && s.fully_synced;
+    std::uint64_t persistent = s.ephemeral ? 0 : copies;
+    for (const PeerStatus& peer : s.peers) {
+      if (!peer.fully_synced || !syncs_it(peer)) continue;
+      ++copies;
+      persistent += !peer.ephemeral;
+    }
+    s.fully_synced_copies = std::min(s.fully_synced_copies, copies);
+    s.persistent_copies = std::min(s.persistent_copies, persistent);
+  };
+  s.fully_synced_copies = s.persistent_copies = UINT64_MAX;
+  count(true, [](const PeerStatus&) { return true; });  // every member has the first folder
+  for (const ClusterFolder& f : folders.cluster_folders()) {
+    const auto syncs_it = [&](const PeerStatus& p) { return syncs_folder(links, p.id, f.id); };
+    const bool is_synced_here = folders.id_of(f.name).has_value();
+    if (is_synced_here || std::ranges::any_of(s.peers, syncs_it)) count(is_synced_here, syncs_it);
+  }
+}
+
+}  // namespace syncline

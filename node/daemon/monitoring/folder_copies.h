@@ -1,0 +1,20 @@
+#pragma once
+#include "node/daemon/cluster/links.h"
+#include "node/daemon/folders/folders.h"
+
+// Which members sync which folder, according to their latest reports. Loop thread.
+namespace syncline {
+
+// False also for a peer that has not reported yet.
+bool syncs_folder(const Links& links, const NodeId& peer, FolderId folder);
+
+// Returns the names of the folders that another member syncs and this node does not, although no
+// administrator has chosen that (see Folders::declined()).
+std::vector<std::string> missing_folders(const Folders& folders, const Members& members,
+                                         const Links& links);
+
+// Sets `fully_synced_copies` and `persistent_copies` to those of the folder that has the fewest.
+// The peers of `status` must be filled in.
+void count_copies(StatusReply& status, const Folders& folders, const Links& links);
+
+}  // namespace syncline
