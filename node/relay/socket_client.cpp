@@ -9,7 +9,7 @@
 namespace syncline {
 namespace {
 
-constexpr std::size_t kReadPieceBytes = 16 * 1024;
+constexpr std::size_t kReplyPieceBytes = 16 * 1024;
 
 // These headers describe one connection, so they are not passed on.
 bool is_of_connection(std::string_view name) {
@@ -46,8 +46,9 @@ void SocketClient::send(Loop& loop, const http::Request& request, Answer answer)
 
 void SocketClient::on_connected(Call& call) {
   const auto allocate = [](uv_handle_t*, std::size_t, uv_buf_t* buffer) {
-    thread_local std::array<char, kReadPieceBytes> shared;  // libuv fills it and calls back at once
-    *buffer = uv_buf_init(shared.data(), kReadPieceBytes);
+    thread_local std::array<char, kReplyPieceBytes>
+        shared;  // libuv fills it and calls back at once
+    *buffer = uv_buf_init(shared.data(), kReplyPieceBytes);
   };
   const auto take = [](uv_stream_t* from, ssize_t size, const uv_buf_t* buffer) {
     Call& self = *static_cast<Call*>(from->data);

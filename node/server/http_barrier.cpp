@@ -79,7 +79,7 @@ Described describe_in_one_header(std::string_view rest) {
   return told;
 }
 
-Described describe(const http::Request& request) {
+Described describe_request(const http::Request& request) {
   if (is_from_auth_hook(request)) return describe_in_one_header(request.header("syncline-request"));
   return {.method = request.header("syncline-method"),
           .length = request.header("syncline-length"),
@@ -121,7 +121,7 @@ void write_barrier(HttpExchange& exchange, const BarrierResult& result) {
 }
 
 Visit visit_of(const http::Request& request) {
-  const Described told = describe(request);
+  const Described told = describe_request(request);
   const std::string client = told.sender.visitor + "\n" + told.agent;
   // nginx sends the status of its first question here, and nothing if this is the first.
   const std::string long_wait = request.parameter("long").value_or("");
@@ -134,7 +134,7 @@ bool needs_the_node(const http::Request& request) {
   const Visit visit = visit_of(request);
   if (visit.kind == Visit::Kind::read) return false;
   return visit.kind == Visit::Kind::upload || visit.may_wait_long ||
-         is_type_of_file(http::lower_case(describe(request).type));
+         is_type_of_file(http::lower_case(describe_request(request).type));
 }
 
 HttpBarrier::HttpBarrier(BarrierSource& source, std::size_t max_waiting)
@@ -142,7 +142,7 @@ HttpBarrier::HttpBarrier(BarrierSource& source, std::size_t max_waiting)
       waiting_(max_waiting, (max_waiting + kAddressesToFill - 1) / kAddressesToFill) {}
 
 void HttpBarrier::answer(HttpExchange& exchange) {
-  const Described told = describe(exchange.request);
+  const Described told = describe_request(exchange.request);
   // Anybody can send this agent, so the status must be none that a balancer holds against a server.
   // auth_request would turn 409 into 500.
   if (told.agent.starts_with(kRefusedAgent)) {

@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::size_t kOperationBytesMax = 20;  // two varints
 
-tl::unexpected<Error> malformed(const char* why) {
+tl::unexpected<Error> malformed_delta(const char* why) {
   return fail(Error::Code::invalid, std::string("malformed delta: ") + why);
 }
 
@@ -72,7 +72,7 @@ Status DeltaPatcher::step(BytesView& piece) {
     case State::ended:
       break;
   }
-  return malformed("bytes after its end");
+  return malformed_delta("bytes after its end");
 }
 
 // Collects byte by byte. Headers and operations are short, and their length is not known in
@@ -81,11 +81,11 @@ Status DeltaPatcher::read_header(BytesView& piece) {
   held_.push_back(piece.front());
   piece.remove_prefix(1);
   if (held_.size() < kDeltaMagic.size() && kDeltaMagic.substr(0, held_.size()) != held_)
-    return malformed("not a delta");
-  if (held_.size() > kDeltaHeaderBytesMax) return malformed("header");
+    return malformed_delta("not a delta");
+  if (held_.size() > kDeltaHeaderBytesMax) return malformed_delta("header");
   const Result<DeltaHeader> header = peek_delta_header(held_);
   if (!header) return {};
-  if (*header != expected_) return malformed("not the one that was asked for");
+  if (*header != expected_) return malformed_delta("not the one that was asked for");
   held_.clear();
   state_ = State::operation;
   return {};
@@ -95,15 +95,16 @@ Status DeltaPatcher::read_operation(BytesView& piece) {
   held_.push_back(piece.front());
   piece.remove_prefix(1);
   const std::size_t have = whole_varints(held_);
-  if (have == 0) return held_.size() < kOperationBytesMax / 2 ? Status{} : malformed("operation");
+  if (have == 0)
+    return held_.size() < kOperationBytesMax / 2 ? Status{} : malformed_delta("operation");
   Reader r(held_);
   const std::uint64_t code = r.varint();
   const auto kind = static_cast<DeltaCode>(code & 3);
   const std::size_t want = kind == DeltaCode::copy || kind == DeltaCode::literal_zstd ? 2 : 1;
   if (have < want)
-    return r.ok() && held_.size() < kOperationBytesMax ? Status{} : malformed("operation");
+    return r.ok() && held_.size() < kOperationBytesMax ? Status{} : malformed_delta("operation");
   const std::uint64_t argument = want == 2 ? r.varint() : 0;
-  if (!r.done()) return malformed("operation");
+  if (!r.done()) return malformed_delta("operation");
   held_.clear();
   return start_operation(code, argument);
 }
@@ -113,26 +114,26 @@ Status DeltaPatcher::start_operation(std::uint64_t code, std::uint64_t argument)
   const auto kind = static_cast<DeltaCode>(code & 3);
   if (kind == DeltaCode::end) {
     if (bytes_ != 0 || written_ != expected_.target_bytes)
-      return malformed("it ends before the target is complete");
+      return malformed_delta("it ends before the target is complete");
     state_ = State::ended;
     return {};
   }
   if (bytes_ == 0 || bytes_ > expected_.target_bytes - written_)
-    return malformed("longer than the target");
+    return malformed_delta("longer than the target");
   if (kind == DeltaCode::copy) {
     const auto moved =
         static_cast<std::int64_t>(argument >> 1) ^ -static_cast<std::int64_t>(argument & 1);
     // A bad offset wraps around and falls outside the base.
     return copy(base_at_ + static_cast<std::uint64_t>(moved), bytes_);
   }
-  if (bytes_ > limits::delta_chunk_bytes) return malformed("literal too long");
+  if (bytes_ > limits::delta_chunk_bytes) return malformed_delta("literal too long");
   base_at_ += bytes_;
   if (kind == DeltaCode::literal) {
     state_ = State::literal;
     return {};
   }
   if (argument == 0 || argument > bytes_ + kPackedExcess)
-    return malformed("literal packed to more than its length");
+    return malformed_delta("literal packed to more than its length");
   packed_bytes_ = static_cast<std::size_t>(argument);
   state_ = State::packed;
   return {};
@@ -156,7 +157,7 @@ Status DeltaPatcher::read_packed(BytesView& piece) {
   buffer_.resize(limits::range_bytes);
   const std::size_t got =
       unpacker_->unpack(held_, {buffer_.data(), static_cast<std::size_t>(bytes_)});
-  if (got != bytes_) return malformed("packed literal");
+  if (got != bytes_) return malformed_delta("packed literal");
   held_.clear();
   state_ = State::operation;
   return put({buffer_.data(), got});
@@ -164,7 +165,7 @@ Status DeltaPatcher::read_packed(BytesView& piece) {
 
 Status DeltaPatcher::copy(std::uint64_t offset, std::uint64_t bytes) {
   if (offset > expected_.base_bytes || bytes > expected_.base_bytes - offset)
-    return malformed("copy from outside the base");
+    return malformed_delta("copy from outside the base");
   base_at_ = offset + bytes;
   if (!next_buffer_) buffer_.resize(limits::range_bytes);
   while (bytes > 0) {
@@ -186,7 +187,7 @@ Status DeltaPatcher::put(BytesView bytes) {
 }
 
 Status DeltaPatcher::finish() {
-  if (failed_ && state_ != State::ended) failed_ = malformed("cut short");
+  if (failed_ && state_ != State::ended) failed_ = malformed_delta("cut short");
   if (failed_ && hasher_ && hasher_->digest() != expected_.target_hash) {
     failed_ = fail(Error::Code::invalid,
                    "the patched content has another hash than announced: the base differs");

@@ -125,7 +125,7 @@ bool is_listed(const PathEntry& e) {
 Dot dot_of(const PathEntry& e) { return e.live ? e.live->dot : Dot{}; }
 
 // Returns the hash under which Table::content lists the path, or zero if it is not listed.
-Hash128 content_of(const PathEntry& e) {
+Hash128 indexed_content(const PathEntry& e) {
   const bool has =
       e.disk && e.disk->state.content.kind == Kind::file && e.disk->state.content.size > 0;
   return has ? e.disk->state.content.hash : Hash128{};
@@ -183,7 +183,7 @@ void Index::Impl::move_log(const Dot& was, const Dot& is, const LogTarget& targe
 
 void Index::Impl::move_content(FolderId folder, std::string_view path, const PathEntry& was,
                                const PathEntry& is) {
-  const Hash128 before = content_of(was), after = content_of(is);
+  const Hash128 before = indexed_content(was), after = indexed_content(is);
   if (before == after) return;
   if (!before.is_zero()) drop(content_key(before, folder, path));
   if (!after.is_zero()) set(content_key(after, folder, path), Bytes(path_in_value(path)));

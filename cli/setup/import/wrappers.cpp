@@ -38,11 +38,11 @@ constexpr Wrapper kWrappers[] = {{"nice", "n"},
                                  {"call"}};
 constexpr int kMaxShellDepth = 4;
 
-std::string_view program_name(std::string_view path) {
+std::string_view command_name(std::string_view path) {
   return path.substr(path.find_last_of("/\\") + 1);
 }
 bool is_rsync(const ShellWord& word) {
-  return program_name(word.text) == "rsync" || program_name(word.text) == "rsync.exe";
+  return command_name(word.text) == "rsync" || command_name(word.text) == "rsync.exe";
 }
 
 // Returns how many words are cron's time fields.
@@ -88,7 +88,7 @@ Status find_in_command(const ShellCommand& words, int depth, std::vector<ShellCo
       found.emplace_back(words.begin() + static_cast<std::ptrdiff_t>(at), words.end());
       return {};
     }
-    const auto wrapper = std::ranges::find(kWrappers, program_name(word.text), &Wrapper::name);
+    const auto wrapper = std::ranges::find(kWrappers, command_name(word.text), &Wrapper::name);
     if (wrapper == std::end(kWrappers)) {
       const bool may_be_user = fields > 0 && at == fields + 1;  // in /etc/crontab and /etc/cron.d
       if (!may_be_user && word.text.find('=') == std::string::npos) break;

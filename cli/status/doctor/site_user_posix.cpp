@@ -112,7 +112,8 @@ std::set<uid_t> users_of_the_site() {
 }
 
 // The commands name no path inside the folder: the site could put a link in its place.
-Diagnostic describe(const Obstacle& obstacle, const std::string& folder, const std::string& user) {
+Diagnostic describe_obstacle(const Obstacle& obstacle, const std::string& folder,
+                             const std::string& user) {
   using enum Diagnostic::Grade;
   if (obstacle.kind == Obstacle::Kind::none)
     return {ok, kSiteUser, fmt::format("{} can write to {}", user, folder)};
@@ -148,7 +149,7 @@ Diagnostic ask_for_the_user(std::string why) {
 Diagnostic check_user(const std::string& folder, uid_t uid) {
   const auto obstacle = find_obstacle(folder, uid);
   if (!obstacle) return ask_for_the_user("cannot test the permissions of " + name_of_user(uid));
-  return describe(*obstacle, folder, name_of_user(uid));
+  return describe_obstacle(*obstacle, folder, name_of_user(uid));
 }
 
 }  // namespace
