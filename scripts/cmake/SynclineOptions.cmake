@@ -3,6 +3,9 @@ option(BUILD_TESTING "Build the unit tests" ON)
 option(SYNCLINE_ALL_TESTS "With BUILD_TESTING, add the simulator, end-to-end tests and lints" OFF)
 option(SYNCLINE_FAULTS "Build the simulator's planted faults in, switched off; never ship this" OFF)
 option(SYNCLINE_UNITY "Compile the files of a folder together" ON)
+# On in the preset dev. The preset does not set it, so that a programmer's own choice lasts.
+option(SYNCLINE_LARGE_UNITS "Compile several folders together: a faster build, but slower edits"
+       ${SYNCLINE_FAULTS})
 option(SYNCLINE_WERROR "Treat warnings as errors" OFF)
 set(SYNCLINE_SANITIZE "" CACHE STRING "Value of -fsanitize=, empty for none")
 
