@@ -36,6 +36,25 @@ llhttp_package() {
   esac
 }
 
+# Prints the KiB of memory that are available, also within the limit of a container.
+available_memory() {
+  local kib file limit
+  kib=$(sed -n 's/^MemAvailable: *\([0-9]*\) kB/\1/p' /proc/meminfo)
+  for file in /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes; do
+    limit=$(cat "$file" 2>/dev/null || true)
+    if [[ $limit =~ ^[0-9]+$ ]] && ((limit / 1024 < kib)); then kib=$((limit / 1024)); fi
+  done
+  echo "$kib"
+}
+
+# Prints the number of jobs to run at once: one for each core, as far as the memory allows. The
+# largest units take 1.7 GiB to compile.
+job_count() {
+  local jobs=$(($(available_memory) / (1700 * 1024)))
+  ((jobs <= $(nproc))) || jobs=$(nproc)
+  echo $((jobs > 0 ? jobs : 1))
+}
+
 # build PRESET [TARGET...]: configures and builds (default: all targets). Prints to standard error,
 # a line for each step if that is no terminal.
 build() {
@@ -45,7 +64,7 @@ build() {
   cd "$root"
   say "building preset $preset in build/$preset"
   cmake --preset "$preset" --log-level=WARNING >&2 || die "cmake --preset $preset failed"
-  cmake --build --preset "$preset" -j"$(nproc)" "${targets[@]}" >&2 ||
+  cmake --build --preset "$preset" -j"$(job_count)" "${targets[@]}" >&2 ||
     die "the build of preset $preset failed"
 }
 
