@@ -89,11 +89,12 @@ std::string folder_owner_warning(const std::string& home, const HomeFolder& fold
   // chmod follows a symlink that the site puts in the folder's place, so root must not run it.
   const bool is_sites = exists && user_id(wanted.user) != 0u;
   const std::string owner = shell_word(wanted.user + ":" + wanted.group);
+  const std::string path = trusted_real_path(folder.settings.path).value_or(folder.settings.path);
   return fmt::format(
       "the site may not be able to write to {0}, because on the other server it belongs to {1}{2}; "
-      "run: chown -hR {3} {0} && runuser -u {4} -- chmod {5:o} {0}",
-      shell_word(trusted_real_path(folder.settings.path).value_or(folder.settings.path)), owner,
-      exists ? "" : ", unknown here", is_sites ? owner : "USER:GROUP",
+      "run: {3} && runuser -u {4} -- chmod {5:o} {0}",
+      shell_word(path), owner, exists ? "" : ", unknown here",
+      command_in(path, fmt::format("chown -hR {} .", is_sites ? owner : "USER:GROUP")),
       is_sites ? shell_word(wanted.user) : "USER", wanted.mode);
 }
 

@@ -103,6 +103,10 @@ std::string shell_word(std::string_view text) {
   return fmt::format("'{}'", text);
 }
 
+std::string command_in(std::string_view directory, std::string_view command) {
+  return fmt::format("(cd {0} && test \"$(pwd -P)\" = {0} && {1})", shell_word(directory), command);
+}
+
 std::string iso8601(WallTime time) {
   using namespace std::chrono;
   const sys_time<milliseconds> moment{milliseconds(std::min(time.ms, kLastMs))};

@@ -30,6 +30,10 @@ std::string printable(std::string_view text);
 // shell that is pasted, so a text that is not harmless in all of them becomes PATH or NAME.
 std::string shell_word(std::string_view text);
 
+// Returns an advised command for sh that runs `command` in `directory`, whose path must have no
+// symlinks. It runs nothing if the site has put a symlink into that path before it is pasted.
+std::string command_in(std::string_view directory, std::string_view command);
+
 // Returns /var/lib/syncline for root, else $XDG_STATE_HOME/syncline, else
 // $HOME/.local/state/syncline, else nullopt. Pass null or "" for an unset variable.
 // On Windows it is %ProgramData%/Syncline for everybody.

@@ -159,12 +159,12 @@ class Machine(DoctorTest):
         self.assertNotIn("2026", finding.split(" -> ")[1])
         fix(finding)
         folder.parent.chmod(0o700)
-        self.assertRegex(line(), f"^bad nobody cannot enter {folder.parent} -> setfacl")
+        self.assertRegex(line(), f"^bad nobody cannot enter {folder.parent} -> .* setfacl")
         subprocess.run(["setfacl", "-m", "u:nobody:x", folder.parent], check=True)
         self.assertRegex(line(), "^ok ")
         shutil.rmtree(folder)
         folder.symlink_to(outside)
-        self.assertIn(f"-> chown -hR nobody {outside} ", line())
+        self.assertIn(f"= {outside} && chown -hR nobody .)", line())
 
     def test_the_workers_of_php_count_first_and_nobody_can_pose_as_them(self):
         self.found()

@@ -268,10 +268,19 @@ class Advice(HostileSite):
         (node.folder / "old").write_text("x")
         self.first.folder.chmod(0o775)
         done = node.cli("join", "-", node.folder, *node._addresses(), input=self.first.invite())
-        advice = re.search("run: (chown .*)", done.stderr)[1]
+        advice = re.search("run: (.*chown .*)", done.stderr)[1]
         with Swap(node.folder, self.decoys / "full").once():
             self.until(node.folder.is_symlink, "the swap")
             self.paste(advice)
+        namesake = self.farm.directory / "another site" / node.folder.name
+        namesake.mkdir(parents=True)
+        parent, aside = node.folder.parent, node.folder.parent.with_name("aside")
+        parent.rename(aside)
+        parent.symlink_to(namesake.parent)
+        subprocess.run(["sh", "-c", advice], capture_output=True)
+        self.assertEqual("root", namesake.owner())
+        parent.unlink()
+        aside.rename(parent)
         self.paste(advice)
         self.assertEqual((SITE, 0o775), (node.folder.owner(), node.folder.stat().st_mode & 0o777))
 

@@ -118,17 +118,17 @@ Diagnostic describe_obstacle(const Obstacle& obstacle, const std::string& folder
   if (obstacle.kind == Obstacle::Kind::none)
     return {ok, kSiteUser, fmt::format("{} can write to {}", user, folder)};
   if (obstacle.kind == Obstacle::Kind::above) {
-    return {
-        bad,
-        kSiteUser,
-        fmt::format("{} cannot enter {}", user, obstacle.directory),
-        {fmt::format("setfacl -P -m u:{}:x {}", shell_word(user), shell_word(obstacle.directory))}};
+    return {bad,
+            kSiteUser,
+            fmt::format("{} cannot enter {}", user, obstacle.directory),
+            {command_in(obstacle.directory, fmt::format("setfacl -m u:{}:x .", shell_word(user)))}};
   }
   return {obstacle.kind == Obstacle::Kind::folder ? bad : note,
           kSiteUser,
           fmt::format("{} cannot write to {}", user, obstacle.directory),
-          {fmt::format("chown -hR {0} {1} && runuser -u {0} -- chmod -R u+rwX {1}",
-                       shell_word(user), shell_word(folder))}};
+          {command_in(folder, fmt::format("chown -hR {0} .", shell_word(user))) +
+           fmt::format(" && runuser -u {} -- chmod -R u+rwX {}", shell_word(user),
+                       shell_word(folder))}};
 }
 
 // Takes the owner and the group of the folder for the site's.
