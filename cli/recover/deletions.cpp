@@ -1,10 +1,12 @@
 #include "cli/recover/deletions.h"
 
+#include <algorithm>
 #include <map>
 #include <set>
 
 #include "cli/ask.h"
 #include "protocol/ignore.h"
+#include "protocol/subtree.h"
 
 namespace syncline {
 namespace {
@@ -17,9 +19,10 @@ bool fits(const DeletedEntry& file, const DeletionFilter& filter) {
 }
 
 Result<DeletedByPath> list_deletions(const Context& context, const std::string& folder,
-                                     const std::string& pattern, const DeletionFilter& filter) {
+                                     const std::string& pattern, const DeletionFilter& filter,
+                                     bool directories = false) {
   DeletedByPath files;
-  DeletedRequest request{folder, pattern, filter.from};
+  DeletedRequest request{folder, pattern, filter.from, {}, false, directories};
   do {
     const auto page = ask(context.home, request);
     if (!page) return tl::unexpected(page.error());
@@ -48,6 +51,33 @@ std::set<std::string> covering_paths(const DeletedByPath& wanted, const DeletedB
   return cover;
 }
 
+// Returns the requests for the empty directories that restoring `cover` does not bring back. Sites
+// fail without their empty cache or log directories. Those may have gone just before the first
+// file.
+Result<std::vector<RewindRequest>> requests_for_empty_directories(
+    const Context& context, const RewindRequest& request, const DeletionFilter& filter,
+    const std::set<std::string>& cover) {
+  constexpr std::uint64_t kBeforeFirstFileMs = 1'000;
+  DeletionFilter earlier = filter;
+  earlier.from.ms -= std::min(earlier.from.ms - 1, kBeforeFirstFileMs);
+  const auto wanted = list_deletions(context, request.folder, request.path, earlier, true);
+  const auto all = list_deletions(context, request.folder, "", {earlier.from}, true);
+  if (!wanted || !all) return tl::unexpected(wanted ? all.error() : wanted.error());
+  const auto is_covered = [&](const std::string& path) {
+    return std::ranges::any_of(cover, [&](const std::string& top) { return is_below(path, top); });
+  };
+  std::vector<RewindRequest> requests;
+  for (const auto& [path, entry] : *wanted) {
+    const auto child = all->lower_bound(path + '/');
+    if (!entry.directory || (child != all->end() && is_below(child->first, path))) continue;
+    if (entry.time >= filter.from && is_covered(path)) continue;
+    RewindRequest& each = requests.emplace_back(request);
+    each.path = "./" + path;
+    each.to = {entry.time.ms - 1};
+  }
+  return requests;
+}
+
 // No pattern matches the ignore file, so it comes back by the ID of its version.
 std::optional<RewindRequest> request_for_rules(const Context& context, RewindRequest request,
                                                const DeletedByPath& wanted) {
@@ -73,8 +103,11 @@ Result<std::vector<RewindRequest>> requests_for(const Context& context, RewindRe
   const auto all = list_deletions(context, request.folder, "", {filter.from});
   if (!all) return tl::unexpected(all.error());
   if (const auto rules = request_for_rules(context, request, *wanted)) requests.push_back(*rules);
-  for (const std::string& path : covering_paths(*wanted, *all))
-    requests.emplace_back(request).path = "./" + path;
+  const std::set<std::string> cover = covering_paths(*wanted, *all);
+  for (const std::string& path : cover) requests.emplace_back(request).path = "./" + path;
+  const auto directories = requests_for_empty_directories(context, request, filter, cover);
+  if (!directories) return tl::unexpected(directories.error());
+  requests.insert(requests.end(), directories->begin(), directories->end());
   return requests;
 }
 

@@ -45,9 +45,10 @@ struct DeletedEntry {
   std::string folder, path;
   std::string id;  // of the version
   std::uint64_t size = 0;
-  WallTime time;          // when it was deleted or replaced
-  std::string server;     // where that happened
-  bool replaced = false;  // false: deleted
+  WallTime time;           // when it was deleted or replaced
+  std::string server;      // where that happened
+  bool replaced = false;   // false: deleted
+  bool directory = false;  // only after DeletedRequest::directories
   bool operator==(const DeletedEntry&) const = default;
 };
 struct DeletedReply {
@@ -64,7 +65,8 @@ struct DeletedRequest {
   std::string folder{}, pattern{};  // as in .synclineignore, or a path; "" matches all
   WallTime since{};
   Bytes after{};
-  bool recent = false;  // lists one page of this node's latest instead, the newest first
+  bool recent = false;       // lists one page of this node's latest instead, the newest first
+  bool directories = false;  // also lists the deleted directories
   bool operator==(const DeletedRequest&) const = default;
 };
 // Returns a bare array.

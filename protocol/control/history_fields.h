@@ -38,6 +38,7 @@ void fields(Io& io, T& v) {
   io("folder", v.folder), io("path", v.path, limits::path_bytes), io("id", v.id),
       io("size", v.size);
   io("time", v.time), io("server", v.server), io("replaced", v.replaced);
+  io("directory", v.directory);
 }
 template <class Io, json::Is<DeletedReply> T>
 void fields(Io& io, T& v) {
@@ -48,6 +49,7 @@ template <class Io, json::Is<DeletedRequest> T>
 void fields(Io& io, T& v) {
   io("folder", v.folder, limits::name_bytes), io("pattern", v.pattern, limits::control_path_bytes);
   io("since", v.since), io("after", v.after, limits::kv_key_bytes), io("recent", v.recent);
+  io("directories", v.directories);
 }
 
 template <class Io, json::Is<RewindReply::Line> T>

@@ -76,9 +76,9 @@ class MovedFolder(Losses):
         self.assert_the_advice_brings_all_back()
 
     def test_the_advice_leaves_alone_what_users_have_done_meanwhile(self):
-        self.shell("echo '*.tmp' >$F/.synclineignore")
+        self.shell("echo '*.tmp' >$F/.synclineignore; mkdir $F/log")
         self.wait_equal()
-        self.shell("cp -a $F kept; rm -r $F/.synclineignore $F/2024 $F/2025/1*")
+        self.shell("cp -a $F kept; rm -r $F/log $F/.synclineignore $F/2024 $F/2025/1*")
         self.wait_gone("2025/12")
         (self.two.folder / "2025/2").unlink()
         self.until(lambda: not (self.one.folder / "2025/2").exists(), "a user's deletion arrives")
@@ -94,6 +94,7 @@ class MovedFolder(Losses):
                         ".synclineignore": tree.digest(b"*.tmp\n")}
         del self.photos["2025/2"], self.photos["2026/2"]
         self.assert_the_advice_brings_all_back()
+        self.assertTrue((self.two.folder / "log").is_dir(), "an empty directory comes back, too")
 
     def test_directories_are_moved_one_by_one_and_the_marker_stays_behind(self):
         for year in ("2024", "2025", "2026"):

@@ -54,7 +54,7 @@ static std::vector<Version> without_copies(const std::vector<Version>& versions,
 // False for a version that has come back, or has only got other attributes.
 bool DeletedFiles::is_gone(const Record& version) const {
   const Content& past = version.content;
-  if (past.kind != Kind::file && past.kind != Kind::symlink) return false;
+  if (past.kind == Kind::deleted) return false;
   const PathEntry* entry = driver_.index().peek(version.folder, version.path);
   return !entry || !entry->live || !same_data(entry->live->content, past);
 }
@@ -69,6 +69,8 @@ DeletedReply DeletedFiles::reply_of(const Filter& filter,
     // No pattern matches the ignore file.
     const bool matches = filter.pattern == "*" || filter.pattern == '/' + record.path ||
                          pattern.ignores(record.path, false);
+    const bool is_directory = record.content.kind == Kind::directory;
+    if (is_directory && !filter.has_directories) continue;
     if (version.until_ms < filter.since_ms || !matches || !is_gone(record)) continue;
     reply.files.push_back({folders_.name_of(filter.folder),
                            driver_.replica().shown(filter.folder, record.path),
@@ -76,7 +78,8 @@ DeletedReply DeletedFiles::reply_of(const Filter& filter,
                            record.content.size,
                            {version.until_ms},
                            members_.name_of(driver_.replica().node_of(version.replaced_on)),
-                           version.replaced_by != Kind::deleted});
+                           version.replaced_by != Kind::deleted,
+                           is_directory});
   }
   return reply;
 }
@@ -109,7 +112,7 @@ void DeletedFiles::list(const DeletedRequest& request, ControlAnswer answer) {
     return answer(fail(Error::Code::invalid, "bad pattern: " + pattern.problems().front().text));
   if (request.after.size() > limits::history_position_bytes)
     return answer(fail(Error::Code::invalid, "\"after\" is not from an earlier reply"));
-  const Filter filter{place->folder->id(), place->path, request.since.ms};
+  const Filter filter{place->folder->id(), place->path, request.since.ms, request.directories};
   if (request.recent) return answer(recent(filter));
   const HistoryOrder order{.what = HistoryOrder::What::past,
                            .folder = filter.folder,

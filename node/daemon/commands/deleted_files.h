@@ -22,6 +22,7 @@ class DeletedFiles {
     FolderId folder = 0;
     std::string pattern;
     std::uint64_t since_ms = 0;
+    bool has_directories = false;
   };
   struct Client {
     std::uint64_t run = 0;
