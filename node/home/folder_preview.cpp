@@ -25,10 +25,8 @@ Result<FolderPreview> FolderPreview::open(const FolderSettings& folder) {
 Status FolderPreview::visit(const std::string& path) {
   const auto stat = files_->stat(path);
   if (!stat || stat->type == FileType::other) return {};  // gone meanwhile, or never synced
-  if (stat->type != FileType::directory) {
-    batch_.push_back({path, *stat});
-    return {};
-  }
+  if (!path.empty()) batch_.push_back({path, *stat});
+  if (stat->type != FileType::directory) return {};
   auto items = files_->list(path);
   if (!items && items.error().code == Error::Code::not_found) return {};
   if (!items) return tl::unexpected(items.error());
@@ -79,6 +77,9 @@ void FolderPreview::compare(const PreviewAnswer& cluster) {
   CHECK(cluster.versions.size() == batch_.size());
   for (std::size_t i = 0; i < batch_.size(); ++i) {
     const PreviewVersion& there = cluster.versions[i];
+    // A directory matters only if the cluster has a file in its place.
+    const bool has_leaf = there.kind == Kind::file || there.kind == Kind::symlink;
+    if (batch_[i].stat.type == FileType::directory && !has_leaf) continue;
     PreviewGroup& group = outcome(batch_[i].stat, there);
     ++group.files;
     group.bytes += content_of(batch_[i].stat).size;

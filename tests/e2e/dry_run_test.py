@@ -62,6 +62,9 @@ class DryRun(e2e_case.ClusterTest):
         write(second.folder / "deleted", "from a fresh checkout", -1)
         self.assert_asks(second.cli(*join), "deleted")
         (second.folder / "deleted").unlink()
+        (second.folder / "newer").mkdir()
+        self.assert_asks(second.cli(*join), "newer")
+        (second.folder / "newer").rmdir()
         second.command(*join)
 
     def test_join(self):
