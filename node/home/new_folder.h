@@ -20,6 +20,7 @@ class NewFolder {
   // Creates `path` and its missing parents with mode 0755. Does nothing if `path` exists. Fails
   // like check_writable_directory() of the nearest existing parent.
   Status create(const std::string& path);
+  bool is_new() const { return !made_.empty(); }  // until keep()
   void keep() { made_.clear(); }
 
  private:

@@ -131,6 +131,11 @@ class Folders(e2e_case.ClusterTest):
                             "web3 does not count", self.deadline(30))
         self.assertEqual(["media on web3"], first.json("verify")["declined"])
 
+    def test_a_new_directory_gets_the_owner_of_the_first_folder(self):
+        first = self.farm.nodes[0]
+        first.command("folder", "add", first.folder.with_name("keys"))
+        self.assertEqual(first.folder.owner(), first.folder.with_name("keys").owner())
+
     def test_leaving_with_a_paused_folder_is_confirmed_first(self):
         first, second, _ = self.farm.nodes
         for node in (first, second):

@@ -279,9 +279,11 @@ Result<ControlReply> Folders::add(const FolderAddRequest& request,
   const Status saved =
       save().and_then([&] { return write_folder_settings(home_.path, add->name, add->settings); });
   if (!saved) return tl::unexpected(saved.error());
+  // Without this, a directory that is also new to the cluster would be root's on every server.
+  const HomeFolder model = directory.is_new() ? folders_.front()->home : *add;
   directory.keep();
   LocalFolder& f = open_folder(*std::move(add));
-  ClusterFolder known{f.id(), f.home.name, read_folder_owner(home_, f.home)};
+  ClusterFolder known{f.id(), f.home.name, read_folder_owner(home_, model)};
   for (const ClusterFolder& other : cluster_folders())
     if (other.id == f.id()) known = other;
   adopt_folder_owner(home_.path, f.home, known.owner);
