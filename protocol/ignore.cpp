@@ -31,6 +31,7 @@ IgnoreRules IgnoreRules::parse(std::string_view text) {
         {0, fmt::format("longer than {} bytes: the rest is left out", limits::ignore_file_bytes)});
   }
   out.text_ = text;
+  out.file_bytes_ = text.size();
   constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";  // Windows programs write one
   if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
   std::size_t number = 0;

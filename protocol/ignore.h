@@ -60,6 +60,9 @@ class IgnoreRules {
   const std::vector<IgnoreProblem>& warnings() const { return warnings_; }
   // Returns the text that was parsed.
   const std::string& text() const { return text_; }
+  // Return the size of the parsed text and the paths of without(), which text() has both.
+  std::size_t file_bytes() const { return file_bytes_; }
+  const std::set<std::string, std::less<>>& left_out() const { return left_out_; }
 
  private:
   void warn_if_useless(std::size_t number, std::string_view line);
@@ -67,6 +70,7 @@ class IgnoreRules {
   bool excludes_next(PatternSet::Walk& walk) const;
 
   std::string text_;
+  std::size_t file_bytes_ = 0;
   PatternSet patterns_;
   std::vector<bool> includes_;                   // by the number of the pattern
   std::set<std::string, std::less<>> left_out_;  // see without()

@@ -37,15 +37,18 @@ int tell_waited(const Context& context, const WaitReply& reply, bool strict) {
              "this path can never be replicated, because {} cannot store it; see: syncline status",
              fmt::join(reply.never, ", "))});
   std::string why = reply.lacking.empty()
-                        ? "too few servers are in service"
+                        ? "too few servers can confirm this"
                         : fmt::format("not confirmed by {}", fmt::join(reply.lacking, ", "));
   if (!reply.have.empty())
     why += fmt::format("; {} ha{} it", fmt::join(reply.have, ", "),
                        reply.have.size() == 1 ? "s" : "ve");
   if (!reply.absent.empty())
-    why += fmt::format("; out of service: {}", fmt::join(reply.absent, ", "));
+    why += fmt::format("; down, behind, or not syncing these files: {}",
+                       fmt::join(reply.absent, ", "));
   if (!reply.reasons.empty()) why += fmt::format("; {}", fmt::join(reply.reasons, "; "));
-  fmt::print(stderr, "syncline: timed out: {}\n", printable(why));
+  // Without a server to wait for, the wait has ended at once.
+  fmt::print(stderr, "syncline: {}{}\n",
+             reply.lacking.empty() && reply.reasons.empty() ? "" : "timed out: ", printable(why));
   return kTimedOut;
 }
 

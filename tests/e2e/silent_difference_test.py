@@ -123,6 +123,11 @@ class SilentDifference(e2e_case.ClusterTest):
                        check=True)
         self.until_problems(two, [("other_mount", "old photos")])
         self.assertTrue((one.folder / "old photos/a.jpg").exists())
+        self.say("a file that cannot arrive there is not confirmed")
+        (one.folder / "old photos/b.jpg").write_text("photo")
+        for path in ("old photos", one.folder):
+            self.assert_refused(one.cli("wait", path, "--strict", "--timeout", "50s"), 1, "not confirmed by web2")
+        self.assertEqual(3, one.cli("drain", "--timeout", "5s").returncode)
 
 
 if __name__ == "__main__":

@@ -53,6 +53,24 @@ class Wait(e2e_case.ClusterTest):
         self.assertEqual(200, first.http("/v1/wait", {"path": "bin/7", "durable": True, "timeout_ms": 50_000}, 60)[0])
         self.assertEqual({0o600}, {file.stat().st_mode & 0o777 for node in self.farm.nodes for file in node.folder.glob("bin/7/*")})
 
+    def test_files_are_waited_for_whose_rule_has_just_been_removed(self):
+        first = self.farm.nodes[0]
+        (first.folder / ".synclineignore").write_text("/d/\n")
+        first.command("wait", first.folder, "--timeout", "50s")
+        (first.folder / "d").mkdir()
+        (first.folder / "d/f").write_text("f")
+        first.command("wait", first.folder, "--timeout", "50s")
+        (first.folder / ".synclineignore").unlink()
+        first.command("wait", first.folder, "--strict", "--timeout", "50s")
+        self.assertEqual(3 * ["f"], [(node.folder / "d/f").read_text() for node in self.farm.nodes])
+
+    def test_a_directory_that_is_too_deep_is_not_confirmed(self):
+        first = self.farm.nodes[0]
+        deepest = first.folder.joinpath(*130 * "a")
+        deepest.mkdir(parents=True)
+        (deepest / "f").write_text("f")
+        self.assert_refused(first.cli("wait", "a", "--timeout", "50s"), 1, "no other server has")
+
     def test_over_a_symlink(self):
         first = self.farm.nodes[0]
         (first.folder / "sub").mkdir()

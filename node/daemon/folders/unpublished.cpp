@@ -11,6 +11,7 @@ namespace syncline {
 namespace {
 
 constexpr std::size_t kUnpublishedNamed = 8;
+constexpr std::size_t kUnpublishedPathBytes = 400;  // so that a reply can carry all of them
 
 std::vector<std::string> open_files_of(const LocalFolder& folder, const ReplicaDriver& driver,
                                        std::uint64_t age_ms = 0) {
@@ -26,7 +27,7 @@ bool is_still_unread(FileSystem& disk, const std::string& path) {
   if (path == "lost+found") return false;
   const auto stat = disk.stat(path);
   if (!stat) return stat.error().code != Error::Code::not_found;
-  if (stat->type == FileType::directory) return !disk.list(path);
+  if (stat->type == FileType::directory) return !is_canonical_path(path) || !disk.list(path);
   return stat->type != FileType::other;
 }
 
@@ -38,9 +39,10 @@ std::vector<std::string> unpublished_in(const LocalFolder& folder, const Replica
   std::vector<std::string> found;
   const auto add = [&](const std::string& path, std::string_view why) {
     if (!path.empty() && !is_at_or_below(path, directory) && !is_below(directory, path)) return;
-    found.push_back(fmt::format(
-        "{} ({})", printable(folder.path() + "/" + driver.replica().shown(folder.id(), path)),
-        why));
+    std::string shown = folder.path() + "/" + driver.replica().shown(folder.id(), path);
+    if (shown.size() > kUnpublishedPathBytes)
+      shown = shown.substr(0, kUnpublishedPathBytes) + "...";
+    found.push_back(fmt::format("{} ({})", printable(shown), why));
   };
   const FolderRunner& runner = *folder.runner;
   const auto open = runner.open();

@@ -74,7 +74,22 @@ bool AppliedCheck::has_held_path(const Tree& tree) const {
   });
 }
 
+// A node treats another file system in its folder as an ignored directory. Unlike a rule, that
+// holds on this server alone, so the others go on writing there.
+bool AppliedCheck::has_file_behind_mount(const FolderScope& folder) const {
+  if (!folder.policy.rules) return false;
+  const auto is_missing = [](const std::string&, const PathEntry& entry) {
+    return exists(entry) && entry.behind();
+  };
+  return std::ranges::any_of(folder.policy.rules->left_out(), [&](const std::string& mount) {
+    if (is_below(mount, directory_)) return any_below(folder.index, folder.id, mount, is_missing);
+    return is_at_or_below(directory_, mount) &&
+           any_below(folder.index, folder.id, directory_, is_missing);
+  });
+}
+
 std::optional<AppliedCheck::Differences> AppliedCheck::advance(Tree& tree) {
+  if (!tree.has_current_rules()) return std::nullopt;
   if (directory_.empty()) {
     if (tree.changes().unapplied(ClientRole::uploader, upto_).kind != Obstacle::Kind::none)
       return std::nullopt;
@@ -84,7 +99,7 @@ std::optional<AppliedCheck::Differences> AppliedCheck::advance(Tree& tree) {
     return std::nullopt;
   }
   if (!has_passed_pending_paths(tree)) return std::nullopt;
-  differences_.held = has_held_path(tree);
+  differences_.held = has_held_path(tree) || has_file_behind_mount(tree.folder());
   return std::exchange(differences_, {});
 }
 

@@ -24,7 +24,7 @@ class AppliedCheck {
   struct Differences {
     bool unsupported = false;  // this disk cannot hold some path
     bool unavailable = false;  // only a member that has vanished has some content
-    bool held = false;         // the folder's mode, an alarm or ignored files hold some path back
+    bool held = false;         // a mode, an alarm, a mount or ignored files hold some path back
     bool any() const { return unsupported || unavailable || held; }
   };
   // Returns nullopt while versions have yet to be applied, even those that keep failing. Call it
@@ -35,6 +35,7 @@ class AppliedCheck {
   bool blocks(const Tree& tree, const std::string& path);
   bool has_passed_pending_paths(const Tree& tree);
   bool has_held_path(const Tree& tree) const;
+  bool has_file_behind_mount(const FolderScope& folder) const;
 
   std::string directory_;
   VersionVector vector_;

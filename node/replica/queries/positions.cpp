@@ -94,6 +94,12 @@ bool Positions::is_published(Tree& tree, Round& round) {
   const Scope& scope = round.scope;
   const Obstacle::Kind obstacle = folder.table.flush(scope.role, *round.upto, scope.path);
   if (scope.everything) {
+    const std::string rules(kIgnoreFile);
+    if (folder.table.flush(scope.role, *round.upto, rules) != Obstacle::Kind::none) return false;
+    if (!tree.has_current_rules()) {
+      round.upto = env_.last_change;  // the scan with the new rules finds further files
+      return false;
+    }
     if (round.expedited.insert(folder.id).second) folder.table.expedite_below(scope.path);
     if (!folder.table.has_read_everything(*round.upto, scope.path)) return false;
     if (folder.table.is_scanning() && (scope.folder == 0 || round.needs_scans)) return false;

@@ -71,7 +71,8 @@ static bool has_unreadable_file(const FolderScope& folder, const std::string& di
   const auto is_inside = [&](const std::string& path) { return is_at_or_below(path, directory); };
   const auto is_unreadable = [&](const std::string& path) {
     return is_inside(path) && path != "lost+found" && folder.problems.has_problem(path) &&
-           folder.problems.kind(path) != ProblemKind::unsupported_file;
+           (folder.problems.kind(path) != ProblemKind::unsupported_file ||
+            !is_canonical_path(path));
   };
   return std::ranges::any_of(damaged, is_inside, &ProblemView::path) ||
          std::ranges::any_of(folder.problems.unread(), is_unreadable);

@@ -240,6 +240,19 @@ bool Tree::has_pending(const VersionVector& vector) const {
   return false;
 }
 
+// The core never sees the file's text, so it compares sizes. An edit that keeps the size takes
+// effect within milliseconds.
+bool Tree::has_current_rules() const {
+  const Policy& policy = folder_.policy;
+  if (policy.awaits_scan || !observer_.holds.idle()) return false;
+  const std::string path(kIgnoreFile);
+  const PathEntry entry = folder_.get(path);
+  if (entry.pending() && !folder_.problems.is_stuck(path)) return false;
+  const std::uint64_t bytes = disk_kind(entry) == Kind::file ? entry.disk->state.content.size : 0;
+  return !policy.rules || bytes == policy.rules->file_bytes() ||
+         bytes > limits::ignore_file_bytes || folder_.problems.has_problem(path);
+}
+
 std::uint64_t Tree::measure_delay_ms() {
   folder_.problems.prune_stuck();
   if (folder_.counts().pending == 0) return 0;

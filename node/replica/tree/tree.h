@@ -93,6 +93,9 @@ class Tree {
   // True if only an ephemeral member (such as a container) that has stopped answering has the
   // content of the pending path.
   bool is_with_absent_member(const std::string& path) const;
+  // False while a change of the ignore file has yet to take effect on all paths. That takes seconds
+  // if the file was shortened or removed, and until then some files are wrongly left out.
+  bool has_current_rules() const;
   // Asks the peers again for the contents that all of them have said they do not have.
   void search_again();
   // Returns how long the oldest change has been pending. Costs O(tasks + retries).
