@@ -51,6 +51,11 @@ void KeptVersions::on(const LoserArrived& event) {
 
 void KeptVersions::recheck(const std::optional<Hash128>& content) {
   if (content && !folder_.index.conflict_needs(*content)) return;
+  // The open ones are queued anew below. Each resolved one would cause another recheck, so that the
+  // work would grow with the square of the number of conflicts.
+  std::erase_if(queue_, [&](const Record& loser) {
+    return RULE(loser_is_queued_once, loser.content.hash == content);
+  });
   for (const Conflict& conflict : folder_.index.conflicts(folder_.id, false, SIZE_MAX)) {
     if (!content || conflict.loser.content.hash == *content) on(ConflictChanged{conflict});
   }
