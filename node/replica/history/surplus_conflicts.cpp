@@ -1,5 +1,7 @@
 #include "node/replica/history/surplus_conflicts.h"
 
+#include <span>
+
 #include "node/replica/api/conflict_limit.h"
 #include "protocol/rule.h"
 
@@ -20,11 +22,16 @@ void close_surplus_conflicts(FolderScope& folder, const HistoryStore& store,
   Footprint losers;
   for (std::size_t rank = 0; rank < open.size(); ++rank) {
     const Record& loser = open[rank].loser;
-    losers += Footprint::of_file(loser.content.size);
+    // Equal losers share their bytes, so they must not push out a loser with other bytes.
+    const bool is_repeated = std::ranges::any_of(std::span(open).first(rank), [&](const auto& c) {
+      return RULE(equal_losers_count_once, same_data(c.loser.content, loser.content));
+    });
+    if (!is_repeated) losers += Footprint::of_file(loser.content.size);
     if (rank < limit) continue;
-    const bool may_close = store.policy.days > 0
-                               ? store.table.get(history_position(loser)).has_value()
-                               : !losers.fits(kHarmlessLosers);
+    const bool may_close =
+        store.policy.days > 0
+            ? store.table.get(history_position(loser)).has_value()
+            : !losers.fits(kHarmlessLosers) || (is_repeated && rank >= kHarmlessLosers.inodes);
     if (RULE(surplus_conflict_is_closed, may_close)) folder.ledger.conflicts.resolve(open[rank]);
   }
 }
