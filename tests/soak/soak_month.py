@@ -131,8 +131,7 @@ class Month:
     def _set_up_shop(self):
         """Follows cli/manual/sessions.md."""
         for server in self.farm.nodes:
-            subprocess.run(["install", "-d", "-m", "700", "-o", SITE_USER, "-g", SITE_USER, _shop(server)], check=True)
-            server.command("folder", "add", _shop(server))
+            _add_shop(server)
         for setting in (("days", "0", "--yes"), ("mass_change", "off"), ("disposable", "true")):
             self.farm.nodes[0].command("config", "set", *setting, "--folder", "shop")
         self.farm.wait_linked(self.farm.patience)
@@ -347,7 +346,7 @@ class Month:
         self.reboot(server, f"{NETWORK}.{100 + server.number}")
 
     def replace(self):
-        """The only event that needs commands: `cluster evict`, `invite`, `join` and `lb`."""
+        """The only event that needs commands: `cluster evict`, `invite`, `join`, `folder add` and `lb`."""
         lost = self.farm.nodes[0]
         with self.visitors.outage.during(), self.visitors.accidents[lost.name].during():
             self._replace(lost)
@@ -364,6 +363,9 @@ class Month:
         self.farm.nodes[0].command("cluster", "evict", lost.name)
         new = self.farm.new_server()
         self.farm.join(new)
+        if self.has_shop:
+            new.wait_ready(self.farm.patience)
+            _add_shop(new)
         self.farm.put_behind_balancer([new])
         _write_settings(new)
         self._wait_for_visitors(new)
@@ -430,6 +432,11 @@ class Month:
 
 def _shop(server):
     return server.home.with_name("shop")
+
+
+def _add_shop(server):
+    subprocess.run(["install", "-d", "-m", "700", "-o", SITE_USER, "-g", SITE_USER, _shop(server)], check=True)
+    server.command("folder", "add", _shop(server))
 
 
 def _write_settings(server):
