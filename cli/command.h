@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "protocol/control/text.h"
+#include "protocol/text/text.h"
 
 // How a command declares its options. Only parser/ includes CLI11, which is slow to compile.
 namespace CLI {

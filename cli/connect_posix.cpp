@@ -12,8 +12,8 @@
 #include <cstring>
 
 #include "cli/system.h"
-#include "protocol/control/text.h"
 #include "protocol/limits.h"
+#include "protocol/text/text.h"
 #include "storage/posix/fd.h"
 
 namespace syncline {

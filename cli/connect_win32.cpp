@@ -6,8 +6,8 @@
 
 #include "cli/service.h"
 #include "cli/system.h"
-#include "protocol/control/text.h"
 #include "protocol/limits.h"
+#include "protocol/text/text.h"
 #include "storage/win32/security_win32.h"
 
 namespace syncline {

@@ -7,7 +7,7 @@
 #include <iostream>
 
 #include "cli/system.h"
-#include "protocol/control/local_time.h"
+#include "protocol/text/local_time.h"
 
 namespace syncline {
 

@@ -1,6 +1,6 @@
 #pragma once
-#include "protocol/control/duration.h"
-#include "protocol/control/text.h"
+#include "protocol/text/duration.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 

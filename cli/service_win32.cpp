@@ -1,7 +1,7 @@
 #include "storage/win32/service_win32.h"
 
 #include "cli/service.h"
-#include "protocol/control/text.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 

@@ -6,7 +6,7 @@
 #include <iterator>
 
 #include "protocol/check.h"
-#include "protocol/control/text.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 

@@ -6,7 +6,7 @@
 
 #include "cli/ask.h"
 #include "cli/process.h"
-#include "protocol/control/native_path.h"
+#include "protocol/text/native_path.h"
 
 namespace syncline {
 

@@ -21,11 +21,11 @@
 #include "node/loop/log.h"
 #include "node/loop/service_manager.h"
 #include "node/relay/relay.h"
-#include "protocol/control/help_page.h"
-#include "protocol/control/local_time.h"
 #include "protocol/control/replacements.h"
-#include "protocol/control/text.h"
 #include "protocol/limits.h"
+#include "protocol/text/help_page.h"
+#include "protocol/text/local_time.h"
+#include "protocol/text/text.h"
 #include "storage/win32/process.h"
 
 namespace {

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <charconv>
 
-#include "protocol/control/text.h"
 #include "protocol/limits.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 namespace {

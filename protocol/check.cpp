@@ -6,7 +6,7 @@
 #include <cstdio>
 #include <cstdlib>
 
-#include "protocol/control/text.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 namespace {

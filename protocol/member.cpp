@@ -8,8 +8,8 @@
 #include "protocol/address.h"
 #include "protocol/check.h"
 #include "protocol/codec.h"
-#include "protocol/control/text.h"
 #include "protocol/limits.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 namespace {

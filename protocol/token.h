@@ -6,9 +6,9 @@
 #include <string_view>
 #include <vector>
 
-#include "protocol/control/text.h"
 #include "protocol/error.h"
 #include "protocol/ids.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 

@@ -9,9 +9,9 @@
 #include "cli/status/status.h"
 #include "cli/table.h"
 #include "cli/typed_paths.h"
-#include "protocol/control/local_time.h"
-#include "protocol/control/plural.h"
 #include "protocol/control/replacements.h"
+#include "protocol/text/local_time.h"
+#include "protocol/text/plural.h"
 
 namespace syncline {
 namespace {

@@ -5,7 +5,7 @@
 #include "cli/output.h"
 #include "cli/recover/losses.h"
 #include "cli/table.h"
-#include "protocol/control/plural.h"
+#include "protocol/text/plural.h"
 
 namespace syncline {
 namespace {

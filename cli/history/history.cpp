@@ -5,7 +5,7 @@
 #include "cli/recover/rewind_report.h"
 #include "cli/recover/run_rewind.h"
 #include "cli/table.h"
-#include "protocol/control/local_time.h"
+#include "protocol/text/local_time.h"
 
 namespace syncline {
 namespace {

@@ -10,8 +10,8 @@
 #include "cli/commands.h"
 #include "cli/output.h"
 #include "cli/parse_time.h"
-#include "protocol/control/local_time.h"
 #include "protocol/limits.h"
+#include "protocol/text/local_time.h"
 
 namespace syncline {
 namespace {

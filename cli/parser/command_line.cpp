@@ -13,7 +13,7 @@
 #include "cli/parser/parser.h"
 #include "cli/parser/suggest.h"
 #include "cli/system.h"
-#include "protocol/control/help_page.h"
+#include "protocol/text/help_page.h"
 
 namespace syncline {
 namespace {

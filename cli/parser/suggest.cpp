@@ -6,8 +6,8 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 
-#include "protocol/control/spelling.h"
-#include "protocol/control/text.h"
+#include "protocol/text/spelling.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 namespace {

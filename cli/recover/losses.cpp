@@ -6,7 +6,7 @@
 #include "cli/output.h"
 #include "cli/recover/run_rewind.h"
 #include "cli/setup/setup.h"
-#include "protocol/control/plural.h"
+#include "protocol/text/plural.h"
 
 namespace syncline {
 namespace {

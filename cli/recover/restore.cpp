@@ -9,8 +9,8 @@
 #include "cli/recover/rewind_report.h"
 #include "cli/recover/rewind_verification.h"
 #include "cli/recover/selection.h"
-#include "protocol/control/local_time.h"
 #include "protocol/control/rewind_change.h"
+#include "protocol/text/local_time.h"
 
 namespace syncline {
 namespace {

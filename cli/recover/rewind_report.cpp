@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "cli/table.h"
-#include "protocol/control/local_time.h"
+#include "protocol/text/local_time.h"
 
 namespace syncline {
 namespace {

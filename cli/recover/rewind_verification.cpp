@@ -9,9 +9,9 @@
 
 #include "cli/ask.h"
 #include "cli/recover/run_rewind.h"
-#include "protocol/control/plural.h"
 #include "protocol/limits.h"
 #include "protocol/subtree.h"
+#include "protocol/text/plural.h"
 
 namespace syncline {
 namespace {

@@ -12,8 +12,8 @@
 #include "cli/recover/rewind_verification.h"
 #include "cli/system.h"
 #include "cli/table.h"
-#include "protocol/control/local_time.h"
-#include "protocol/control/plural.h"
+#include "protocol/text/local_time.h"
+#include "protocol/text/plural.h"
 
 namespace syncline {
 namespace {

@@ -7,8 +7,8 @@
 #include <map>
 
 #include "cli/ask.h"
-#include "protocol/control/native_path.h"
-#include "protocol/control/plural.h"
+#include "protocol/text/native_path.h"
+#include "protocol/text/plural.h"
 
 namespace syncline {
 namespace {

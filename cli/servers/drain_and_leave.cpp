@@ -5,8 +5,8 @@
 #include "cli/commands.h"
 #include "cli/output.h"
 #include "cli/recover/losses.h"
-#include "protocol/control/plural.h"
 #include "protocol/limits.h"
+#include "protocol/text/plural.h"
 
 namespace syncline {
 namespace {

@@ -5,9 +5,9 @@
 #include "cli/output.h"
 #include "cli/system.h"
 #include "cli/table.h"
-#include "protocol/control/local_time.h"
 #include "protocol/key.h"
 #include "protocol/member.h"
+#include "protocol/text/local_time.h"
 
 namespace syncline {
 namespace {

@@ -1,7 +1,7 @@
 #include "cli/ask.h"
 #include "cli/commands.h"
 #include "cli/output.h"
-#include "protocol/control/local_time.h"
+#include "protocol/text/local_time.h"
 
 namespace syncline {
 namespace {

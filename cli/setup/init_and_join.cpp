@@ -13,9 +13,9 @@
 #include "cli/system.h"
 #include "cli/table.h"
 #include "protocol/address.h"
-#include "protocol/control/local_time.h"
 #include "protocol/limits.h"
 #include "protocol/member.h"
+#include "protocol/text/local_time.h"
 
 namespace syncline {
 namespace {

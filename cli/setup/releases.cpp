@@ -6,7 +6,7 @@
 #include <filesystem>
 
 #include "cli/process.h"
-#include "protocol/control/text.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 namespace {

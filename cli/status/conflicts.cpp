@@ -12,9 +12,9 @@
 #include "cli/status/diff.h"
 #include "cli/table.h"
 #include "cli/typed_paths.h"
-#include "protocol/control/local_time.h"
-#include "protocol/control/native_path.h"
-#include "protocol/control/plural.h"
+#include "protocol/text/local_time.h"
+#include "protocol/text/native_path.h"
+#include "protocol/text/plural.h"
 
 namespace syncline {
 namespace {

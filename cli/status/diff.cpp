@@ -6,8 +6,8 @@
 
 #include "cli/site_files.h"
 #include "cli/table.h"
-#include "protocol/control/local_time.h"
-#include "protocol/control/text.h"
+#include "protocol/text/local_time.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 namespace {

@@ -6,7 +6,7 @@
 #include "cli/parse_time.h"
 #include "cli/table.h"
 #include "cli/typed_paths.h"
-#include "protocol/control/local_time.h"
+#include "protocol/text/local_time.h"
 
 namespace syncline {
 namespace {

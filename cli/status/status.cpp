@@ -15,9 +15,9 @@
 #include "cli/system.h"
 #include "cli/table.h"
 #include "protocol/address.h"
-#include "protocol/control/local_time.h"
-#include "protocol/control/plural.h"
 #include "protocol/limits.h"
+#include "protocol/text/local_time.h"
+#include "protocol/text/plural.h"
 
 namespace syncline {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "cli/ask.h"
 #include "cli/exit_status.h"
-#include "protocol/control/local_time.h"
+#include "protocol/text/local_time.h"
 
 namespace syncline {
 namespace {

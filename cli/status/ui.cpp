@@ -4,7 +4,7 @@
 #include "cli/output.h"
 #include "cli/system.h"
 #include "protocol/address.h"
-#include "protocol/control/local_time.h"
+#include "protocol/text/local_time.h"
 
 namespace syncline {
 namespace {

@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "node/check/probes.h"
-#include "protocol/control/text.h"
+#include "protocol/text/text.h"
 #include "storage/disk/root_access.h"
 
 namespace syncline {

@@ -7,8 +7,8 @@
 #include "node/folder/store_cleanup.h"
 #include "node/folder/tree_origin.h"
 #include "node/replica/api/rollback_keys.h"
-#include "protocol/control/text.h"
 #include "protocol/rule.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "protocol/control/plural.h"
+#include "protocol/text/plural.h"
 
 namespace syncline {
 

@@ -3,7 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include "protocol/attributes.h"
-#include "protocol/control/plural.h"
+#include "protocol/text/plural.h"
 
 namespace syncline {
 

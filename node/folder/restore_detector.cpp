@@ -8,8 +8,8 @@
 #include "node/replica/base/entries.h"
 #include "protocol/arrival.h"
 #include "protocol/codec.h"
-#include "protocol/control/plural.h"
-#include "protocol/control/text.h"
+#include "protocol/text/plural.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 

@@ -1,6 +1,6 @@
 #include "node/folder/set_aside.h"
 
-#include "protocol/control/native_path.h"
+#include "protocol/text/native_path.h"
 #include "storage/folder/names.h"
 
 namespace syncline {

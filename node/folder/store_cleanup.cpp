@@ -4,8 +4,8 @@
 
 #include <set>
 
-#include "protocol/control/plural.h"
 #include "protocol/limits.h"
+#include "protocol/text/plural.h"
 #include "storage/folder/history_files.h"
 #include "storage/folder/version_files.h"
 #include "storage/index/history_table.h"

@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include "node/folder/failed_sync.h"
-#include "protocol/control/text.h"
 #include "protocol/rule.h"
+#include "protocol/text/text.h"
 #include "storage/disk/attributes.h"
 
 namespace syncline {

@@ -15,11 +15,11 @@
 #include "node/home/config_keys.h"
 #include "node/home/old_names.h"
 #include "protocol/address.h"
-#include "protocol/control/duration.h"
-#include "protocol/control/native_path.h"
-#include "protocol/control/text.h"
 #include "protocol/limits.h"
 #include "protocol/member.h"
+#include "protocol/text/duration.h"
+#include "protocol/text/native_path.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 namespace {

@@ -6,8 +6,8 @@
 #include <filesystem>
 #include <sstream>
 
-#include "protocol/control/text.h"
 #include "protocol/limits.h"
+#include "protocol/text/text.h"
 #include "storage/disk/accounts.h"
 #include "storage/disk/attributes.h"
 #include "storage/folder/marked_folder.h"

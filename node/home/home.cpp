@@ -11,8 +11,8 @@
 #include "node/home/home_folders.h"
 #include "node/link/datagram_address.h"
 #include "protocol/address.h"
-#include "protocol/control/text.h"
 #include "protocol/limits.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 namespace {

@@ -5,9 +5,9 @@
 #include <filesystem>
 #include <nlohmann/json.hpp>
 
-#include "protocol/control/native_path.h"
-#include "protocol/control/text.h"
 #include "protocol/limits.h"
+#include "protocol/text/native_path.h"
+#include "protocol/text/text.h"
 #include "storage/folder/names.h"
 
 namespace syncline {

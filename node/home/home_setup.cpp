@@ -8,8 +8,8 @@
 
 #include "node/home/home_folders.h"
 #include "protocol/address.h"
-#include "protocol/control/text.h"
 #include "protocol/limits.h"
+#include "protocol/text/text.h"
 #include "storage/folder/folder.h"
 #include "storage/folder/marker.h"
 #include "storage/folder/names.h"

@@ -6,8 +6,8 @@
 
 #include "node/home/config_keys.h"
 #include "node/home/old_names.h"
-#include "protocol/control/spelling.h"
-#include "protocol/control/text.h"
+#include "protocol/text/spelling.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "node/loop/log_queue.h"
 #include "protocol/check.h"
-#include "protocol/control/text.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 namespace {

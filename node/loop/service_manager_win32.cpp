@@ -10,7 +10,7 @@
 #include <mutex>
 
 #include "node/loop/log.h"
-#include "protocol/control/text.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 namespace {

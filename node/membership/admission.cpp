@@ -5,10 +5,10 @@
 #include <algorithm>
 
 #include "protocol/address.h"
-#include "protocol/control/text.h"
 #include "protocol/limits.h"
 #include "protocol/messages.h"
 #include "protocol/rule.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 namespace {

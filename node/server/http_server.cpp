@@ -15,8 +15,8 @@
 #include "node/server/http_reply.h"
 #include "node/server/web_page.h"
 #include "protocol/address.h"
-#include "protocol/control/plural.h"
 #include "protocol/limits.h"
+#include "protocol/text/plural.h"
 
 namespace syncline {
 namespace {

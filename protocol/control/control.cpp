@@ -7,7 +7,7 @@
 
 #include "protocol/codec.h"
 #include "protocol/control/fields.h"
-#include "protocol/control/native_path.h"
+#include "protocol/text/native_path.h"
 
 namespace syncline {
 

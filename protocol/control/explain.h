@@ -5,9 +5,9 @@
 #include <variant>
 #include <vector>
 
-#include "protocol/control/text.h"
 #include "protocol/path_reason.h"
 #include "protocol/record.h"
+#include "protocol/text/text.h"
 
 // The data behind `syncline explain`, and the messages by which a node asks its peers for their
 // part (PROTOCOL.md, "Explanations"). The functions are thread-safe.

@@ -2,8 +2,8 @@
 #include <string>
 #include <vector>
 
-#include "protocol/control/text.h"
 #include "protocol/record.h"
+#include "protocol/text/text.h"
 
 // The requests about past versions and mass changes. `folder` is a name, and may be left out.
 // `path` is absolute, begins with a folder's name, or is relative to the folder.

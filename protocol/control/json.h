@@ -8,9 +8,9 @@
 #include <type_traits>
 #include <vector>
 
-#include "protocol/control/text.h"
 #include "protocol/error.h"
 #include "protocol/ids.h"
+#include "protocol/text/text.h"
 
 // Writes and reads structs as JSON objects. One `fields(io, value)` function per struct serves both
 // directions, so they cannot drift apart. Private to protocol/control/.

@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "protocol/control/text.h"
+#include "protocol/text/text.h"
 
 // The requests of `syncline key`.
 namespace syncline {

@@ -2,7 +2,7 @@
 #include <optional>
 #include <vector>
 
-#include "protocol/control/text.h"
+#include "protocol/text/text.h"
 
 // The requests behind `syncline events` and `syncline ui`.
 namespace syncline {

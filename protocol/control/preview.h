@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "protocol/control/plural.h"
+#include "protocol/text/plural.h"
 
 // The result of `join --dry-run` and `folder add --dry-run`.
 namespace syncline {

@@ -2,7 +2,7 @@
 #include <string>
 
 #include "protocol/control/preview.h"
-#include "protocol/control/text.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 

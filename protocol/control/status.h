@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "protocol/control/history.h"
-#include "protocol/control/text.h"
 #include "protocol/ids.h"
 #include "protocol/problem_kind.h"
+#include "protocol/text/text.h"
 
 // The data behind `syncline status`, GET /v1/status and GET /metrics.
 namespace syncline {

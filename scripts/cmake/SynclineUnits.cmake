@@ -12,7 +12,7 @@ set(SYNCLINE_DAEMON_UNIT_BYTES_MAX 42000)  # its files include nearly every head
 #   node/daemon must stay apart.
 # - openssl_aes_tests replaces the unit of protocol/crypto, which must hold nothing else.
 set(SYNCLINE_LARGE_UNITS_TABLE
-  "control 1 ^protocol/control"
+  "control 1 ^protocol/(control|text)"
   "crypto 1 ^protocol/crypto"
   "protocol 1 ^protocol"
   "storage 1 ^storage"

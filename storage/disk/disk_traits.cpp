@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "protocol/control/text.h"
 #include "protocol/ignore.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 namespace {

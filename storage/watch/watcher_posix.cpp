@@ -14,8 +14,8 @@
 #include <system_error>
 #include <vector>
 
-#include "protocol/control/plural.h"
 #include "protocol/limits.h"
+#include "protocol/text/plural.h"
 #include "storage/watch/tracking_inotify.h"
 #include "storage/watch/watcher_directories.h"
 #include "storage/watch/watcher_inotify.h"

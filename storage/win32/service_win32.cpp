@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "protocol/control/text.h"
+#include "protocol/text/text.h"
 #include "storage/win32/system_win32.h"
 
 namespace syncline::win32 {

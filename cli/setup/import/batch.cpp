@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "cli/setup/import/tables.h"
-#include "protocol/control/text.h"
 #include "protocol/limits.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 namespace {

@@ -4,7 +4,7 @@
 #include <set>
 
 #include "cli/setup/import/tables.h"
-#include "protocol/control/text.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 namespace {

@@ -11,9 +11,9 @@
 #include <sstream>
 
 #include "cli/setup/import/tables.h"
-#include "protocol/control/native_path.h"
-#include "protocol/control/text.h"
 #include "protocol/limits.h"
+#include "protocol/text/native_path.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 namespace {

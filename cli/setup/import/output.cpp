@@ -8,8 +8,8 @@
 #include "cli/setup/import/tables.h"
 #include "cli/table.h"
 #include "protocol/address.h"
-#include "protocol/control/native_path.h"
-#include "protocol/control/text.h"
+#include "protocol/text/native_path.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 namespace {

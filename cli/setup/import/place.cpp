@@ -2,7 +2,7 @@
 #include <cctype>
 
 #include "cli/setup/import/tables.h"
-#include "protocol/control/native_path.h"
+#include "protocol/text/native_path.h"
 
 namespace syncline {
 

@@ -3,10 +3,10 @@
 #include <utility>
 
 #include "cli/setup/import/tables.h"
-#include "protocol/control/native_path.h"
-#include "protocol/control/text.h"
 #include "protocol/ignore.h"
 #include "protocol/ignore_pattern.h"
+#include "protocol/text/native_path.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 namespace {

@@ -8,7 +8,7 @@
 #include "cli/setup/lb/affinity.h"
 #include "cli/setup/lb/parts.h"
 #include "protocol/check.h"
-#include "protocol/control/text.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 namespace {

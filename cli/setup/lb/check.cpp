@@ -9,7 +9,7 @@
 
 #include "cli/setup/lb/check_verdict.h"
 #include "cli/setup/lb/site.h"
-#include "protocol/control/text.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 namespace {

@@ -6,7 +6,7 @@
 #include "cli/ask.h"
 #include "cli/setup/lb/plan.h"
 #include "cli/setup/lb/site.h"
-#include "protocol/control/text.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "cli/setup/lb/check.h"
 #include "cli/setup/lb/template.h"
-#include "protocol/control/text.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 namespace {

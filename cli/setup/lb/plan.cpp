@@ -7,8 +7,8 @@
 #include <map>
 
 #include "protocol/address.h"
-#include "protocol/control/text.h"
 #include "protocol/limits.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "cli/system.h"
 #include "protocol/address.h"
-#include "protocol/control/text.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 

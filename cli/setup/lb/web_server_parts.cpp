@@ -6,7 +6,7 @@
 
 #include "cli/setup/lb/parts.h"
 #include "protocol/address.h"
-#include "protocol/control/text.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 namespace {

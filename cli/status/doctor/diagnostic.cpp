@@ -4,8 +4,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "protocol/control/local_time.h"
-#include "protocol/control/text.h"
+#include "protocol/text/local_time.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 

@@ -12,8 +12,8 @@
 
 #include "cli/status/doctor/checks.h"
 #include "cli/status/doctor/web_workers.h"
-#include "protocol/control/text.h"
 #include "protocol/ignore.h"
+#include "protocol/text/text.h"
 #include "storage/posix/trusted_path.h"
 
 namespace syncline {

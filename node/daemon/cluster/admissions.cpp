@@ -5,7 +5,7 @@
 
 #include "node/daemon/cluster/previews.h"
 #include "node/home/folder_owner.h"
-#include "protocol/control/plural.h"
+#include "protocol/text/plural.h"
 
 namespace syncline {
 

@@ -3,8 +3,8 @@
 #include <spdlog/spdlog.h>
 
 #include "node/home/old_names.h"
-#include "protocol/control/plural.h"
-#include "protocol/control/text.h"
+#include "protocol/text/plural.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 

@@ -7,7 +7,7 @@
 #include "node/folder/set_aside.h"
 #include "node/folder/tree_origin.h"
 #include "node/replica/base/entries.h"
-#include "protocol/control/plural.h"
+#include "protocol/text/plural.h"
 #include "storage/disk/attributes.h"
 #include "storage/folder/hash.h"
 #include "storage/folder/ignore_file.h"

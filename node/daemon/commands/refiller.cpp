@@ -4,8 +4,8 @@
 #include <spdlog/spdlog.h>
 
 #include "node/home/home_file.h"
-#include "protocol/control/plural.h"
 #include "protocol/limits.h"
+#include "protocol/text/plural.h"
 
 namespace syncline {
 

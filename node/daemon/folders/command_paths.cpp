@@ -4,7 +4,7 @@
 
 #include <filesystem>
 
-#include "protocol/control/native_path.h"
+#include "protocol/text/native_path.h"
 #include "storage/index/history_table.h"
 
 namespace syncline {

@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include "node/daemon/drivers/replica_driver.h"
-#include "protocol/control/text.h"
 #include "protocol/limits.h"
+#include "protocol/text/text.h"
 #include "storage/folder/history_files.h"
 #include "storage/index/history_table.h"
 

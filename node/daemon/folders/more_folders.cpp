@@ -3,8 +3,8 @@
 #include <filesystem>
 #include <sstream>
 
-#include "protocol/control/native_path.h"
-#include "protocol/control/text.h"
+#include "protocol/text/native_path.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 

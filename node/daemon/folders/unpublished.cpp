@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "protocol/control/plural.h"
-#include "protocol/control/text.h"
 #include "protocol/subtree.h"
+#include "protocol/text/plural.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 namespace {

@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include "protocol/codec.h"
-#include "protocol/control/text.h"
 #include "protocol/limits.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 

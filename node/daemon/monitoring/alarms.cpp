@@ -5,8 +5,8 @@
 
 #include "node/daemon/folders/command_paths.h"
 #include "node/daemon/monitoring/ignore_advice.h"
-#include "protocol/control/plural.h"
-#include "protocol/control/text.h"
+#include "protocol/text/plural.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 

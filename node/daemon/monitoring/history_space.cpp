@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "protocol/control/text.h"
+#include "protocol/text/text.h"
 #include "storage/index/history_table.h"
 
 namespace syncline {

@@ -1,7 +1,7 @@
 #pragma once
 #include <string>
 
-#include "protocol/control/text.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 

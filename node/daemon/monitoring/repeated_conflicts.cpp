@@ -6,8 +6,8 @@
 
 #include "node/daemon/monitoring/ignore_advice.h"
 #include "node/daemon/monitoring/log_pattern.h"
-#include "protocol/control/text.h"
 #include "protocol/limits.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 

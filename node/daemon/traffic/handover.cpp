@@ -4,8 +4,8 @@
 #include <fmt/ranges.h>
 #include <spdlog/spdlog.h>
 
-#include "protocol/control/plural.h"
-#include "protocol/control/text.h"
+#include "protocol/text/plural.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 

@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
-#include "protocol/control/plural.h"
 #include "protocol/rule.h"
+#include "protocol/text/plural.h"
 
 namespace syncline::core {
 

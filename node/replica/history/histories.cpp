@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "protocol/control/plural.h"
+#include "protocol/text/plural.h"
 
 namespace syncline::core {
 

@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
-#include "protocol/control/text.h"
 #include "protocol/rule.h"
+#include "protocol/text/text.h"
 
 namespace syncline::core {
 

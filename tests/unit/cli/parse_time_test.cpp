@@ -5,7 +5,7 @@
 #include <cstdlib>
 #include <ctime>
 
-#include "protocol/control/local_time.h"
+#include "protocol/text/local_time.h"
 
 namespace syncline::parse_time_cases {
 namespace {

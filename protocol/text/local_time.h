@@ -1,7 +1,7 @@
 #pragma once
 #include <string>
 
-#include "protocol/control/text.h"
+#include "protocol/text/text.h"
 
 // Commands show every time in the local time zone. The node and JSON use UTC, because their readers
 // may be in another zone. These functions convert for display. They are not thread-safe.

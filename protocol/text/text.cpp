@@ -1,4 +1,4 @@
-#include "protocol/control/text.h"
+#include "protocol/text/text.h"
 
 #include <fmt/format.h>
 
@@ -7,7 +7,7 @@
 #include <chrono>
 #include <cstdlib>
 
-#include "protocol/control/native_path.h"
+#include "protocol/text/native_path.h"
 
 namespace syncline {
 namespace {

@@ -1,4 +1,4 @@
-#include "protocol/control/duration.h"
+#include "protocol/text/duration.h"
 
 #include <cmath>
 

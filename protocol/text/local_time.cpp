@@ -1,4 +1,4 @@
-#include "protocol/control/local_time.h"
+#include "protocol/text/local_time.h"
 
 #include <fmt/format.h>
 
