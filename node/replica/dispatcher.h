@@ -1,14 +1,14 @@
 #pragma once
 #include <map>
 
+#include "node/replica/barrier/barriers.h"
+#include "node/replica/barrier/positions.h"
 #include "node/replica/health/backlog_watch.h"
 #include "node/replica/health/health.h"
 #include "node/replica/history/histories.h"
-#include "node/replica/queries/barriers.h"
 #include "node/replica/queries/comparisons.h"
 #include "node/replica/queries/drain.h"
 #include "node/replica/queries/finds.h"
-#include "node/replica/queries/positions.h"
 #include "node/replica/queries/waits.h"
 #include "node/replica/replica.h"
 

@@ -2,8 +2,8 @@
 #include <map>
 #include <set>
 
+#include "node/replica/barrier/positions.h"
 #include "node/replica/peers/gossip.h"
-#include "node/replica/queries/positions.h"
 #include "node/replica/queries/settlements.h"
 
 namespace syncline::core {

@@ -2,9 +2,9 @@
 #include <map>
 #include <set>
 
+#include "node/replica/barrier/positions.h"
 #include "node/replica/health/health.h"
 #include "node/replica/queries/catch_up.h"
-#include "node/replica/queries/positions.h"
 #include "node/replica/queries/probes.h"
 #include "node/replica/queries/settlements.h"
 

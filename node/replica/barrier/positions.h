@@ -4,8 +4,8 @@
 #include <set>
 #include <vector>
 
+#include "node/replica/barrier/other_visitors.h"
 #include "node/replica/peers/gossip.h"
-#include "node/replica/queries/other_visitors.h"
 
 namespace syncline::core {
 

@@ -1,6 +1,6 @@
 // A server that drains or stops *hands over* its visitors (the site's users): it publishes their
 // last files, and waits until the peers confirm that they have them.
-#include "node/replica/queries/own_visitors.h"
+#include "node/replica/barrier/own_visitors.h"
 
 namespace syncline::core {
 

@@ -1,6 +1,6 @@
 // A barrier delays a client's request until this disk has the files that the client wrote on other
 // servers. It asks those servers for their *position*, the end of their log, and waits for that.
-#include "node/replica/queries/barriers.h"
+#include "node/replica/barrier/barriers.h"
 
 #include <fmt/format.h>
 

@@ -4,8 +4,8 @@
 #include <optional>
 #include <string>
 
+#include "node/replica/barrier/own_visitors.h"
 #include "node/replica/health/health.h"
-#include "node/replica/queries/own_visitors.h"
 
 namespace syncline::core {
 

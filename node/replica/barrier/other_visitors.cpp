@@ -1,4 +1,4 @@
-#include "node/replica/queries/other_visitors.h"
+#include "node/replica/barrier/other_visitors.h"
 
 #include "protocol/rule.h"
 

@@ -1,4 +1,4 @@
-#include "node/replica/queries/recent_clients.h"
+#include "node/replica/barrier/recent_clients.h"
 
 #include <algorithm>
 

@@ -2,8 +2,8 @@
 #include <map>
 #include <optional>
 
+#include "node/replica/barrier/recent_clients.h"
 #include "node/replica/peers/gossip.h"
-#include "node/replica/queries/recent_clients.h"
 #include "node/replica/tree/tree.h"
 
 namespace syncline::core {

@@ -3,7 +3,7 @@
 #include <optional>
 #include <vector>
 
-#include "node/replica/queries/positions.h"
+#include "node/replica/barrier/positions.h"
 
 namespace syncline::core {
 

@@ -1,4 +1,4 @@
-#include "node/replica/queries/positions.h"
+#include "node/replica/barrier/positions.h"
 
 #include "protocol/check.h"
 
