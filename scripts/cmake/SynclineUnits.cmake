@@ -16,7 +16,7 @@ set(SYNCLINE_LARGE_UNITS_TABLE
   "crypto 1 ^protocol/crypto"
   "protocol 1 ^protocol"
   "storage 1 ^storage"
-  "tree 1 ^node/replica/(contents|observer|applier|tree|history)"
+  "tree 1 ^node/replica/(contents|observer|applier|tree|retention|archive|mass_change|history)"
   "replica 1 ^node/replica"
   "daemon 1 ^node/daemon"
   "folder 1 ^node/(folder|membership|home)"

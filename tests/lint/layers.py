@@ -38,7 +38,8 @@ MAY_INCLUDE = {
 
 # The parts of node/replica, lowest first. A part may include only the parts before it.
 REPLICA_PARTS = ["api", "base", "ledger", "peers", "contents", "observer", "applier", "tree",
-                 "history", "health", "barrier", "queries", "dispatcher.h", "replica.h"]
+                 "retention", "archive", "mass_change", "history", "health", "barrier", "queries",
+                 "dispatcher.h", "replica.h"]
 # The same for node/daemon.
 DAEMON_PARTS = ["drivers", "cluster", "folders", "monitoring", "commands", "traffic"]
 PARTS = {("node", "replica"): REPLICA_PARTS, ("node", "daemon"): DAEMON_PARTS}

@@ -1,6 +1,6 @@
 #include "node/replica/history/folder_history.h"
 
-#include "node/replica/history/surplus_conflicts.h"
+#include "node/replica/retention/surplus_conflicts.h"
 #include "protocol/arrival.h"
 #include "protocol/rule.h"
 

@@ -1,7 +1,7 @@
 #pragma once
-#include "node/replica/history/mass_change_guard.h"
-#include "node/replica/history/offer_receiver.h"
-#include "node/replica/history/offer_sender.h"
+#include "node/replica/archive/offer_receiver.h"
+#include "node/replica/archive/offer_sender.h"
+#include "node/replica/mass_change/mass_change_guard.h"
 #include "node/replica/tree/tree.h"
 
 namespace syncline::core {

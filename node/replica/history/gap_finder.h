@@ -1,6 +1,6 @@
 #pragma once
 #include "node/replica/api/history.h"
-#include "node/replica/history/purges.h"
+#include "node/replica/retention/purges.h"
 
 namespace syncline::core {
 

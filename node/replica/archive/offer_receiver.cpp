@@ -1,4 +1,4 @@
-#include "node/replica/history/offer_receiver.h"
+#include "node/replica/archive/offer_receiver.h"
 
 namespace syncline::core {
 

@@ -1,6 +1,6 @@
 #pragma once
-#include "node/replica/history/census.h"
-#include "node/replica/history/damage_meter.h"
+#include "node/replica/mass_change/census.h"
+#include "node/replica/mass_change/damage_meter.h"
 #include "node/replica/peers/peers.h"
 
 namespace syncline::core {

@@ -1,4 +1,4 @@
-#include "node/replica/history/archive_clock.h"
+#include "node/replica/archive/archive_clock.h"
 
 #include "protocol/arrival.h"
 

@@ -3,7 +3,7 @@
 
 #include "node/replica/api/history.h"
 #include "node/replica/base/timeline.h"
-#include "node/replica/history/retention.h"
+#include "node/replica/retention/retention.h"
 
 namespace syncline::core {
 

@@ -1,4 +1,4 @@
-#include "node/replica/history/retention.h"
+#include "node/replica/retention/retention.h"
 
 #include "protocol/check.h"
 #include "protocol/rule.h"

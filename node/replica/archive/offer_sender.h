@@ -1,7 +1,7 @@
 #pragma once
-#include "node/replica/history/purges.h"
-#include "node/replica/history/retention.h"
 #include "node/replica/peers/requests.h"
+#include "node/replica/retention/purges.h"
+#include "node/replica/retention/retention.h"
 
 namespace syncline::core {
 

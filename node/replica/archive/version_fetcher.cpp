@@ -1,4 +1,4 @@
-#include "node/replica/history/version_fetcher.h"
+#include "node/replica/archive/version_fetcher.h"
 
 namespace syncline::core {
 

@@ -1,4 +1,4 @@
-#include "node/replica/history/damage_meter.h"
+#include "node/replica/mass_change/damage_meter.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "node/replica/history/surplus_conflicts.h"
+#include "node/replica/retention/surplus_conflicts.h"
 
 #include <span>
 

@@ -1,8 +1,8 @@
 #pragma once
-#include "node/replica/history/archive_clock.h"
-#include "node/replica/history/purges.h"
-#include "node/replica/history/retention.h"
-#include "node/replica/history/version_fetcher.h"
+#include "node/replica/archive/archive_clock.h"
+#include "node/replica/archive/version_fetcher.h"
+#include "node/replica/retention/purges.h"
+#include "node/replica/retention/retention.h"
 
 namespace syncline::core {
 

@@ -1,4 +1,4 @@
-#include "node/replica/history/purges.h"
+#include "node/replica/retention/purges.h"
 
 namespace syncline::core {
 

@@ -1,4 +1,4 @@
-#include "node/replica/history/offer_sender.h"
+#include "node/replica/archive/offer_sender.h"
 
 namespace syncline::core {
 

@@ -1,4 +1,4 @@
-#include "node/replica/history/census.h"
+#include "node/replica/mass_change/census.h"
 
 namespace syncline::core {
 

@@ -1,4 +1,4 @@
-#include "node/replica/history/mass_change_guard.h"
+#include "node/replica/mass_change/mass_change_guard.h"
 
 #include "protocol/arrival.h"
 #include "protocol/rule.h"
