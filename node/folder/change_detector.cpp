@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 #include <spdlog/spdlog.h>
 
-#include "node/folder/failed_sync.h"
+#include "node/folder/recovery/failed_sync.h"
+#include "node/folder/recovery/tree_origin.h"
 #include "node/folder/store_cleanup.h"
-#include "node/folder/tree_origin.h"
 #include "node/replica/api/rollback_keys.h"
 #include "protocol/rule.h"
 #include "protocol/text/text.h"

@@ -4,8 +4,8 @@
 #include "node/folder/event_forwarder.h"
 #include "node/folder/exclusions.h"
 #include "node/folder/ignore_follower.h"
-#include "node/folder/marker_keeper.h"
 #include "node/folder/read_runner.h"
+#include "node/folder/recovery/marker_keeper.h"
 #include "node/folder/scan_queue.h"
 
 namespace syncline {

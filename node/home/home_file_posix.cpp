@@ -48,7 +48,7 @@ int write_all(int fd, BytesView content) {
   return 0;
 }
 
-int sync_directory(const std::string& path) {
+int fsync_directory(const std::string& path) {
   const Fd fd(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   return fd.get() >= 0 && ::fsync(fd.get()) == 0 ? 0 : errno;
 }
@@ -88,7 +88,7 @@ Status write_private(const std::string& path, BytesView content) {
     ::unlink(fresh.c_str());
     return failed(path, "cannot be written", error);
   }
-  if (const int error = sync_directory(fs::path(path).parent_path()); error != 0)
+  if (const int error = fsync_directory(fs::path(path).parent_path()); error != 0)
     return failed(path, "cannot be synced to disk", error);
   return {};
 }

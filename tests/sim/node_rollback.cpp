@@ -1,5 +1,5 @@
 // Snapshots of a machine, and the ways back to them.
-#include "node/folder/tree_origin.h"
+#include "node/folder/recovery/tree_origin.h"
 #include "tests/sim/node.h"
 
 namespace syncline::sim {

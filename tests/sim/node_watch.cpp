@@ -1,7 +1,7 @@
 // Connects the real ChangeDetector to a simulated node, as the daemon does to a real one.
 #include <utility>
 
-#include "node/folder/tree_origin.h"
+#include "node/folder/recovery/tree_origin.h"
 #include "node/replica/base/path_table.h"
 #include "tests/sim/node.h"
 

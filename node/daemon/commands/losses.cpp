@@ -4,8 +4,8 @@
 #include <spdlog/spdlog.h>
 
 #include "node/daemon/folders/command_paths.h"
-#include "node/folder/set_aside.h"
-#include "node/folder/tree_origin.h"
+#include "node/folder/recovery/set_aside.h"
+#include "node/folder/recovery/tree_origin.h"
 #include "node/replica/base/entries.h"
 #include "protocol/text/plural.h"
 #include "storage/disk/attributes.h"

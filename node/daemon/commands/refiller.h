@@ -2,7 +2,7 @@
 #include "node/daemon/cluster/links.h"
 #include "node/daemon/drivers/pending_replies.h"
 #include "node/daemon/folders/folders.h"
-#include "node/folder/suspect_tree.h"
+#include "node/folder/recovery/suspect_tree.h"
 
 namespace syncline {
 

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "node/daemon/folders/unpublished.h"
-#include "node/folder/set_aside.h"
+#include "node/folder/recovery/set_aside.h"
 #include "protocol/limits.h"
 #include "storage/folder/names.h"
 #include "storage/folder/version_files.h"

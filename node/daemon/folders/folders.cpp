@@ -4,8 +4,8 @@
 #include <spdlog/spdlog.h>
 
 #include "node/daemon/folders/command_paths.h"
-#include "node/folder/failed_sync.h"
-#include "node/folder/tree_origin.h"
+#include "node/folder/recovery/failed_sync.h"
+#include "node/folder/recovery/tree_origin.h"
 #include "node/home/folder_owner.h"
 #include "node/home/home_folders.h"
 #include "node/home/new_folder.h"

@@ -13,7 +13,7 @@
 #include <new>
 #include <thread>
 
-#include "node/folder/failed_sync.h"
+#include "node/folder/recovery/failed_sync.h"
 #include "node/replica/base/path_table.h"
 #include "node/replica/event_batch.h"
 #include "protocol/content_hash.h"

@@ -1,4 +1,4 @@
-#include "node/folder/deletion_series.h"
+#include "node/folder/recovery/deletion_series.h"
 
 #include <algorithm>
 

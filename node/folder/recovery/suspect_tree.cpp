@@ -1,6 +1,6 @@
-#include "node/folder/suspect_tree.h"
+#include "node/folder/recovery/suspect_tree.h"
 
-#include "node/folder/generations.h"
+#include "node/folder/recovery/generations.h"
 #include "storage/disk/attributes.h"
 
 namespace syncline {

@@ -1,4 +1,4 @@
-#include "node/folder/generations.h"
+#include "node/folder/recovery/generations.h"
 
 #include "protocol/check.h"
 #include "protocol/codec.h"

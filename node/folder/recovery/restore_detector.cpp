@@ -1,4 +1,4 @@
-#include "node/folder/restore_detector.h"
+#include "node/folder/recovery/restore_detector.h"
 
 #include <fmt/format.h>
 #include <spdlog/spdlog.h>

@@ -2,8 +2,8 @@
 #include <cstdint>
 #include <optional>
 
-#include "node/folder/deletion_series.h"
-#include "node/folder/generations.h"
+#include "node/folder/recovery/deletion_series.h"
+#include "node/folder/recovery/generations.h"
 
 namespace syncline {
 

@@ -1,4 +1,4 @@
-#include "node/folder/generation_writer.h"
+#include "node/folder/recovery/generation_writer.h"
 
 #include "protocol/rule.h"
 

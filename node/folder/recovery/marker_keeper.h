@@ -1,6 +1,6 @@
 #pragma once
-#include "node/folder/generation_writer.h"
-#include "node/folder/restore_detector.h"
+#include "node/folder/recovery/generation_writer.h"
+#include "node/folder/recovery/restore_detector.h"
 
 namespace syncline {
 

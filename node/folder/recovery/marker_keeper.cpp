@@ -1,4 +1,4 @@
-#include "node/folder/marker_keeper.h"
+#include "node/folder/recovery/marker_keeper.h"
 
 #include <spdlog/spdlog.h>
 

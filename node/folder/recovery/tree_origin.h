@@ -1,5 +1,5 @@
 #pragma once
-#include "node/folder/generations.h"
+#include "node/folder/recovery/generations.h"
 
 // When a folder is opened, these functions find out whether it is the directory tree that the index
 // describes, or whether one of the two was restored or copied. They go by the folder's *marker*,

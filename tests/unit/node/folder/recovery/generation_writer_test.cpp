@@ -1,10 +1,10 @@
 // However late the index is committed, a kill leaves no generation that passes for a restored
 // index.
-#include "node/folder/generation_writer.h"
+#include "node/folder/recovery/generation_writer.h"
 
 #include <gtest/gtest.h>
 
-#include "node/folder/tree_origin.h"
+#include "node/folder/recovery/tree_origin.h"
 #include "protocol/content_hash.h"
 #include "tests/memory_disk/file_system_memory.h"
 

@@ -1,8 +1,8 @@
-#include "node/folder/failed_sync.h"
+#include "node/folder/recovery/failed_sync.h"
 
 #include <fmt/format.h>
 
-#include "node/folder/generations.h"
+#include "node/folder/recovery/generations.h"
 #include "protocol/codec.h"
 #include "protocol/limits.h"
 #include "storage/kv/file.h"

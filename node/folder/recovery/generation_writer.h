@@ -1,5 +1,5 @@
 #pragma once
-#include "node/folder/generations.h"
+#include "node/folder/recovery/generations.h"
 
 namespace syncline {
 

@@ -1,8 +1,8 @@
-#include "node/folder/tree_origin.h"
+#include "node/folder/recovery/tree_origin.h"
 
 #include <fmt/format.h>
 
-#include "node/folder/failed_sync.h"
+#include "node/folder/recovery/failed_sync.h"
 #include "protocol/rule.h"
 #include "protocol/text/text.h"
 #include "storage/disk/attributes.h"
