@@ -15,7 +15,10 @@ struct WeakSum {
   std::uint32_t a = 0;
   std::uint32_t b = 0;
 
+  // Uses AVX2 if the processor has it. Thread-safe.
   static WeakSum of(BytesView window);
+  // The same sum without AVX2. Public so that tests and benchmarks can compare the two.
+  static WeakSum portable_of(BytesView window);
 
   // Moves a window of n bytes one byte on: `out` leaves it, `in` enters.
   void roll(std::uint8_t out, std::uint8_t in, std::uint32_t n) {

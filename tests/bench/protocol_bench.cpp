@@ -32,6 +32,12 @@ void strong_hash(benchmark::State& state) {
   processed(state, content.size());
 }
 
+void block_sum(benchmark::State& state, WeakSum (*sum_of)(BytesView)) {
+  const Bytes block = noise(4096);
+  for (auto _ : state) benchmark::DoNotOptimize(sum_of(block));
+  processed(state, block.size());
+}
+
 // Windows of 4 KiB over content that the base does not have: what a scan pays for each byte of a
 // gap.
 void rolling_scan(benchmark::State& state) {
@@ -139,6 +145,8 @@ void seal_and_open(benchmark::State& state, Cipher cipher) {
 }
 
 BENCHMARK(strong_hash)->Arg(4 << 10)->Arg(64 << 10)->Arg(16 << 20);
+BENCHMARK_CAPTURE(block_sum, fastest, WeakSum::of);
+BENCHMARK_CAPTURE(block_sum, portable, WeakSum::portable_of);
 BENCHMARK(rolling_scan);
 BENCHMARK(encode_entries)->Args({1, 64 << 10})->Args({100, 0});
 BENCHMARK(decode_entries)->Args({1, 64 << 10})->Args({100, 0});

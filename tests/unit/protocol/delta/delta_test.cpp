@@ -39,8 +39,24 @@ TEST(WeakSum, IsWhatItsHeaderSaysForEveryLength) {
       a += x;
       b += static_cast<std::uint32_t>(n - i) * x;
     }
-    const WeakSum sum = WeakSum::of(BytesView(content).substr(0, n));
-    ASSERT_TRUE(sum.a == a && sum.b == b) << n;
+    for (const auto sum_of : {WeakSum::of, WeakSum::portable_of}) {
+      const WeakSum sum = sum_of(BytesView(content).substr(0, n));
+      ASSERT_TRUE(sum.a == a && sum.b == b) << n;
+    }
+  }
+}
+
+// Servers with different processors must agree, also where the sums overflow.
+TEST(WeakSum, IsTheSameWithAndWithoutAvx2) {
+  constexpr std::size_t kOverflowsBoth = 17 << 20;
+  for (const Bytes& content : {random_bytes(3, kOverflowsBoth), Bytes(kOverflowsBoth, '\xff')}) {
+    for (const std::size_t n : {kPage, std::size_t{65'567}, kOverflowsBoth}) {
+      for (const std::size_t offset : {0u, 1u, 31u}) {
+        const BytesView window = BytesView(content).substr(offset, n);
+        const WeakSum fast = WeakSum::of(window), portable = WeakSum::portable_of(window);
+        EXPECT_TRUE(fast.a == portable.a && fast.b == portable.b) << n << " at " << offset;
+      }
+    }
   }
 }
 
