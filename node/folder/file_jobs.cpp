@@ -41,9 +41,9 @@ struct Runner {
 
   FileOutcome operator()(const StageWriteJob& job) {
     for (const auto& [offset, piece] : job.pieces) {
-      if (const Status written = folder.staging().write(job.hash, offset, piece, job.size);
-          !written)
-        return Result<Staged>(tl::unexpected(written.error()));
+      const Status written =
+          folder.staging().write(job.hash, offset, piece, job.size, job.signature_for);
+      if (!written) return Result<Staged>(tl::unexpected(written.error()));
     }
     return Result<Staged>();
   }

@@ -57,17 +57,31 @@ std::uint32_t signature_block_bytes(std::uint64_t file_bytes, BytesView beginnin
   return shrinks ? limits::delta_block_bytes / 2 : limits::delta_block_bytes;
 }
 
+bool is_delta_likely(std::uint64_t file_bytes, std::uint32_t block_bytes, bool is_overwrite) {
+  constexpr std::uint64_t kPhotoBytesMax = 16 << 20;
+  const bool compresses = block_bytes < limits::delta_block_bytes;
+  return file_bytes > kPhotoBytesMax || compresses || is_overwrite;
+}
+
 SignatureBuilder::SignatureBuilder(const HashKey& key, std::uint32_t block_bytes)
     : key_(key), file_(key) {
   CHECK(is_block_size(block_bytes));
   out_.block_bytes = block_bytes;
 }
 
+void SignatureBuilder::expect(std::uint64_t file_bytes, SignatureFor use) {
+  expected_bytes_ = file_bytes;
+  use_ = use;
+}
+
 void SignatureBuilder::update(BytesView piece) {
-  if (expected_bytes_ && !piece.empty()) {
+  if (use_ != SignatureFor::nothing && expected_bytes_ && !piece.empty()) {
     out_.block_bytes = signature_block_bytes(*expected_bytes_, piece);
+    if (!is_delta_likely(*expected_bytes_, out_.block_bytes, use_ == SignatureFor::overwrite))
+      use_ = SignatureFor::nothing;
     expected_bytes_.reset();
   }
+  if (use_ == SignatureFor::nothing) return file_.update(piece);
   out_.file_bytes += piece.size();
   while (!piece.empty()) {
     const BytesView part = piece.substr(0, kPieceBytes);
@@ -100,6 +114,8 @@ void SignatureBuilder::add_block(BytesView block) {
 }
 
 Result<Signature> SignatureBuilder::finish() {
+  if (use_ == SignatureFor::nothing)
+    return fail(Error::Code::not_found, "no block sums were computed for this file");
   if (!partial_.empty()) add_block(partial_);
   if (over_limit_ || out_.file_bytes > limits::file_bytes) {
     return fail(Error::Code::full,

@@ -33,6 +33,19 @@ std::uint32_t signature_block_bytes(std::uint64_t file_bytes);
 // be text, which changes in many places. Nodes need not agree on the block size.
 std::uint32_t signature_block_bytes(std::uint64_t file_bytes, BytesView beginning);
 
+// Decides whether a file's signature is worth computing and storing; it takes 0.5 % of the file's
+// size. Most files are photos, which are never edited in place. So an incompressible file of a
+// photo's size gets a signature only after it has been overwritten once. `block_bytes` comes from
+// signature_block_bytes().
+bool is_delta_likely(std::uint64_t file_bytes, std::uint32_t block_bytes, bool is_overwrite);
+
+// Says what the caller of a SignatureBuilder needs besides the content hash.
+enum class SignatureFor : std::uint8_t {
+  nothing,    // only the hash is needed
+  new_file,   // the path has no file yet, so is_delta_likely() decides
+  overwrite,  // the contents may replace a file, so the signature is always computed
+};
+
 // Computes a signature and the content hash piece by piece. Not thread-safe; must not outlive the
 // key.
 class SignatureBuilder {
@@ -40,12 +53,14 @@ class SignatureBuilder {
   explicit SignatureBuilder(const HashKey& key,
                             std::uint32_t block_bytes = limits::delta_block_bytes);
 
-  // Chooses the block size from the file's size and its first piece. Call it before update().
-  void expect(std::uint64_t file_bytes) { expected_bytes_ = file_bytes; }
+  // Makes the builder choose from the file's size and its first piece whether to sum blocks, and of
+  // which size. Call it before update().
+  void expect(std::uint64_t file_bytes, SignatureFor use = SignatureFor::overwrite);
   void update(BytesView piece);
   // Returns the hash of the pieces so far, even if finish() fails.
   Hash128 file_hash() const { return file_.digest(); }
-  // Returns the signature; call it once. Fails with Error::full beyond limits::signature_bytes.
+  // Returns the signature; call it once. Fails with Error::full beyond limits::signature_bytes, and
+  // with Error::not_found if expect() has led to no block sums.
   Result<Signature> finish();
 
  private:
@@ -57,7 +72,8 @@ class SignatureBuilder {
   Signature out_;
   Bytes partial_;  // the beginning of a block, shorter than block_bytes
   bool over_limit_ = false;
-  std::optional<std::uint64_t> expected_bytes_;
+  std::optional<std::uint64_t> expected_bytes_;  // set from expect() until the first piece
+  SignatureFor use_ = SignatureFor::overwrite;
 };
 
 // Returns the stored form (DELTA.md, "Signature"), of at most limits::signature_bytes.

@@ -37,8 +37,8 @@ struct Observation {
   bool unguarded = false;
   // The bytes, if the file was read and has at most limits::inline_content_bytes.
   std::optional<SharedBytes> content;
-  // The block signature for deltas. Set if the file was read and has at least
-  // limits::signature_min_file_bytes.
+  // The block signature for deltas. Set if the file was read, has at least
+  // limits::signature_min_file_bytes, and is_delta_likely().
   std::shared_ptr<const Signature> signature;
   // A message for the administrator. With State::present, it says which attributes cannot be
   // synced.

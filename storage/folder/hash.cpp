@@ -65,10 +65,11 @@ Status check_size(FileSystem& fs, std::uint64_t size) {
 
 }  // namespace
 
-Result<HashedFile> hash_file(File& file, std::uint64_t size, const HashKey& key,
+Result<HashedFile> hash_file(File& file, std::uint64_t size, const HashKey& key, SignatureFor use,
                              const std::function<Status()>& between) {
   HashedFile out;
-  const bool wants_signature = size >= limits::signature_min_file_bytes;
+  const bool wants_signature =
+      use != SignatureFor::nothing && size >= limits::signature_min_file_bytes;
   if (size <= limits::inline_content_bytes) {
     auto content = read_small(file, size);
     if (!content) return tl::unexpected(content.error());
@@ -79,26 +80,27 @@ Result<HashedFile> hash_file(File& file, std::uint64_t size, const HashKey& key,
     }
   }
   SignatureBuilder builder(key);
-  builder.expect(size);
+  builder.expect(size, use);
   if (out.content) {
     builder.update(*out.content);
   } else if (const Status read = hash_large(file, size, builder, between); !read) {
     return tl::unexpected(read.error());
   }
   out.hash = builder.file_hash();
-  // A file can be too large for a signature. That is no error: its next version is then sent whole,
-  // and not as a delta.
+  // A file may need no signature, or be too large for one. That is no error: its next version is
+  // then sent whole, and not as a delta.
   if (auto signature = builder.finish())
     out.signature = std::make_shared<const Signature>(*std::move(signature));
   return out;
 }
 
 Result<HashedFile> hash_untrusted(FileSystem& fs, File& file, std::uint64_t size,
-                                  const HashKey& key, const std::function<Status()>& between) {
+                                  const HashKey& key, SignatureFor use,
+                                  const std::function<Status()>& between) {
   constexpr std::uint64_t mib_per_stat = 64;
   if (const Status fits = check_size(fs, size); !fits) return tl::unexpected(fits.error());
   std::uint64_t mib = 0;
-  return hash_file(file, size, key, [&]() -> Status {
+  return hash_file(file, size, key, use, [&]() -> Status {
     if (++mib % mib_per_stat == 0) {
       const auto stat = file.stat();
       if (stat && stat->links == 0) return fail(Error::Code::busy, "deleted while it was read");

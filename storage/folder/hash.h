@@ -13,7 +13,8 @@ struct HashedFile {
   Hash128 hash;
   // The file's bytes, if it has at most limits::inline_content_bytes.
   std::optional<SharedBytes> content;
-  // The block signature for deltas, if the file has at least limits::signature_min_file_bytes.
+  // The block signature for deltas, if the caller needs one (see SignatureFor) and the file has at
+  // least limits::signature_min_file_bytes.
   std::shared_ptr<const Signature> signature;
 };
 
@@ -28,6 +29,7 @@ Result<SharedBytes> read_part(File& file, std::uint64_t offset, std::size_t size
 // Hashes the first `size` bytes. Fails with Error::busy if the file is shorter. Calls `between`
 // after each MiB, and stops at its first error.
 Result<HashedFile> hash_file(File& file, std::uint64_t size, const HashKey& key,
+                             SignatureFor use = SignatureFor::nothing,
                              const std::function<Status()>& between = {});
 
 // Like hash_file(), for a file on `fs` that a hostile application may have created. A huge sparse
@@ -35,6 +37,7 @@ Result<HashedFile> hash_file(File& file, std::uint64_t size, const HashKey& key,
 // Error::unsupported if the file is larger than both its disk and 64 GiB, and with Error::busy soon
 // after the file has been deleted.
 Result<HashedFile> hash_untrusted(FileSystem& fs, File& file, std::uint64_t size,
-                                  const HashKey& key, const std::function<Status()>& between = {});
+                                  const HashKey& key, SignatureFor use = SignatureFor::nothing,
+                                  const std::function<Status()>& between = {});
 
 }  // namespace syncline

@@ -31,7 +31,7 @@ class PathObserver {
   Observation read_attributes_only(const DiskState& known);
 
  private:
-  void read_file(File& file);
+  void read_file(File& file, const DiskState& known);
   void read_symlink(const FileStat& stat);
   bool take(const FileStat& stat, File* file = nullptr);
   bool take_attributes(const FileStat& stat, const DiskState& known);
@@ -155,7 +155,7 @@ Observation PathObserver::read_path(const DiskState& known, Reading reading) {
   now_ns_ = fs_.now_ns();
   if (const auto file =
           reading == Reading::new_file ? fs_.open(out_.path).value_or(nullptr) : nullptr) {
-    read_file(*file);
+    read_file(*file, known);
     // The hint that the path is a file stays wrong if the event of its replacement was lost.
     if (!RULE(wrong_file_hint_is_dropped, has_opened_other_type_)) return out_;
     out_.problem.clear();
@@ -185,7 +185,7 @@ Observation PathObserver::read_path(const DiskState& known, Reading reading) {
       break;
     case FileType::file:
       if (const auto file = fs_.open(out_.path))
-        read_file(**file);
+        read_file(**file, known);
       else
         refuse(file.error());
       keep_trust(known);
@@ -231,7 +231,7 @@ void PathObserver::read_symlink(const FileStat& stat) {
 
 // Hashes the file. Applications are not blocked meanwhile, so the result counts only if none has
 // written to the file during the read.
-void PathObserver::read_file(File& file) {
+void PathObserver::read_file(File& file, const DiskState& known) {
   const std::optional<bool> writer = file.guard(File::Purpose::read);
   if (writer == true) return void(busy("open for writing"));
   const auto stat = file.stat();
@@ -246,7 +246,9 @@ void PathObserver::read_file(File& file) {
     return {};
   };
   out_.read_bytes = stat->fingerprint.size;
-  auto hashed = hash_untrusted(fs_, file, stat->fingerprint.size, key_, check_unwritten);
+  const auto use =
+      known.content.kind == Kind::file ? SignatureFor::overwrite : SignatureFor::new_file;
+  auto hashed = hash_untrusted(fs_, file, stat->fingerprint.size, key_, use, check_unwritten);
   if (!hashed) return void(refuse(hashed.error()));
   if (const Status unwritten = check_unwritten(); !unwritten)
     return void(refuse(unwritten.error()));

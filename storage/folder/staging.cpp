@@ -141,7 +141,7 @@ Status Staging::note(const Hash128& hash, Part& part) {
 
 // Starts to hash the file as it arrives, unless too many are being hashed. The limit is needed
 // because an abandoned download keeps its hasher and its open file.
-void Staging::start_hasher(Part& part, File& file, std::uint64_t size) {
+void Staging::start_hasher(Part& part, File& file, std::uint64_t size, SignatureFor use) {
   const auto stat = file.stat();
   const std::lock_guard lock(mutex_);
   const auto hashers = std::count_if(parts_.begin(), parts_.end(),
@@ -149,7 +149,7 @@ void Staging::start_hasher(Part& part, File& file, std::uint64_t size) {
   if (!stat || hashers >= kHashersMax) return;
   part.hashing = true;
   part.inode = stat->fingerprint.inode;
-  part.hasher = std::make_unique<StreamHasher>(key_, size);
+  part.hasher = std::make_unique<StreamHasher>(key_, size, use);
 }
 
 // Hashes the piece, and reads back the out-of-order pieces that it has made contiguous.
@@ -169,7 +169,7 @@ void Staging::Part::hash(File& file, std::uint64_t offset, BytesView piece) {
 }
 
 Status Staging::write(const Hash128& hash, std::uint64_t offset, BytesView piece,
-                      std::uint64_t size) {
+                      std::uint64_t size, SignatureFor use) {
   if (offset > limits::file_bytes || piece.size() > limits::file_bytes - offset) {
     return fail(Error::Code::invalid, "a piece lies beyond the file size limit");
   }
@@ -187,7 +187,8 @@ Status Staging::write(const Hash128& hash, std::uint64_t offset, BytesView piece
     auto file = fs_.open_write(names::part(hash));
     if (!file) return tl::unexpected(file.error());
     opened = *std::move(file);
-    if (part.have == 0 && part.later.empty() && !part.hasher) start_hasher(part, *opened, size);
+    if (part.have == 0 && part.later.empty() && !part.hasher)
+      start_hasher(part, *opened, size, use);
     if (part.hasher) part.file = std::exchange(opened, nullptr);
   }
   File& file = part.file ? *part.file : *opened;
@@ -257,7 +258,7 @@ Status Staging::verify(const std::string& at, const Hash128& hash,
   if (!file) return tl::unexpected(file.error());
   const auto stat = (*file)->stat();
   if (!stat) return tl::unexpected(stat.error());
-  const auto hashed = hash_file(**file, stat->fingerprint.size, key_);
+  const auto hashed = hash_file(**file, stat->fingerprint.size, key_, SignatureFor::overwrite);
   if (!hashed) return tl::unexpected(hashed.error());
   const bool fits = hashed->hash == hash && (!size || stat->fingerprint.size == *size);
   // A peer has sent corrupt bytes, or the source of a local copy has changed.

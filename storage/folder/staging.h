@@ -37,7 +37,8 @@ class Staging {
   StageProgress progress(const Hash128& hash);
   // Stores a piece; pieces may come in any order. `size` is that of the whole file, or 0 if
   // unknown. Fails with Error::full beyond limits::staged_parts or limits::staged_gaps.
-  Status write(const Hash128& hash, std::uint64_t offset, BytesView piece, std::uint64_t size = 0);
+  Status write(const Hash128& hash, std::uint64_t offset, BytesView piece, std::uint64_t size = 0,
+               SignatureFor use = SignatureFor::overwrite);
   // Verifies size and hash. On a mismatch, removes the staging file and fails with Error::invalid.
   Status finish(const Hash128& hash, std::uint64_t size);
   // Stages a verified copy of the file `from` in the synced folder.
@@ -75,7 +76,7 @@ class Staging {
   // Finds, loads or creates the part. The pointer is valid until drop() or finish().
   Result<Part*> part(const Hash128& hash);
   Part load(const Hash128& hash);
-  void start_hasher(Part& part, File& file, std::uint64_t size);
+  void start_hasher(Part& part, File& file, std::uint64_t size, SignatureFor use);
   Status note(const Hash128& hash, Part& part);
   bool forget(const Hash128& hash);     // false if there was no such part
   void drop_part(const Hash128& hash);  // deletes the part's files, if it is in `parts_`

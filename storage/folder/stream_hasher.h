@@ -11,8 +11,8 @@ namespace syncline {
 class StreamHasher {
  public:
   // `size` is that of the whole content in bytes, or 0 if unknown.
-  StreamHasher(const HashKey& key, std::uint64_t size) : builder_(key) {
-    if (size > 0) builder_.expect(size);
+  StreamHasher(const HashKey& key, std::uint64_t size, SignatureFor use) : builder_(key) {
+    if (size > 0) builder_.expect(size, use);
     if (size < kThreadedBytes) return;
     pipeline_.emplace(size, [this](BytesView piece) {
       builder_.update(piece);

@@ -64,6 +64,7 @@ struct StageWriteJob {
   Hash128 hash;
   std::vector<std::pair<std::uint64_t, SharedBytes>> pieces;  // by ascending offset
   std::uint64_t size = 0;                                     // the size of the whole content
+  SignatureFor signature_for = SignatureFor::nothing;
 };
 // Verifies the size and hash of a complete staging file. Returns Result<Staged>.
 struct StageFinishJob {

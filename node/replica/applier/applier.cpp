@@ -156,6 +156,8 @@ void Applier::fetch(Task& task, bool has_base) {
                        .hash = target.content.hash,
                        .size = target.content.size,
                        .priority = task.transfer_priority};
+  const bool is_overwrite = disk_kind(folder_.peek(target.path)) == Kind::file;
+  request.signature_for = is_overwrite ? SignatureFor::overwrite : SignatureFor::new_file;
   // The first attempt prefers the version's writer. After a failure any peer may be asked, because
   // the writer's copy may be damaged.
   if (!retries.contains(target.path)) request.version = author_of(target);

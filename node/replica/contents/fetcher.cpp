@@ -190,7 +190,7 @@ void Fetcher::take_piece(Fetch& fetch, const Wants::Outstanding& want, const Pie
 }
 
 void Fetcher::write_arrived(Fetch& fetch) {
-  StageWriteJob job{fetch.request.hash, {}, fetch.total};
+  StageWriteJob job{fetch.request.hash, {}, fetch.total, fetch.request.signature_for};
   for (std::size_t bytes = 0; !fetch.arrived.empty() && bytes < kWriteJobBytes;) {
     auto piece = fetch.arrived.extract(fetch.arrived.begin());
     bytes += piece.mapped().size();

@@ -41,6 +41,7 @@ struct FetchRequest {
   Dot version{};
   Priority priority = Priority::bulk;  // raised if a user's request is waiting for the file
   FetchPurpose purpose = FetchPurpose::apply;
+  SignatureFor signature_for = SignatureFor::nothing;  // for FetchResult::signature
   NodeId first_source{};  // if not zero, this peer has the contents and is asked first
   // Called after start() has returned, unless the fetch is cancelled.
   std::function<void(const FetchResult&)> done{};

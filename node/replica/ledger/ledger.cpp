@@ -428,19 +428,11 @@ void Ledger::repeat_deletion(Record version) {
   write(std::move(tombstone), get(version.folder, version.path));
 }
 
-// Decides whether to store a file's block signature, which takes 0.5 % of the file's size. Most
-// files are photos, which are never edited in place. So an incompressible file of a photo's size
-// gets a signature only after it has been overwritten once.
-static bool is_delta_likely(const Content& old, const Signature& signature) {
-  constexpr std::uint64_t kPhotoBytesMax = 16 << 20;
-  const bool compresses = signature.block_bytes < limits::delta_block_bytes;
-  const bool is_overwritten = old.kind == Kind::file && old.hash != signature.file_hash;
-  return signature.file_bytes > kPhotoBytesMax || compresses || is_overwritten;
-}
-
 void Ledger::replace_signature(FolderId folder, const std::string& path, const Content& old,
                                const Hash128& hash, const Signature* signature) {
-  if (signature && is_delta_likely(old, *signature)) index_.put_signature(hash, *signature);
+  const bool is_overwrite = old.kind == Kind::file && old.hash != hash;
+  if (signature && is_delta_likely(signature->file_bytes, signature->block_bytes, is_overwrite))
+    index_.put_signature(hash, *signature);
   if (old.hash == hash || old.size < limits::signature_min_file_bytes) return;
   auto others = index_.paths_with(folder, old.hash, 2);
   std::erase(others, path);

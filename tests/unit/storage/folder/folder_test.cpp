@@ -1,3 +1,4 @@
+#include <sodium.h>
 #include <sys/stat.h>
 
 #include <algorithm>
@@ -97,6 +98,17 @@ TEST_P(FolderTest, ObserveBringsContentAndSignature) {
   EXPECT_EQ(seen.disk.content.hash, key.hash(large));
   ASSERT_TRUE(seen.signature);
   EXPECT_EQ(seen.signature->file_hash, key.hash(large));
+}
+
+TEST_P(FolderTest, APhotoGetsBlockSumsOnlyWhenItIsOverwritten) {
+  std::string photo(limits::inline_content_bytes + 1, '\0');
+  randombytes_buf(photo.data(), photo.size());
+  world->write("photo", photo);
+  const Observation first = folder->observe("photo", {});
+  EXPECT_EQ(first.disk.content.hash, key.hash(photo));
+  EXPECT_FALSE(first.signature);
+  world->write("photo", photo + "edited");
+  EXPECT_TRUE(folder->observe("photo", first.disk).signature);
 }
 
 TEST_P(FolderTest, AFreshFileIsReadAgainLater) {

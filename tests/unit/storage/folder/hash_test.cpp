@@ -29,7 +29,8 @@ TEST_P(LargeHashTest, AFileHasTheHashAndTheSignatureOfItsBytes) {
   const auto world = testing::make_world(testing::Disk::memory);
   world->write("video", content_);
   const auto file = world->fs().open("video").value();
-  const HashedFile hashed = hash_file(*file, content_.size(), key_).value();
+  const HashedFile hashed =
+      hash_file(*file, content_.size(), key_, SignatureFor::overwrite).value();
   EXPECT_EQ(hashed.hash, key_.hash(content_));
   EXPECT_TRUE(*hashed.signature == expected_);
   EXPECT_EQ(hash_file(*file, content_.size() + 1, key_).error().code, Error::Code::busy);
@@ -37,10 +38,17 @@ TEST_P(LargeHashTest, AFileHasTheHashAndTheSignatureOfItsBytes) {
 
 TEST_P(LargeHashTest, SoHasAStream) {
   constexpr std::size_t kPieceBytes = 100'003;
-  StreamHasher hasher(key_, content_.size());
+  StreamHasher hasher(key_, content_.size(), SignatureFor::overwrite);
   for (std::size_t at = 0; at < content_.size(); at += kPieceBytes)
     hasher.update(BytesView(content_).substr(at, kPieceBytes));
   EXPECT_TRUE(hasher.end().finish().value() == expected_);
+}
+
+TEST_P(LargeHashTest, ANewFileThatDoesNotCompressGetsBlockSumsOnlyIfLargerThanAPhoto) {
+  StreamHasher hasher(key_, content_.size(), SignatureFor::new_file);
+  hasher.update(content_);
+  EXPECT_EQ(hasher.end().file_hash(), expected_.file_hash);
+  EXPECT_EQ(hasher.end().finish().has_value(), content_.size() > (16 << 20));
 }
 
 INSTANTIATE_TEST_SUITE_P(Sizes, LargeHashTest,
