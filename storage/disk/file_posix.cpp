@@ -304,8 +304,10 @@ std::unique_ptr<File> make_file(Fd fd, std::string path, Interrupted interrupted
                                      std::move(tracking));
 }
 
+bool share_blocks(int from, int to) { return ::ioctl(to, FICLONE, from) == 0; }
+
 Status copy_content(int from, int to, std::string_view path, const std::atomic<bool>& interrupted) {
-  if (::ioctl(to, FICLONE, from) == 0 || copy_around_holes(from, to, interrupted)) return {};
+  if (share_blocks(from, to) || copy_around_holes(from, to, interrupted)) return {};
   off_t copied = 0;
   while (true) {
     if (copied > 0 && interrupted) return interruption();

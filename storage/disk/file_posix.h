@@ -39,6 +39,9 @@ using Interrupted = std::shared_ptr<const std::atomic<bool>>;  // set by FileSys
 std::unique_ptr<File> make_file(Fd fd, std::string path, Interrupted interrupted,
                                 Tracking tracking = {});
 
+// Makes the empty file `to` a reflink of `from` (ioctl_ficlone(2)). Returns false after any error.
+bool share_blocks(int from, int to);
+
 // Fills the empty file `to` from `from`. Tries a reflink, a copy in the kernel, then read and
 // write.
 Status copy_content(int from, int to, std::string_view path, const std::atomic<bool>& interrupted);

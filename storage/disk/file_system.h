@@ -138,6 +138,11 @@ class FileSystem {
   virtual Status set_owner(std::string_view path, std::uint32_t uid, std::uint32_t gid);
   // Copies a file to the new name `to`, sharing blocks where possible.
   virtual Status clone(std::string_view from, std::string_view to) = 0;
+  // Like clone(), but never copies data: fails with Error::unsupported unless the two files can
+  // share their blocks, as on XFS and Btrfs. Leaves no file behind if it fails.
+  virtual Status reflink(std::string_view /*from*/, std::string_view /*to*/) {
+    return fail(Error::Code::unsupported, "this file system cannot share blocks between files");
+  }
   // Makes everything written so far durable. An error means that the disk has lost written data.
   // Linux reports that only once, so there this object repeats the error in all later calls.
   virtual Status sync_all() = 0;

@@ -87,6 +87,7 @@ class PosixFileSystem : public FileSystem {
                         std::optional<std::int64_t> mtime_ns) override;
   Status set_owner(std::string_view path, std::uint32_t uid, std::uint32_t gid) override;
   Status clone(std::string_view from, std::string_view to) override;
+  Status reflink(std::string_view from, std::string_view to) override;
   Status sync_all() override;
   std::string mount_id() override;
   Status check_free_space(std::uint64_t bytes) override;
@@ -118,6 +119,8 @@ class PosixFileSystem : public FileSystem {
                                        struct stat& raw);
   Result<FileStat> to_file_stat(const struct stat& raw, std::string_view path) const;
   Status rename(std::string_view from, std::string_view to, unsigned flags, std::string_view verb);
+  Status make_copy(std::string_view from, std::string_view to,
+                   const std::function<Status(int source, int target)>& fill);
   Status rename_new_by_link(const Place& from, const Place& to, std::string_view path);
 
   posix::Resolver paths_;
@@ -465,7 +468,8 @@ Status PosixFileSystem::set_owner(std::string_view path, std::uint32_t uid, std:
   return {};
 }
 
-Status PosixFileSystem::clone(std::string_view from, std::string_view to) {
+Status PosixFileSystem::make_copy(std::string_view from, std::string_view to,
+                                  const std::function<Status(int source, int target)>& fill) {
   const auto source = open_for_reading(from);
   if (!source) return tl::unexpected(source.error());
   auto at = place(to);
@@ -473,9 +477,21 @@ Status PosixFileSystem::clone(std::string_view from, std::string_view to) {
   const Fd target(
       ::openat(at->fd(), at->c_name(), O_RDWR | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600));
   if (!target.valid()) return os_error(errno, "copy to", to);
-  auto copied = posix::copy_content(source->get(), target.get(), to, *interrupted_);
+  auto copied = fill(source->get(), target.get());
   if (!copied) ::unlinkat(at->fd(), at->c_name(), 0);
   return copied;
+}
+
+Status PosixFileSystem::clone(std::string_view from, std::string_view to) {
+  return make_copy(from, to, [&](int source, int target) {
+    return posix::copy_content(source, target, to, *interrupted_);
+  });
+}
+
+Status PosixFileSystem::reflink(std::string_view from, std::string_view to) {
+  return make_copy(from, to, [&](int source, int target) {
+    return posix::share_blocks(source, target) ? Status{} : FileSystem::reflink(from, to);
+  });
 }
 
 Status PosixFileSystem::sync_all() {
