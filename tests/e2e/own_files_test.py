@@ -137,6 +137,31 @@ class OwnFiles(e2e_case.ClusterTest):
         self.two.command("folder", "resume")
         self.assertEqual([], self.two.status()["problems"])
 
+    def test_the_advised_copy_writes_through_no_symlink_of_the_site(self):
+        self.begin(mount="folder")
+        self.two.stop()
+        store, old = self.two.store(), self.two.home / "old"
+        old.mkdir()
+        (store / "history").rename(old / "history")
+        self.start()
+        self.until(lambda: "cp -a" in self.two.cli("status").stdout, "status says what to type")
+        advice = re.search("`([^`]*cp -a .*?)`", self.two.cli("status").stdout)[1].replace("OLD-STORE", str(old))
+        self.two.stop()  # or the node would put its store back
+
+        victim = self.two.home / "victim"
+        victim.write_text("root's")
+        kept = next(old.glob("history/*/*")).relative_to(old)
+        self.site(self.two, f"mv .syncline aside; mkdir -m 700 .syncline; mkdir -p .syncline/{kept.parent}; "
+                            f"ln -s {victim} .syncline/{kept}")
+        self.assertNotEqual(0, subprocess.run(["sh", "-c", advice]).returncode)
+        self.assertEqual("root's", victim.read_text())
+
+        self.site(self.two, "rm -r .syncline; mv aside .syncline")
+        self.root(self.two, advice)
+        self.start()
+        self.until(lambda: self.two.cli("status").returncode == 0, "the node has started")
+        self.assertEqual([], self.two.status()["problems"])
+
     def test_a_store_inside_the_site_moves_out_when_the_mount_is_gone(self):
         """Release 1.2 made the folder's parent a mount of its own."""
         self.begin(mount="folder")

@@ -4,6 +4,7 @@
 
 #include "node/daemon/drivers/replica_driver.h"
 #include "protocol/limits.h"
+#include "protocol/text/native_path.h"
 #include "protocol/text/text.h"
 #include "storage/folder/history_files.h"
 #include "storage/index/history_table.h"
@@ -56,13 +57,23 @@ bool LostStore::lacks_all(Index& index, const OpenFolder& folder) const {
   return std::ranges::any_of(missing_, is_listed) && std::ranges::none_of(missing_, is_there);
 }
 
+// The site can replace a store inside its folder with a directory full of symlinks, through which
+// `cp` would write. So the command enters the store first, and then checks that it is private.
+static std::string copy_command(const std::string& former, const std::string& store,
+                                bool is_inside) {
+  if (!is_inside || kOnWindows) return fmt::format("cp -a {}/history {}", former, store);
+  return fmt::format("cd {} && test -O . -a $(stat -c %a .) = 700 && cp -a {}/history .", store,
+                     former);
+}
+
 std::string LostStore::problem(Index& index, const OpenFolder& folder) const {
   if (!lacks_all(index, folder)) return {};
   const bool has_moved = !former_store_.empty() && former_store_ != store_;
+  const std::string former = has_moved ? shell_word(former_store_) : "OLD-STORE";
   return fmt::format(
-      "this server's old versions are missing from the history directory; copy them with `cp -a "
-      "{}/history {}`, or discard them with `syncline folder resume`",
-      has_moved ? shell_word(former_store_) : "OLD-STORE", shell_word(store_));
+      "this server's old versions are missing from the history directory; copy them with `{}`, or "
+      "discard them with `syncline folder resume`",
+      copy_command(former, shell_word(store_), folder.fs->store_path().empty()));
 }
 
 void LostStore::give_up(Index& index) {
