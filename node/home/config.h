@@ -46,8 +46,19 @@ std::string_view mode_name(FolderMode mode);
 std::optional<FolderMode> mode_named(std::string_view name);
 std::optional<DurabilityMode> durability_named(std::string_view name);
 
-// The settings in HOME/config.toml. The node reads them once, when it starts.
-struct Config {
+// The settings of a server that `syncline config` can also set for all servers.
+struct SharedConfig {
+  LogLevel log = LogLevel::info;
+  HealthPortSetting health_port;
+  std::uint64_t rescan_seconds = 3600;     // between full scans; 10 s to 30 days
+  std::uint64_t mass_delete_percent = 50;  // 1 to 100: ScanOptions::missing_percent
+  Bandwidth bandwidth;
+  bool operator==(const SharedConfig&) const = default;
+};
+
+// The settings in HOME/config.toml. The node reads them once, when it starts. Each has a row in
+// setting_table.cpp.
+struct Config : SharedConfig {
   static constexpr const char* kDefaultListen = "[::]:7440";  // IPv4 and IPv6
   static constexpr std::uint16_t kDefaultPort = 7440;
   static constexpr const char* kDefaultHttp = "127.0.0.1:7441";
@@ -62,13 +73,8 @@ struct Config {
   bool archive = false;                 // no peer can cut its history; it is never ephemeral
   bool bootstrap = false;               // become fully synced if no fully synced member is found
   std::uint64_t grace_s = 25;           // for the hand-over at SIGTERM
-  LogLevel log = LogLevel::info;
-  bool ready_without_majority = false;     // serve readers while cut off from most members
-  std::uint64_t rescan_seconds = 3600;     // between full scans; 10 s to 30 days
-  std::uint64_t mass_delete_percent = 50;  // 1 to 100: ScanOptions::missing_percent
-  Bandwidth bandwidth;
+  bool ready_without_majority = false;  // serve readers while cut off from most members
   std::map<std::string, FolderSettings> folders;  // by name
-  HealthPortSetting health_port;
   BalancerConfig balancer;
   HookConfig hook;
   bool operator==(const Config&) const = default;

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "node/home/config_keys.h"
+#include "node/home/setting_field.h"
 #include "protocol/address.h"
 
 namespace syncline {
@@ -29,6 +29,23 @@ Problem parse_health_url(std::string_view url, HealthPortSetting& setting) {
   return std::nullopt;
 }
 
+Problem parse_health_port(const std::string& text, HealthPortSetting& into) {
+  if (text.starts_with(kOpenWithPage))
+    return parse_health_url(text.substr(kOpenWithPage.size()), into);
+  if (text.starts_with("open+web:https:"))
+    return "Syncline asks the local web server without TLS, so write http:// and its plain HTTP "
+           "port; if it has none, use \"open+web:443\"";
+  HealthPortSetting setting{.is_open = text != "closed"};
+  if (text.starts_with(kOpenWithWebServer))
+    std::from_chars(text.data() + kOpenWithWebServer.size(), text.data() + text.size(),
+                    setting.web_port);
+  if (setting.text() != text)
+    return "must be \"closed\", \"open\", \"open+web:80\" with the port of your web server, or "
+           "\"open+web:http://www.example.com/\" with a page of your site";
+  into = setting;
+  return std::nullopt;
+}
+
 }  // namespace
 
 std::string HealthPortSetting::text() const {
@@ -37,24 +54,12 @@ std::string HealthPortSetting::text() const {
   return is_open ? "open" : "closed";
 }
 
-Take health_port_key(Config& c) {
-  return [&c](const toml::node& n) -> Problem {
-    const std::string text = n.value_exact<std::string>().value_or("");
-    if (text.starts_with(kOpenWithPage))
-      return parse_health_url(text.substr(kOpenWithPage.size()), c.health_port);
-    if (text.starts_with("open+web:https:"))
-      return "Syncline asks the local web server without TLS, so write http:// and its plain HTTP "
-             "port; if it has none, use \"open+web:443\"";
-    HealthPortSetting setting{.is_open = text != "closed"};
-    if (text.starts_with(kOpenWithWebServer))
-      std::from_chars(text.data() + kOpenWithWebServer.size(), text.data() + text.size(),
-                      setting.web_port);
-    if (setting.text() != text)
-      return "must be \"closed\", \"open\", \"open+web:80\" with the port of your web server, or "
-             "\"open+web:http://www.example.com/\" with a page of your site";
-    c.health_port = setting;
-    return std::nullopt;
-  };
+SettingField health_port_field(HealthPortSetting& member) {
+  return {[&member] { return SettingValue{member.text()}; },
+          [&member](const SettingValue& value) {
+            const auto* text = value.as<std::string>();
+            return parse_health_port(text ? *text : "", member);
+          }};
 }
 
 }  // namespace syncline

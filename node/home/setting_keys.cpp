@@ -4,54 +4,48 @@
 
 #include <algorithm>
 
-#include "node/home/config_keys.h"
 #include "node/home/old_names.h"
+#include "node/home/setting_table.h"
+#include "protocol/check.h"
 #include "protocol/text/spelling.h"
 #include "protocol/text/text.h"
 
 namespace syncline {
 namespace {
 
-constexpr const char* kAnyFolder = "any";
+// A configuration with one folder, which has the given values and the defaults for all else.
+struct ExpandedValues {
+  explicit ExpandedValues(const SettingValues& values)
+      : folder{.attributes = values.attributes, .history = values.history} {
+    static_cast<SharedConfig&>(config) = values;
+  }
 
-Config as_config(const SettingValues& values) {
+  // The row's field refers to this object.
+  Setting row_of(const SettingKey& key) {
+    const Settings rows = key.is_per_folder ? folder_settings(folder) : server_settings(config);
+    const Setting* row = find_setting(rows, key.name);
+    CHECK(row && row->has(Setting::cluster), key.name);
+    return *row;
+  }
+
   Config config;
-  config.rescan_seconds = values.rescan_seconds;
-  config.mass_delete_percent = values.mass_delete_percent;
-  config.bandwidth = values.bandwidth;
-  config.log = values.log;
-  config.health_port = values.health_port;
-  config.folders[kAnyFolder] = {.attributes = values.attributes, .history = values.history};
-  return config;
-}
+  FolderSettings folder;
+};
 
-// Returns the keys that count for all folders.
-Keys server_keys(Config& config) {
-  Keys keys = limits_keys(config);
-  keys["log"] = log_key(config);
-  keys["health_port"] = health_port_key(config);
+std::vector<SettingKey> cluster_keys_of(const Settings& rows, bool is_per_folder) {
+  std::vector<SettingKey> keys;
+  for (const Setting& row : rows)
+    if (row.has(Setting::cluster)) keys.push_back({std::string(row.name), is_per_folder});
+  std::ranges::sort(keys, {}, &SettingKey::name);
   return keys;
 }
 
-// Returns the file that has these values, and the defaults for all else.
-toml::table as_toml(const SettingValues& values) {
-  return toml::parse(config_text(as_config(values))).table();
-}
-
-std::string typed_form(const toml::node& node) {
-  if (const auto* number = node.as_integer()) return std::to_string(number->get());
-  if (const auto* flag = node.as_boolean()) return flag->get() ? "true" : "false";
-  if (const auto* text = node.as_string()) return text->get();
-  std::string items;
-  for (const toml::node& item : *node.as_array())
-    items += (items.empty() ? "" : ", ") + typed_form(item);
-  return items;
-}
-
-bool is_local_key(const std::string& name) {
-  const toml::table file = as_toml({});
-  return name == "path" || name == "advertise" || (name != "limits" && file[name]) ||
-         file["balancer"][name] || file["hook"][name] || file["folders"][kAnyFolder][name];
+// True for the keys of config.toml, and for the sections that have keys of a single server.
+bool is_in_config_file(const std::string& name) {
+  Config config;
+  FolderSettings folder;
+  return name == "hook" || name == "balancer" || name == "folders" ||
+         find_setting(server_settings(config), name) || find_setting(folder_settings(folder), name);
 }
 
 // Returns "" if no key is close. People also type a part of a long name.
@@ -67,19 +61,16 @@ std::string closest_key(std::string_view word) {
 }  // namespace
 
 SettingValues setting_values(const Config& config, const FolderSettings& folder) {
-  return {folder.history,   folder.attributes, config.rescan_seconds, config.mass_delete_percent,
-          config.bandwidth, config.log,        config.health_port};
+  return {config, folder.history, folder.attributes};
 }
 
 const std::vector<SettingKey>& setting_keys() {
   static const std::vector<SettingKey> keys = [] {
-    std::vector<SettingKey> all;
-    FolderSettings folder;
     Config config;
-    for (const auto& [name, take] : folder_keys(folder))
-      if (name != "path" && name != "mode" && name != "durability")
-        all.push_back({std::string(name), true});
-    for (const auto& [name, take] : server_keys(config)) all.push_back({std::string(name), false});
+    FolderSettings folder;
+    std::vector<SettingKey> all = cluster_keys_of(folder_settings(folder), true);
+    for (const SettingKey& key : cluster_keys_of(server_settings(config), false))
+      all.push_back(key);
     return all;
   }();
   return keys;
@@ -91,7 +82,7 @@ Result<SettingKey> find_setting_key(const std::string& name) {
   // People also type a section before the key, as in history.days.
   const std::string last(current_name(name.substr(name.rfind('.') + 1)));
   const std::string closest = closest_key(last);
-  if (closest != last && is_local_key(last))
+  if (closest != last && is_in_config_file(last))
     return fail(
         Error::Code::invalid,
         printable(name) + " is a setting of a single server; set it in that server's config.toml");
@@ -101,8 +92,7 @@ Result<SettingKey> find_setting_key(const std::string& name) {
 }
 
 bool is_attribute_key(const SettingKey& key) {
-  constexpr std::string_view kNames[] = {"owners", "acls", "xattrs", "holes", "safe_links"};
-  return std::ranges::count(kNames, key.name) > 0;
+  return ExpandedValues(SettingValues{}).row_of(key).has(Setting::attribute);
 }
 
 bool keeps_more(const SettingValues& changed, const SettingValues& values) {
@@ -112,20 +102,14 @@ bool keeps_more(const SettingValues& changed, const SettingValues& values) {
 
 Result<SettingValues> with_setting(const SettingValues& values, const SettingKey& key,
                                    const std::string& text) {
-  Config config = as_config(values);
-  FolderSettings& folder = config.folders.at(kAnyFolder);
-  const Keys keys = key.is_per_folder ? folder_keys(folder) : server_keys(config);
-  if (const Problem problem = take_text(keys.at(key.name), text))
+  ExpandedValues changed(values);
+  if (const Problem problem = set_typed_text(changed.row_of(key).field, text))
     return fail(Error::Code::invalid, fmt::format("{}: {}", key.name, *problem));
-  return setting_values(config, folder);
+  return setting_values(changed.config, changed.folder);
 }
 
 std::string setting_text(const SettingValues& values, const SettingKey& key) {
-  if (key.name == "health_port") return values.health_port.text();
-  const toml::table file = as_toml(values);
-  if (key.name == "log") return typed_form(*file["log"].node());
-  const auto section = key.is_per_folder ? file["folders"][kAnyFolder] : file["limits"];
-  return typed_form(*section[key.name].node());
+  return typed_text(ExpandedValues(values).row_of(key).field.get());
 }
 
 }  // namespace syncline

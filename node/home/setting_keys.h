@@ -5,13 +5,9 @@
 namespace syncline {
 
 // What these keys change. Paths, addresses and the hook are out of their reach.
-struct SettingValues {
+struct SettingValues : SharedConfig {
   HistoryPolicy history;
   AttributeOptions attributes;
-  std::uint64_t rescan_seconds = 0, mass_delete_percent = 0;
-  Bandwidth bandwidth;
-  LogLevel log = LogLevel::info;
-  HealthPortSetting health_port;
   bool operator==(const SettingValues&) const = default;
 };
 SettingValues setting_values(const Config& config, const FolderSettings& folder);
