@@ -138,6 +138,9 @@ class Members {
   // True if this node must leave the readers to such a rival.
   bool gives_way() const;
 
+  // For tests only; see Replica::check_invariants().
+  void check_invariants(InvariantReport& report) const { roster_.check_invariants(report); }
+
  private:
   void on(const MembersChanged&, Now now);
   void on(const Tick&, Now now);

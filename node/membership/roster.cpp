@@ -171,4 +171,16 @@ std::vector<Member> Roster::admitted_by(const NodeId& node, const Keyring& keys)
   return found;
 }
 
+void Roster::check_invariants(InvariantReport& report) const {
+  const InvariantCheck expect(report, "Roster");
+  std::size_t joined = 0;
+  for (const auto& [node, member] : members_) {
+    joined += member.state == MemberState::joined;
+    expect(link_keys_.contains(member.link_key), "each member's link key is listed", member.name);
+  }
+  expect(link_keys_.size() == members_.size(), "each listed link key belongs to one member");
+  expect(joined_ == joined, "joined_ counts the members that have not departed");
+  expect(members_.contains(self_), "this node is listed");
+}
+
 }  // namespace syncline

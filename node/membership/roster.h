@@ -6,6 +6,7 @@
 
 #include "node/membership/keyring.h"
 #include "node/membership/trust.h"
+#include "node/replica/api/invariants.h"
 
 namespace syncline {
 
@@ -45,6 +46,8 @@ class Roster {
   std::vector<Member> members() const;
   // Returns the current members that `node` may have admitted, directly or through others.
   std::vector<Member> admitted_by(const NodeId& node, const Keyring& keys) const;
+
+  void check_invariants(InvariantReport& report) const;
 
  private:
   using Records = std::map<NodeId, const MemberRecord*>;

@@ -270,4 +270,28 @@ bool Replica::Dispatcher::is_busy(FolderId folder) const {
                              [&](const auto& job) { return job.second == folder; });
 }
 
+void Replica::Dispatcher::check_invariants(InvariantReport& report) const {
+  ledger.log.check_invariants(report);
+  ledger.gc_watermark.check_invariants(report);
+  gossip.requests.check_invariants(report);
+  gossip.problems.check_invariants(report);
+  gossip.sender.window().check_invariants(report);
+  gossip.receiver.check_invariants(report);
+  core::HeldResources held;
+  for (const auto& [id, each] : trees) {
+    each.check_invariants(report);
+    each.add_held_resources(held);
+  }
+  shared.budget.check_invariants(report, held.budget);
+  shared.intents.check_invariants(report, held.intents);
+  shared.wants.check_invariants(report);
+  shared.deltas.check_invariants(report);
+  histories.check_invariants(report);
+  lookups.check_invariants(report);
+  finds.check_invariants(report);
+  clients.check_invariants(report);
+  positions.check_invariants(report);
+  barriers.check_invariants(report);
+}
+
 }  // namespace syncline

@@ -49,6 +49,7 @@ class Replica::Dispatcher {
   void add_folder(FolderId folder, const FolderSettings& settings);
   void remove_folder(FolderId folder);
   bool is_busy(FolderId folder) const;
+  void check_invariants(InvariantReport& report) const;
 
   core::Tree* tree(FolderId folder) { return core::find_tree(trees, folder); }
 

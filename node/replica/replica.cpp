@@ -375,4 +375,6 @@ bool Replica::idle() const {
          !any_tree(core_->trees, [](const core::Tree& tree) { return !tree.idle(); });
 }
 
+void Replica::check_invariants(InvariantReport& report) const { core_->check_invariants(report); }
+
 }  // namespace syncline

@@ -7,6 +7,7 @@
 
 #include "node/replica/api/events.h"
 #include "node/replica/api/history.h"
+#include "node/replica/api/invariants.h"
 #include "node/replica/api/options.h"
 #include "node/replica/api/views.h"
 #include "protocol/error.h"
@@ -255,6 +256,10 @@ class Replica {
   // showing a writer's name, because a hostile member can forge records that are not live, such as
   // the loser of a conflict.
   NodeId writer_of(const Record& record) const;
+
+  // For tests only, because it visits all work in progress: adds the broken invariants of the
+  // core's classes to `report`. Call it directly after step().
+  void check_invariants(InvariantReport& report) const;
 
  private:
   class Dispatcher;

@@ -155,7 +155,7 @@ Schedule make_elastic_schedule(std::uint64_t seed) {
   return schedule;
 }
 
-Outcome simulate_scaling(const Schedule& schedule, std::size_t events, bool trace) {
+Outcome simulate_scaling(const Schedule& schedule, std::size_t events, bool trace) try {
   ElasticFarm farm(schedule, trace);
   farm.add();
   farm.add();
@@ -165,10 +165,12 @@ Outcome simulate_scaling(const Schedule& schedule, std::size_t events, bool trac
   for (std::size_t done = 0; done < events && farm.world().violations.empty();)
     done += scaler.perform();
   return farm.judge();
+} catch (const RunAborted& aborted) {
+  return aborted.outcome;
 }
 
 Outcome simulate_replacements(const Schedule& schedule, std::size_t count,
-                              const std::function<void(std::size_t)>& progress) {
+                              const std::function<void(std::size_t)>& progress) try {
   constexpr std::size_t kPerDay = 50;
   ElasticFarm farm(schedule, false);
   farm.found(true);
@@ -186,6 +188,8 @@ Outcome simulate_replacements(const Schedule& schedule, std::size_t count,
     progress(done);
   }
   return farm.judge();
+} catch (const RunAborted& aborted) {
+  return aborted.outcome;
 }
 
 }  // namespace syncline::sim

@@ -209,7 +209,7 @@ Outcome ElasticFarm::judge() {
     if (server->members().all().size() > kSlots + Absences::kMaxAbsent)
       world_.violation("members are forgotten", server->name + " knows too many");
   }
-  return {world_.violations, world_.trace_hash, world_.stats, std::move(world_.trace_lines)};
+  return world_.take_outcome();
 }
 
 }  // namespace syncline::sim

@@ -220,7 +220,9 @@ void ElasticServer::later(std::uint64_t us, std::function<void()> what) {
 }
 
 void ElasticServer::step_members(const MemberEvent& event) {
-  for (MemberEffect& effect : process_->members->step(event, shared_.now())) {
+  std::vector<MemberEffect> effects = process_->members->step(event, shared_.now());
+  invariants_.after_step(*process_->members);
+  for (MemberEffect& effect : effects) {
     if (std::holds_alternative<MembersChanged>(effect)) process_->members_changed = true;
     if (std::holds_alternative<Tick>(effect)) plan_tick(0);
     if (auto* keep = std::get_if<KeepMembers>(&effect)) home_ = std::move(*keep);
@@ -238,6 +240,7 @@ void ElasticServer::feed(const Event& event) {
   ++world_.stats.steps;
   const bool was_left_out = p.members->is_left_out();  // this step's readiness goes by that
   std::vector<Effect> effects = p.replica->step(event, shared_.now());
+  invariants_.after_step(*p.replica);
   p.replica->committed(p.index->commit().value());
   for (Effect& effect : effects) carry_out(effect);
   if (std::exchange(p.members_changed, false)) step_members(MembersChanged{});

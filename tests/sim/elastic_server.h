@@ -7,6 +7,7 @@
 #include "node/membership/members.h"
 #include "storage/kv/kv.h"
 #include "tests/memory_disk/file_system_memory.h"
+#include "tests/sim/invariant_checker.h"
 #include "tests/sim/network.h"
 
 namespace syncline::sim {
@@ -112,6 +113,7 @@ class ElasticServer {
 
   ElasticWorld& shared_;
   World& world_;
+  InvariantChecker invariants_{world_, name};
   Random random_;
   MemoryFileSystem disk_;
   std::unique_ptr<MemoryKv> kv_ = make_memory_kv();

@@ -170,7 +170,7 @@ class Intrusion {
 
 }  // namespace
 
-Outcome simulate_intruders(const Schedule& schedule, bool trace) {
+Outcome simulate_intruders(const Schedule& schedule, bool trace) try {
   constexpr std::size_t kEvents = 16;
   IntruderFarm farm(schedule, trace);
   Intrusion intrusion(farm, schedule.seed);
@@ -178,6 +178,8 @@ Outcome simulate_intruders(const Schedule& schedule, bool trace) {
   for (std::size_t done = 0; done < kEvents; ++done) intrusion.perform();
   intrusion.finish();
   return farm.judge();
+} catch (const RunAborted& aborted) {
+  return aborted.outcome;
 }
 
 }  // namespace syncline::sim

@@ -121,7 +121,11 @@ void Node::feed(const Event& event) {
   if (world_.trace_on) world_.trace(fmt::format("{} <- {}", name_, to_text(event, world_)));
   const bool more = world_.stats.steps % 4 == 0;  // imitates a batch of events
   std::vector<Effect> effects = p.replica->step(event, now(), more);
-  if (more) std::ranges::move(p.replica->step(Tick{}, now()), std::back_inserter(effects));
+  invariants_.after_step(*p.replica);
+  if (more) {
+    std::ranges::move(p.replica->step(Tick{}, now()), std::back_inserter(effects));
+    invariants_.after_step(*p.replica);
+  }
   if (p.detector) p.detector->before_commit();
   const auto batch = p.index->commit();
   if (!batch) return world_.violation("index", batch.error().message);

@@ -12,6 +12,7 @@
 #include "storage/kv/kv.h"
 #include "tests/sim/application.h"
 #include "tests/sim/checkers.h"
+#include "tests/sim/invariant_checker.h"
 #include "tests/sim/network.h"
 #include "tests/sim/platform.h"
 
@@ -263,6 +264,7 @@ class Node {
   World& world_;
   std::size_t number_;
   std::string name_;
+  InvariantChecker invariants_{world_, name_};
   Network& network_;
   Random random_;
   FolderMode mode_ = FolderMode::send_receive;

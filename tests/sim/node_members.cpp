@@ -34,7 +34,9 @@ void Node::start_members() {
 }
 
 void Node::step_members(const MemberEvent& event) {
-  for (MemberEffect& effect : process_->members->step(event, now())) {
+  std::vector<MemberEffect> effects = process_->members->step(event, now());
+  invariants_.after_step(*process_->members);
+  for (MemberEffect& effect : effects) {
     if (std::holds_alternative<MembersChanged>(effect)) step_members(MembersChanged{});
     if (std::holds_alternative<Tick>(effect)) tell(Tick{});
     if (auto* keep = std::get_if<KeepMembers>(&effect)) {

@@ -561,9 +561,13 @@ Outcome Simulator::run() {
   if (network_.queued_bytes_max() > bound)
     world_.violation("bounded queues", "a lane held more than its bound");
   world_.stats.writes = world_.history.writes().size();
-  return {world_.violations, world_.trace_hash, world_.stats, std::move(world_.trace_lines)};
+  return world_.take_outcome();
 }
 
-Outcome simulate(const Schedule& schedule, bool trace) { return Simulator(schedule, trace).run(); }
+Outcome simulate(const Schedule& schedule, bool trace) try {
+  return Simulator(schedule, trace).run();
+} catch (const RunAborted& aborted) {
+  return aborted.outcome;
+}
 
 }  // namespace syncline::sim

@@ -13,13 +13,6 @@
 
 namespace syncline::sim {
 
-struct Outcome {
-  std::vector<Violation> violations;
-  std::uint64_t trace_hash = 0;
-  Stats stats;
-  std::vector<std::string> trace;  // if asked for
-};
-
 // Runs a cluster in one process. It performs the schedule, ends all faults, waits for convergence
 // and runs the checkers. The outcome depends on nothing but the schedule.
 class Simulator : private Network::User {

@@ -82,6 +82,13 @@ struct Stats {
   std::uint64_t losses = 0;
 };
 
+struct Outcome {
+  std::vector<Violation> violations;
+  std::uint64_t trace_hash = 0;
+  Stats stats;
+  std::vector<std::string> trace;  // if asked for
+};
+
 // The state that all parts of one simulation share.
 struct World {
   explicit World(const Schedule& s, bool tracing)
@@ -97,6 +104,8 @@ struct World {
   // Reports a violation about `write`. If a power loss excuses it and the schedule is not strict,
   // it only counts in Stats::losses.
   void judge(const Write& write, std::string checker, std::string text);
+  // Call at the end of a run.
+  Outcome take_outcome() { return {violations, trace_hash, stats, std::move(trace_lines)}; }
 
   const Schedule& schedule;
   Conditions conditions;

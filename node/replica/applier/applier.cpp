@@ -680,4 +680,62 @@ void Applier::forget_intents() {
   renames.forget_all();
 }
 
+void Applier::check_task(const InvariantCheck& expect, const Task& task) const {
+  const std::string& path = task.target.path;
+  expect(task.payload.size() <= task.payload_bytes.amount(),
+         "a task is charged for the bytes that it has in memory", path);
+  expect(task.writing_bytes.amount() == 0 || task.applying ||
+             contents_.locks.holds(path, task.target.content.hash),
+         "a task is charged for writing only while it applies or stages", path);
+  expect(!task.applying || task.intent, "an apply has an intent", path);
+  if (task.moved_from.empty()) return;
+  const auto source = tasks_.find(task.moved_from);
+  expect(source != tasks_.end() && source->second.applying,
+         "the source of a move has a task that waits for the move", path);
+}
+
+void Applier::check_syncs(const InvariantCheck& expect) const {
+  if (awaiting_sync_.empty()) return;
+  std::set<const Task*> unlisted;
+  for (const auto& [path, task] : tasks_) unlisted.insert(&task);
+  Durability::Ticket previous = 0;
+  for (const auto& [ticket, task] : awaiting_sync_) {
+    expect(previous <= ticket, "the tasks wait for their syncs by ascending ticket");
+    previous = ticket;
+    if (!expect(unlisted.erase(task) == 1,
+                "a task that waits for a sync exists, and is listed once"))
+      continue;
+    const std::string& path = task->target.path;
+    expect(
+        task->intent && !task->applying && folder_.table.step_of(path) != PathTable::Step::applying,
+        "a task that waits for a sync has an intent, but no job and no claim", path);
+  }
+}
+
+void Applier::check_invariants(InvariantReport& report) const {
+  const InvariantCheck expect(report, "Applier");
+  const auto is_claimed = [&](const std::string& path) {
+    return folder_.table.step_of(path) == PathTable::Step::applying;
+  };
+  // The source of a move counts as applying, but has no job of its own.
+  std::set<std::string_view> sources;
+  for (const auto& [path, task] : tasks_) {
+    if (!task.moved_from.empty()) sources.insert(task.moved_from);
+  }
+  std::size_t light_jobs = 0;
+  for (const auto& [path, task] : tasks_) {
+    check_task(expect, task);
+    if (!task.applying || sources.contains(path)) continue;
+    light_jobs += is_light(task);
+    expect(is_claimed(path) && (task.moved_from.empty() || is_claimed(task.moved_from)),
+           "an apply job has claimed its paths", path);
+  }
+  expect(light_jobs_ == light_jobs, "light_jobs_ counts the running jobs that write no data");
+  for (const std::string& path : folder_.table.claimed_below("")) {
+    expect(!is_claimed(path) || tasks_.contains(path) || renames.is_moving(path),
+           "each claim for an apply belongs to a task or a rename", path);
+  }
+  check_syncs(expect);
+}
+
 }  // namespace syncline::core

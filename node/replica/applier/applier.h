@@ -38,6 +38,8 @@ class Applier {
   // Removes all running jobs from the IntentLog. Call it when the folder is removed from this node.
   void forget_intents();
 
+  void check_invariants(InvariantReport& report) const;
+
  private:
   // The steps of a task. Each may end the task, so the caller must not use `task` afterwards.
   void check_name(Task& task);
@@ -76,6 +78,9 @@ class Applier {
   void on_obstacle(const std::string& path, std::string what,
                    ProblemKind kind = ProblemKind::stuck_path);
   void on_disk_error(const std::string& path, std::string what, ProblemKind kind);
+
+  void check_task(const InvariantCheck& expect, const Task& task) const;
+  void check_syncs(const InvariantCheck& expect) const;
 
   FolderScope& folder_;
   Tasks& tasks_;

@@ -221,4 +221,36 @@ void Renames::forget_all() {
   }
 }
 
+bool Renames::is_moving(const std::string& path) const {
+  return std::ranges::any_of(renames_, [&](const Rename& rename) {
+    return rename.phase >= Phase::moving && (path == rename.from || path == rename.to);
+  });
+}
+
+std::size_t Renames::held_slots() const {
+  std::size_t slots = 0;
+  for (const Rename& rename : renames_) slots += rename.intent.has_value();
+  return slots;
+}
+
+void Renames::check_invariants(InvariantReport& report) const {
+  const InvariantCheck expect(report, "Renames");
+  for (const Rename& rename : renames_) {
+    for (const Rename& other : renames_) {
+      const auto is_inside = [&](const std::string& path) {
+        return is_at_or_below(path, other.from) || is_at_or_below(path, other.to);
+      };
+      expect(&other == &rename || (!is_inside(rename.from) && !is_inside(rename.to)),
+             "the directories of two renames do not overlap", rename.to);
+    }
+    expect(
+        rename.results.size() == rename.inside->size() && rename.recorded <= rename.results.size(),
+        "each checked entry has one result", rename.to);
+    if (rename.phase < Phase::moving) continue;
+    expect(rename.intent && durability_.is_durable(rename.sync),
+           "a directory moves only after its intent is durable", rename.to);
+    expect(!has_tasks(rename), "a moving directory has no tasks under either name", rename.to);
+  }
+}
+
 }  // namespace syncline::core

@@ -38,6 +38,12 @@ class Renames {
   bool idle() const { return renames_.empty(); }
   void forget_all();
 
+  // True if `path` is the old or new name of a directory that may be moving on the disk now.
+  bool is_moving(const std::string& path) const;
+  // Returns how many slots of the IntentLog the renames hold.
+  std::size_t held_slots() const;
+  void check_invariants(InvariantReport& report) const;
+
  private:
   enum class Phase : std::uint8_t {
     waiting,    // waits for more records, for older tasks, or for a sync

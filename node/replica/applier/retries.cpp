@@ -62,4 +62,19 @@ std::uint64_t Retries::oldest_ms() const {
   return oldest;
 }
 
+void Retries::check_invariants(InvariantReport& report, bool is_queue_active) const {
+  const InvariantCheck expect(report, "Retries");
+  // After a task has ended, its path has no timer until TaskEnded has been delivered.
+  const bool may_be_rearmed = folder_.env.has_internal_events();
+  std::size_t with_timer = 0;
+  for (const auto& [path, entry] : entries_) {
+    with_timer += timers_.contains(path);
+    expect(timers_.is_running(path) || tasks_.contains(path) || (entry.queued && is_queue_active) ||
+               may_be_rearmed,
+           "a listed path has a running timer, a task, or a place in the TransferQueue", path);
+  }
+  expect(timers_.size() == with_timer, "only listed paths have timers");
+  timers_.check_invariants(report);
+}
+
 }  // namespace syncline::core

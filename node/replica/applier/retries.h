@@ -52,6 +52,9 @@ class Retries {
   void rearm(const std::string& path);
   std::uint64_t next_tick_ms() const { return timers_.next_ms(); }
 
+  // `is_queue_active`: the TransferQueue has deferred paths, and so will offer them again.
+  void check_invariants(InvariantReport& report, bool is_queue_active) const;
+
  private:
   struct Entry {
     std::uint64_t backoff_ms = 0;

@@ -316,4 +316,10 @@ void Scheduler::try_again(const std::string& path) {
   applier_.retries.rearm(path);
 }
 
+std::size_t Scheduler::parked_bytes() const {
+  std::size_t bytes = 0;
+  for (const auto& [path, parked] : parked_) bytes += parked.payload.size();
+  return bytes;
+}
+
 }  // namespace syncline::core

@@ -53,6 +53,9 @@ class Scheduler {
   void defer_awaited();
   void tick();
 
+  // Returns the size of the parked payloads. Costs O(parked paths).
+  std::size_t parked_bytes() const;
+
  private:
   struct Parked {
     Parked(Budget& budget, Payload data)

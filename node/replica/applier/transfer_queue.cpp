@@ -60,4 +60,19 @@ void TransferQueue::tick(const std::function<void(const std::string&)>& take) {
   }
 }
 
+void TransferQueue::check_invariants(InvariantReport& report, const Tasks& tasks) const {
+  const InvariantCheck expect(report, "TransferQueue");
+  const auto check = [&](const std::size_t& account, std::size_t limit) {
+    std::size_t charged = 0;
+    for (const auto& [path, task] : tasks) {
+      if (task.transfer_bytes && task.transfer_bytes->counts_towards(account))
+        charged += task.transfer_bytes->amount();
+    }
+    expect(account == charged, "an account is the sum of the grants that its tasks hold");
+    expect(account < limit + kMaxChargeBytes, "an account exceeds its limit by one file at most");
+  };
+  check(backlog_bytes_, kBacklogBytes);
+  for (const auto& [sender, bytes] : fresh_bytes_) check(bytes, kFreshBytesPerPeer);
+}
+
 }  // namespace syncline::core

@@ -35,6 +35,8 @@ class TransferQueue {
   void tick(const std::function<void(const std::string& path)>& take);
   std::uint64_t next_tick_ms() const { return is_due() ? 0 : kNever; }
 
+  void check_invariants(InvariantReport& report, const Tasks& tasks) const;
+
  private:
   // The budgets for fresh versions. Only a file's size and age decide, not its type.
   enum class Account : std::uint8_t { photos, videos, rest };

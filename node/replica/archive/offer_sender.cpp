@@ -160,4 +160,13 @@ void OfferSender::on_taken(Stream& stream, const Page& page) {
   if (page.ends_handover && handover_ == Handover::awaited) handover_ = Handover::done;
 }
 
+void OfferSender::check_invariants(InvariantReport& report) const {
+  const InvariantCheck expect(report, "OfferSender");
+  for (const auto& [peer, stream] : streams_) {
+    expect(peers_.greeted(peer) != nullptr, "only connected peers have a stream");
+    expect(stream.retry_from.has_value() == (stream.retry_ms != kNever),
+           "a page awaits its retry exactly while the retry has a time");
+  }
+}
+
 }  // namespace syncline::core

@@ -33,6 +33,8 @@ class OfferSender {
   void tick(Exit exit);
   std::uint64_t next_tick_ms() const;
 
+  void check_invariants(InvariantReport& report) const;
+
  private:
   enum class Handover : std::uint8_t { not_due, awaited, done };
   // The offers to one peer.

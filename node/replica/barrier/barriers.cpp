@@ -382,4 +382,15 @@ std::uint64_t Barriers::next_tick_ms() const {
   return due;
 }
 
+void Barriers::check_invariants(InvariantReport& report) const {
+  const InvariantCheck expect(report, "Barriers");
+  std::map<std::uint64_t, std::size_t> by_client;
+  for (const auto& [id, barrier] : barriers_) {
+    ++by_client[barrier.visit.client];
+    for (const auto& [node, asked] : barrier.peers)
+      expect(peer_waits_.contains(node), "each peer that a barrier has asked has a PeerWait");
+  }
+  expect(waiting_by_client_ == by_client, "waiting_by_client_ counts each client's barriers");
+}
+
 }  // namespace syncline::core

@@ -47,6 +47,8 @@ class Barriers {
   void tick();
   std::uint64_t next_tick_ms() const;
 
+  void check_invariants(InvariantReport& report) const;
+
  private:
   using Upload = PositionReply::Upload;
   // The state of a barrier's query to one peer.

@@ -185,4 +185,17 @@ void Positions::on_link_down(const NodeId& peer) {
   for (auto& [id, round] : rounds_) queries_ -= std::erase_if(round.queries, is_its);
 }
 
+void Positions::check_invariants(InvariantReport& report) const {
+  const InvariantCheck expect(report, "Positions");
+  std::size_t count = 0;
+  for (const auto& [scope, queries] : arrived_) count += queries.size();
+  for (const auto& [id, round] : rounds_) {
+    count += round.queries.size();
+    expect(!round.upto || round.unflushed.empty(),
+           "a round fixes its last change only after the watchers have been flushed",
+           round.scope.path);
+  }
+  expect(queries_ == count, "queries_ counts the queries in arrived_ and rounds_");
+}
+
 }  // namespace syncline::core

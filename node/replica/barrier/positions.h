@@ -43,6 +43,8 @@ class Positions {
   void tick();
   std::uint64_t next_tick_ms() const;
 
+  void check_invariants(InvariantReport& report) const;
+
  private:
   // Which changes must be published before a query can be answered.
   struct Scope {

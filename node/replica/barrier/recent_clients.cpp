@@ -105,4 +105,18 @@ LastSeen RecentClients::last_seen(std::uint64_t client) const {
   return {may_have_forgotten ? LastSeen::Kind::unknown : LastSeen::Kind::not_seen};
 }
 
+void RecentClients::check_invariants(InvariantReport& report) const {
+  const InvariantCheck expect(report, "RecentClients");
+  for (const auto& [id, client] : older_)
+    expect(!newer_.contains(id), "a client is in only one generation");
+  for (const Clients* clients : {&newer_, &older_}) {
+    for (const auto& [id, client] : *clients) {
+      for (const Roles& roles : client.servers) {
+        expect(std::max(roles.writer_until_ms, roles.uploader_until_ms) <= roles.reader_until_ms,
+               "no role outlasts the role of a reader");
+      }
+    }
+  }
+}
+
 }  // namespace syncline::core

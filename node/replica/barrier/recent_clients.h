@@ -65,6 +65,8 @@ class RecentClients {
   // so for kVisitLifetime last_seen() answers "unknown" instead of "not seen".
   void mark_earlier_run_unknown() { is_earlier_run_unknown_ = true; }
 
+  void check_invariants(InvariantReport& report) const;
+
  private:
   // The times until which the client has each role on `server`. The entry expires at
   // `reader_until_ms`, which is never before the other two.

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "node/replica/api/invariants.h"
 #include "protocol/barrier.h"
 #include "protocol/limits.h"
 
@@ -163,6 +164,22 @@ class ChangeQueue {
     if (role == ClientRole::uploader && worst.kind == Obstacle::Kind::overdue)
       worst.kind = Obstacle::Kind::awaited;
     return worst;
+  }
+
+  void check_invariants(InvariantReport& report) const {
+    const InvariantCheck expect(report, "ChangeQueue");
+    std::size_t count = 0;
+    for (const Changes& changes : changes_) {
+      count += changes.size();
+      std::uint64_t since_ms = 0;
+      for (const auto& [ticket, change] : changes) {
+        expect(by_path_.contains(Key{change.path, ticket}), "each change is listed by its path",
+               change.path);
+        expect(std::exchange(since_ms, change.since_ms) <= change.since_ms,
+               "the times ascend with the tickets", change.path);
+      }
+    }
+    expect(count == by_path_.size(), "each element of by_path_ has exactly one change");
   }
 
  private:

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "node/replica/api/events.h"
+#include "node/replica/api/invariants.h"
 #include "node/replica/api/options.h"
 #include "node/replica/base/internal_events.h"
 #include "protocol/hidden_name.h"

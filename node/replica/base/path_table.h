@@ -147,6 +147,8 @@ class PathTable {
   // are blocked, and are tried again when some job ends.
   std::uint64_t next_tick_ms() const;
 
+  void check_invariants(InvariantReport& report) const;
+
  private:
   // The position of a waiting read in `queue_`.
   struct Slot {
@@ -196,6 +198,11 @@ class PathTable {
   std::uint64_t load_of(const ReadRequest& request) const;
   void release(const std::string& path);
   void release_one(const std::string& path);
+
+  void check_waiting_reads(const InvariantCheck& expect) const;
+  void check_claims(const InvariantCheck& expect) const;
+  void check_counters(const InvariantCheck& expect) const;
+  void check_changes(const InvariantCheck& expect) const;
 
   Env& env_;
   const FolderId folder_;

@@ -40,6 +40,8 @@ class PathTimers {
     return due;
   }
 
+  void check_invariants(InvariantReport& report) const;
+
  private:
   std::map<std::string, std::uint64_t> at_;  // each path's due time; kNever if its timer is stopped
   // Exactly the running timers, by due time.

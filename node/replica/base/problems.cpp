@@ -193,4 +193,15 @@ void Problems::prune_stuck() {
   }
 }
 
+void Problems::check_invariants(InvariantReport& report) const {
+  const InvariantCheck expect(report, "Problems");
+  for (const auto& [path, version] : unsupported_)
+    expect(is_stuck(path), "an unsupported path is stuck", path);
+  for (const auto& [path, search] : unavailable_)
+    expect(is_stuck(path), "an unavailable path is stuck", path);
+  for (const std::string& path : locked_out_)
+    expect(is_stuck(path), "a locked-out path is stuck", path);
+  unreadable_.check_invariants(report);
+}
+
 }  // namespace syncline::core

@@ -101,6 +101,8 @@ class Problems {
   // Checks the next slice of the stuck paths, and clears those that are not pending any more.
   void prune_stuck();
 
+  void check_invariants(InvariantReport& report) const;
+
  private:
   struct Listed : ProblemView {
     Subject subject = Subject::path;

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "node/replica/api/invariants.h"
 #include "node/replica/base/entries.h"
 #include "node/replica/base/internal_events.h"
 #include "node/replica/base/priority_of.h"
@@ -22,6 +23,8 @@ class Charge {
     total_ = total_ - amount_ + amount;
     amount_ = amount;
   }
+  std::size_t amount() const { return amount_; }
+  bool counts_towards(const std::size_t& total) const { return &total == &total_; }
 
  private:
   std::size_t& total_;
@@ -47,6 +50,9 @@ struct Budget {
   bool has_capacity_for_backlog() const {
     return tasks < kMaxTasks * 3 / 4 && payload_bytes <= kMaxPayloadBytes;
   }
+
+  // `held` is what the tasks and the Schedulers of all folders hold, counted anew.
+  void check_invariants(InvariantReport& report, const Budget& held) const;
 };
 
 // The TransferQueue's permission to download a file. While the task lives, `bytes` are added to the

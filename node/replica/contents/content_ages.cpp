@@ -50,4 +50,9 @@ void ContentAges::forget_expired() {
   if (expiries_.empty()) young_until_ms_ = decltype(young_until_ms_)();
 }
 
+void ContentAges::check_invariants(InvariantReport& report) const {
+  const InvariantCheck expect(report, "ContentAges");
+  expect(expiries_.size() == young_until_ms_.size(), "each remembered content has one expiry");
+}
+
 }  // namespace syncline::core

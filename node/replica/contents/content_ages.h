@@ -31,6 +31,8 @@ class ContentAges {
   void on_replaced(const Hash128& content) { remember(content, 0); }
   void forget_expired();
 
+  void check_invariants(InvariantReport& report) const;
+
  private:
   static constexpr std::size_t kMaxRemembered = 200'000;  // an entry takes 56 bytes
 

@@ -118,4 +118,15 @@ void ContentServer::on_link_down(const NodeId& peer) {
   reading_.erase(peer);
 }
 
+void ContentServer::check_invariants(InvariantReport& report) const {
+  const InvariantCheck expect(report, "ContentServer");
+  std::map<NodeId, std::size_t> wants;
+  for (const auto& [number, read] : reads_) wants[read.peer] += read.wants.size();
+  for (const auto& [peer, count] : wants)
+    expect(reading_.contains(peer), "each peer with reads has a count");
+  for (const auto& [peer, count] : reading_)
+    expect(count == (wants.contains(peer) ? wants.at(peer) : 0),
+           "reading_ counts each peer's requests in reads_");
+}
+
 }  // namespace syncline::core

@@ -19,6 +19,8 @@ class ContentServer {
   void serve(const NodeId& peer, const Want::Item& want);
   void on_link_down(const NodeId& peer);
 
+  void check_invariants(InvariantReport& report) const;
+
  private:
   // One read job, which answers requests for adjacent ranges.
   struct Read {

@@ -18,6 +18,13 @@ struct Contents {
   HistoryStore history;
   KeptVersions kept;
   ContentServer server;
+
+  void check_invariants(InvariantReport& report, const Tasks& tasks) const {
+    locks.check_invariants(report, tasks);
+    fetcher.check_invariants(report);
+    history.ages.check_invariants(report);
+    server.check_invariants(report);
+  }
 };
 
 }  // namespace syncline::core

@@ -1,6 +1,7 @@
 #pragma once
 #include <deque>
 
+#include "node/replica/api/invariants.h"
 #include "protocol/bytes.h"
 #include "protocol/ids.h"
 
@@ -12,12 +13,7 @@ class DeltaCache {
  public:
   static constexpr std::size_t kMaxBytes = 64 << 20, kMaxDeltaBytes = kMaxBytes / 2;
 
-  void add(const Hash128& base, const Hash128& target, SharedBytes delta) {
-    bytes_ += delta.size();
-    deltas_.push_back({base, target, std::move(delta)});
-    for (; bytes_ > kMaxBytes || deltas_.size() > kMaxDeltas; deltas_.pop_front())
-      bytes_ -= deltas_.front().bytes.size();
-  }
+  void add(const Hash128& base, const Hash128& target, SharedBytes delta);
   // Returns null if there is none. The pointer is valid until add().
   const SharedBytes* find(const Hash128& base, const Hash128& target) const {
     for (const Delta& delta : deltas_) {
@@ -25,6 +21,8 @@ class DeltaCache {
     }
     return nullptr;
   }
+
+  void check_invariants(InvariantReport& report) const;
 
  private:
   static constexpr std::size_t kMaxDeltas = 64;

@@ -406,4 +406,33 @@ void Fetcher::append_to(std::vector<TransferView>& views) const {
   }
 }
 
+void Fetcher::check_invariants(InvariantReport& report) const {
+  const InvariantCheck expect(report, "Fetcher");
+  std::uint64_t unwritten = 0;
+  std::size_t placed = 0, queued = 0, unanswered = 0;
+  for (const auto& [hash, fetch] : fetches_) {
+    const std::string& path = fetch.request.path;
+    std::uint64_t bytes = 0;
+    for (const auto& [offset, piece] : fetch.arrived) bytes += piece.size();
+    for (const std::uint64_t offset : fetch.writing)
+      bytes += std::min<std::uint64_t>(fetch.total - offset, limits::range_bytes);
+    expect(fetch.unwritten == bytes, "a fetch counts the bytes that it has yet to write", path);
+    expect(fetch.arrived.empty() || !fetch.writing.empty(),
+           "pieces wait only while a write job runs", path);
+    unwritten += fetch.unwritten;
+    unanswered += fetch.unanswered;
+    if (!fetch.place) continue;
+    ++placed;
+    const auto queue = queues_.find(fetch.peer);
+    expect(queue != queues_.end() && queue->second.contains(*fetch.place) &&
+               queue->second.at(*fetch.place) == hash,
+           "a fetch with a place is in its peer's queue", path);
+  }
+  for (const auto& [peer, queue] : queues_) queued += queue.size();
+  expect(queued == placed, "the queues have only fetches with a place");
+  expect(unwritten_ == unwritten, "unwritten_ is the sum over the fetches");
+  expect(unanswered == wants_.count_open(folder_.id),
+         "the fetches count the folder's open requests in Wants");
+}
+
 }  // namespace syncline::core

@@ -88,6 +88,8 @@ class Fetcher {
   bool is_fetching_for_conflicts() const;
   void append_to(std::vector<TransferView>& views) const;
 
+  void check_invariants(InvariantReport& report) const;
+
  private:
   // The sort key in a queue. The number is a counter, so that equal priorities keep their order.
   using Place = std::pair<Priority, std::uint64_t>;

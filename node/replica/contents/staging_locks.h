@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 
+#include "node/replica/base/tasks.h"
 #include "protocol/ids.h"
 
 namespace syncline::core {
@@ -32,6 +33,8 @@ class StagingLocks {
     queues_.erase(content);
     return std::nullopt;
   }
+
+  void check_invariants(InvariantReport& report, const Tasks& tasks) const;
 
  private:
   // The first path of a queue holds the lock. No queue is empty.

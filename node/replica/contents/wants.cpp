@@ -102,4 +102,30 @@ void Wants::note_piece(const NodeId& peer, std::uint64_t id, bool urgent) {
   if (!urgent) account.served_id = std::max(account.served_id, id);
 }
 
+std::size_t Wants::count_open(FolderId folder) const {
+  std::size_t count = 0;
+  for (const auto& [peer, account] : accounts_) {
+    for (const auto& [id, want] : account.wants)
+      count += want.folder == folder && !want.hash.is_zero();
+  }
+  return count;
+}
+
+void Wants::check_invariants(InvariantReport& report) const {
+  const InvariantCheck expect(report, "Wants");
+  for (const auto& [peer, account] : accounts_) {
+    std::uint64_t ordinary = 0, urgent = 0;
+    for (const auto& [id, want] : account.wants) {
+      (want.urgent ? urgent : ordinary) += want.length;
+      expect(
+          !want.hash.is_zero() || (want.expires_ms != kNever && next_expiry_ms_ <= want.expires_ms),
+          "a cancelled request will expire");
+    }
+    expect(account.outstanding_bytes == ordinary && account.urgent_bytes == urgent,
+           "a peer's outstanding bytes are the lengths of its open requests");
+    for (const Want::Item& item : account.unsent)
+      expect(account.wants.contains(item.id), "an unsent request is open", item.path);
+  }
+}
+
 }  // namespace syncline::core

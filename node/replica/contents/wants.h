@@ -54,6 +54,10 @@ class Wants {
   void note_piece(const NodeId& peer, std::uint64_t id, bool urgent);
   void note_timeout(const NodeId& peer) { accounts_[peer].silent = true; }
 
+  // Counts the folder's requests that are neither answered nor cancelled. Costs O(requests).
+  std::size_t count_open(FolderId folder) const;
+  void check_invariants(InvariantReport& report) const;
+
  private:
   // The open requests to one peer. `outstanding_bytes` plus `urgent_bytes` is the total length of
   // `wants`.

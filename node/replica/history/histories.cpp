@@ -186,4 +186,8 @@ std::uint64_t Histories::next_tick_ms() const {
   return due;
 }
 
+void Histories::check_invariants(InvariantReport& report) const {
+  for (const auto& [id, history] : folders_) history.sender.check_invariants(report);
+}
+
 }  // namespace syncline::core

@@ -37,6 +37,8 @@ class Histories {
   bool has_handed_over() const;
   bool idle() const { return writing_ == 0; }
 
+  void check_invariants(InvariantReport& report) const;
+
  private:
   std::uint64_t add_run(HistoryOrder order, Hlc began, bool resumed);
   Request ask(const NodeId& member, HistoryQuery query, Requests::Handler<HistoryPage> handler);

@@ -56,6 +56,8 @@ class GcWatermark {
     if (lacks_logs_ && throttle_.allows(env_, claimed_.size())) take_held();
   }
 
+  void check_invariants(InvariantReport& report) const;
+
  private:
   static constexpr std::string_view kName = "horizon", kOwnName = "own horizon";
   static constexpr std::string_view kDisposedName = "disposed";
@@ -70,15 +72,7 @@ class GcWatermark {
     write(out, vector);
     env_.save(name, out.data());
   }
-
-  void take_held() {
-    const VersionVector risen = claimed_.within(env_.index.vector()).beyond(held_);
-    held_.merge(risen);
-    lacks_logs_ = held_ != claimed_;
-    if (risen.empty()) return;
-    ++rises_;
-    save(kName, held_);
-  }
+  void take_held();
 
   Env& env_;
   // `claimed_` is the merge of all claims. It covers `held_`, which covers `own_`, the confirmed

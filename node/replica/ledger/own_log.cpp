@@ -59,4 +59,21 @@ std::vector<Entries::Item> OwnLog::take_unpushed() {
   return std::exchange(unpushed_, {});
 }
 
+void OwnLog::check_invariants(InvariantReport& report) const {
+  const InvariantCheck expect(report, "OwnLog");
+  expect(pushed_seq_ <= last_seq_, "only written entries count as pushed");
+  std::uint64_t previous = pushed_seq_;
+  for (const Entries::Item& item : unpushed_) {
+    expect(previous < seq_of(item) && seq_of(item) <= last_seq_,
+           "the unpushed entries ascend within (pushed_seq_, last_seq_]");
+    previous = seq_of(item);
+  }
+  for (const std::uint64_t seq : unsigned_) {
+    const auto item = std::ranges::lower_bound(unpushed_, seq, {}, seq_of);
+    expect(item != unpushed_.end() && seq_of(*item) == seq &&
+               std::holds_alternative<Record>(item->entry),
+           "only unpushed records await a signature");
+  }
+}
+
 }  // namespace syncline::core

@@ -36,6 +36,8 @@ class OwnLog {
   // Returns the entries in (pushed_seq(), last_seq()], ascending, and counts them as pushed.
   std::vector<Entries::Item> take_unpushed();
 
+  void check_invariants(InvariantReport& report) const;
+
  private:
   Env& env_;
   Index& index_;

@@ -18,6 +18,7 @@ class CrashRecovery {
   bool has_intents() const { return !open_.applies.empty(); }
   bool has_intent(const std::string& path) const { return open_.applies.contains(path); }
   bool has_intent_below(const std::string& directory) const;
+  IntentLog::Slots held_slots() const { return {open_.applies.size(), open_.renames.size()}; }
   // Returns what the interrupted applies were to put at the path.
   std::vector<Content> targets_of(const std::string& path) const;
 

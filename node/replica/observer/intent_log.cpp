@@ -81,4 +81,15 @@ void IntentLog::end_rename(unsigned slot) {
   used_rename_slots_.erase(slot);
 }
 
+void IntentLog::check_invariants(InvariantReport& report, Slots held) const {
+  const InvariantCheck expect(report, "IntentLog");
+  for (const auto& [folder, interrupted] : interrupted_) {
+    held.applies += interrupted.applies.size();
+    held.renames += interrupted.renames.size();
+  }
+  expect(free_apply_slots_.size() + held.applies == kApplySlots,
+         "each slot for an apply is either free or held");
+  expect(used_rename_slots_.size() == held.renames, "each used slot for a rename is held");
+}
+
 }  // namespace syncline::core

@@ -27,6 +27,11 @@ class IntentLog {
     std::vector<Rename> renames;
   };
 
+  // A number of slots of each kind.
+  struct Slots {
+    std::size_t applies = 0, renames = 0;
+  };
+
   explicit IntentLog(Env& env);
 
   // Hands over the folder's unfinished intents. The caller has to end each of them.
@@ -38,6 +43,9 @@ class IntentLog {
   void end_apply(unsigned slot);
   unsigned begin_rename(FolderId folder, const std::string& from, const std::string& to);
   void end_rename(unsigned slot);
+
+  // `held` counts the slots that all other parts of the core have yet to end.
+  void check_invariants(InvariantReport& report, Slots held) const;
 
  private:
   std::map<unsigned, Bytes> load(std::string_view prefix) const;

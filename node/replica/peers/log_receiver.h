@@ -48,6 +48,8 @@ class LogReceiver {
   std::uint64_t next_tick_ms() const;
   bool idle() const;
 
+  void check_invariants(InvariantReport& report) const { provisional_.check_invariants(report); }
+
  private:
   struct Request {
     NodeId peer;

@@ -152,4 +152,13 @@ VersionVector ProvisionalLogs::expire() const {
   return expired;
 }
 
+void ProvisionalLogs::check_invariants(InvariantReport& report) const {
+  const InvariantCheck expect(report, "ProvisionalLogs");
+  for (const auto& [actor, part] : parts_) {
+    expect(part.upto <= part.merged, "a provisional part is merged into the index");
+    for (const NodeId& source : part.sources)
+      expect(sources_.contains(source), "the sources that a part needs are listed");
+  }
+}
+
 }  // namespace syncline::core

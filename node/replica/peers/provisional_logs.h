@@ -34,6 +34,8 @@ class ProvisionalLogs {
   // Withdraws the provisional parts that wait for logs which this peer has announced.
   void on_link_down(const NodeId& node);
 
+  void check_invariants(InvariantReport& report) const;
+
  private:
   // The provisional part of one actor's log. `upto` is never above `merged`.
   struct Part {

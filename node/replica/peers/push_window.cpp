@@ -34,4 +34,21 @@ bool PushWindow::is_full_for(FolderId folder, std::string_view path) const {
   return flow != flows_.end() && flow->second >= limit_bytes_ / flows_.size();
 }
 
+void PushWindow::check_invariants(InvariantReport& report) const {
+  const InvariantCheck expect(report, "PushWindow");
+  std::size_t of_flows = 0, of_pushes = 0;
+  std::uint64_t previous = 0;
+  for (const auto& [flow, bytes] : flows_) {
+    expect(bytes > 0, "no flow is empty", flow.path);
+    of_flows += bytes;
+  }
+  for (const Push& push : pushes_) {
+    expect(previous <= push.seq, "the pushes ascend");
+    previous = push.seq;
+    of_pushes += push.bytes;
+  }
+  expect(bytes_ == of_flows, "bytes_ is the sum over the flows");
+  expect(bytes_ == of_pushes, "bytes_ is the sum over the pushes");
+}
+
 }  // namespace syncline::core

@@ -4,6 +4,7 @@
 #include <map>
 #include <string_view>
 
+#include "node/replica/api/invariants.h"
 #include "node/replica/api/path_key.h"
 
 namespace syncline::core {
@@ -29,6 +30,8 @@ class PushWindow {
   bool is_full() const { return bytes_ >= limit_bytes_; }
   // True if further files of the path's flow should wait.
   bool is_full_for(FolderId folder, std::string_view path) const;
+
+  void check_invariants(InvariantReport& report) const;
 
  private:
   using Flows = std::map<PathKey, std::size_t>;  // unacknowledged bytes by flow; never 0

@@ -61,4 +61,15 @@ std::uint64_t Requests::next_tick_ms() const {
   return deadlines_.empty() ? kNever : deadlines_.begin()->first;
 }
 
+void Requests::check_invariants(InvariantReport& report) const {
+  const InvariantCheck expect(report, "Requests");
+  std::size_t timed = 0;
+  for (const auto& [id, open] : open_) {
+    if (open.deadline_ms == kNever) continue;
+    ++timed;
+    expect(deadlines_.contains({open.deadline_ms, id}), "each request's deadline is listed");
+  }
+  expect(deadlines_.size() == timed, "only open requests have deadlines");
+}
+
 }  // namespace syncline::core

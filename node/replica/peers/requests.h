@@ -101,6 +101,8 @@ class Requests {
   void tick();
   std::uint64_t next_tick_ms() const;
 
+  void check_invariants(InvariantReport& report) const;
+
  private:
   friend class Request;
   using AnyHandler = std::variant<Handler<ProbeAnswer>, Handler<LookupAnswer>, Handler<Settled>,

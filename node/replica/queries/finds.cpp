@@ -198,4 +198,20 @@ void Finds::end(std::uint64_t id) {
   finds_.erase(it);
 }
 
+void Finds::check_invariants(InvariantReport& report) const {
+  const InvariantCheck expect(report, "Finds");
+  std::size_t unfinished = 0;
+  for (const auto& [id, find] : finds_) {
+    if (find.state != State::under_way) continue;
+    ++unfinished;
+    const auto& list = find.queued ? queued_ : active_;
+    const auto listed = list.find(find.key);
+    expect(listed != list.end() && listed->second == &find,
+           "an unfinished find is its path's active or queued one", find.key.path);
+    expect(active_.contains(find.key), "a find is queued only behind an active one", find.key.path);
+  }
+  expect(active_.size() + queued_.size() == unfinished,
+         "only unfinished finds are active or queued");
+}
+
 }  // namespace syncline::core

@@ -40,6 +40,8 @@ class Finds {
   void tick();
   std::uint64_t next_tick_ms() const;
 
+  void check_invariants(InvariantReport& report) const;
+
  private:
   using State = FindView::State;
   struct Find {

@@ -90,4 +90,20 @@ void Lookups::flush() {
     env_.send(peer, Lane::control, answer);
 }
 
+void Lookups::check_invariants(InvariantReport& report) const {
+  const InvariantCheck expect(report, "Lookups");
+  std::size_t count = 0;
+  for (const auto& [key, questions] : reads_) {
+    count += questions.size();
+    const Tree* tree = find_tree(trees_, key.folder);
+    if (!expect(tree != nullptr, "questions wait only in folders that this node has", key.path))
+      continue;
+    // The result of a read that has ended is an internal event until it is delivered.
+    const PathTable& table = tree->folder().table;
+    expect(table.waiting(key.path) || table.read_at(key.path) || env_.has_internal_events(),
+           "questions wait only while their path has a read under way", key.path);
+  }
+  expect(questions_ == count, "questions_ counts the questions in reads_");
+}
+
 }  // namespace syncline::core

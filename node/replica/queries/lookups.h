@@ -27,6 +27,8 @@ class Lookups {
   // answer that names it.
   void flush();
 
+  void check_invariants(InvariantReport& report) const;
+
  private:
   struct Question {
     NodeId asker;

@@ -36,6 +36,8 @@ class OutstandingChanges {
   // True if there are unapplied changes that the bounded queue does not list.
   bool has_overflowed() const { return unapplied_.has_overflowed(); }
 
+  void check_invariants(InvariantReport& report) const { unapplied_.check_invariants(report); }
+
  private:
   // The version that a change waits for. The change ends when the disk has that data or newer data.
   struct Version {

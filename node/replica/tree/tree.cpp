@@ -264,4 +264,28 @@ std::uint64_t Tree::measure_delay_ms() {
   return folder_.now_ms() - oldest;
 }
 
+void Tree::add_held_resources(HeldResources& held) const {
+  held.budget.tasks += tasks_.size();
+  held.budget.payload_bytes += scheduler_.parked_bytes();
+  for (const auto& [path, task] : tasks_) {
+    held.budget.payload_bytes += task.payload_bytes.amount();
+    held.budget.writing_bytes += task.writing_bytes.amount();
+    held.intents.applies += task.intent.has_value();
+  }
+  const IntentLog::Slots interrupted = observer_.crash.held_slots();
+  held.intents.applies += interrupted.applies;
+  held.intents.renames += interrupted.renames + applier_.renames.held_slots();
+}
+
+void Tree::check_invariants(InvariantReport& report) const {
+  folder_.table.check_invariants(report);
+  folder_.problems.check_invariants(report);
+  contents_.check_invariants(report, tasks_);
+  transfers_.check_invariants(report, tasks_);
+  applier_.check_invariants(report);
+  applier_.retries.check_invariants(report, transfers_.since_ms() != kNever);
+  applier_.renames.check_invariants(report);
+  changes_.check_invariants(report);
+}
+
 }  // namespace syncline::core

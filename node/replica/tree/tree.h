@@ -20,6 +20,12 @@ struct TreeResources {
   Durability durability;
 };
 
+// What the folders hold of the TreeResources, counted anew to check the resources' own totals.
+struct HeldResources {
+  Budget budget;
+  IntentLog::Slots intents;
+};
+
 // Everything that this node does in one folder. Wires the folder's parts together, and hands each
 // event, external or internal, to the part that it concerns.
 class Tree {
@@ -101,6 +107,9 @@ class Tree {
   // Returns how long the oldest change has been pending. Costs O(tasks + retries).
   std::uint64_t measure_delay_ms();
   std::string disk_refusal() const { return applier_.space.refusal(); }
+
+  void add_held_resources(HeldResources& held) const;
+  void check_invariants(InvariantReport& report) const;
 
  private:
   bool is_out_of_service() const { return folder_.stopped() || clock_wrong_; }

@@ -246,6 +246,17 @@ nodes 2
 )");
 }
 
+Schedule leaving_with_history(std::uint64_t seed) { return with_history(members(seed)); }
+
+Schedule directory_renamed(std::uint64_t seed) {
+  return *parse_schedule("seed " + std::to_string(seed) + R"(
+nodes 2
+   0 n0 unpack d 20
+ 100 n0 settle
+1000 n0 rename d e
+)");
+}
+
 constexpr Planted kPlanted[] = {
     {"tie_not_broken", Fault::tie_not_broken, "convergence of logs", 50},
     {"arrival_decides", Fault::arrival_decides, "convergence of trees", 50},
@@ -319,6 +330,46 @@ constexpr Planted kPlanted[] = {
     {"half_written_published", Fault::half_written_published, "no mixed content", 100},
     {"path_not_dirty", Fault::path_not_dirty, "convergence of trees", 20, mtime_put_back},
     {"base_not_compared", Fault::base_not_compared, "no mixed content", 1000, large_files},
+    {"scan_backlog_leaks", Fault::scan_backlog_leaks, "invariants of PathTable", 100},
+    {"change_dated_back", Fault::change_dated_back, "invariants of ChangeQueue", 100},
+    {"locked_out_unstuck", Fault::locked_out_unstuck, "invariants of Problems", 100},
+    {"stopped_timer_queued", Fault::stopped_timer_queued, "invariants of PathTimers", 100,
+     bad_disk},
+    {"pushed_before_written", Fault::pushed_before_written, "invariants of OwnLog", 100},
+    {"watermark_unclaimed", Fault::watermark_unclaimed, "invariants of GcWatermark", 100},
+    {"window_never_shrinks", Fault::window_never_shrinks, "invariants of PushWindow", 100},
+    {"deadline_outlives", Fault::deadline_outlives, "invariants of Requests", 100, with_requests},
+    {"source_not_listed", Fault::source_not_listed, "invariants of ProvisionalLogs", 100},
+    {"credit_not_returned", Fault::credit_not_returned, "invariants of Wants", 100, mtime_put_back},
+    {"written_still_counts", Fault::written_still_counts, "invariants of Fetcher", 100,
+     mtime_put_back},
+    {"served_still_counts", Fault::served_still_counts, "invariants of ContentServer", 100,
+     mtime_put_back},
+    {"delta_not_counted", Fault::delta_not_counted, "invariants of DeltaCache", 100,
+     mtime_put_back},
+    {"age_never_expires", Fault::age_never_expires, "invariants of ContentAges", 100, keeping},
+    {"lock_not_released", Fault::lock_not_released, "invariants of StagingLocks", 100,
+     mtime_put_back},
+    {"intent_not_ended", Fault::intent_not_ended, "invariants of IntentLog", 100},
+    {"task_counted_twice", Fault::task_counted_twice, "invariants of Budget", 100},
+    {"claim_outlives_task", Fault::claim_outlives_task, "invariants of Applier", 100},
+    {"grant_counted_twice", Fault::grant_counted_twice, "invariants of TransferQueue", 100,
+     mtime_put_back},
+    {"retry_without_timer", Fault::retry_without_timer, "invariants of Retries", 100},
+    {"rename_before_sync", Fault::rename_before_sync, "invariants of Renames", 100,
+     directory_renamed},
+    {"retry_without_time", Fault::retry_without_time, "invariants of OfferSender", 100,
+     leaving_with_history},
+    {"client_counted_twice", Fault::client_counted_twice, "invariants of Barriers", 100,
+     make_barrier_schedule},
+    {"answered_query_counts", Fault::answered_query_counts, "invariants of Positions", 100,
+     make_barrier_schedule},
+    {"reader_not_renewed", Fault::reader_not_renewed, "invariants of RecentClients", 100,
+     make_barrier_schedule},
+    {"find_stays_active", Fault::find_stays_active, "invariants of Finds", 100, with_requests},
+    {"question_still_counts", Fault::question_still_counts, "invariants of Lookups", 100,
+     with_requests},
+    {"link_key_not_listed", Fault::link_key_not_listed, "invariants of Roster", 100},
 };
 
 class FaultTest : public testing::TestWithParam<Planted> {
@@ -339,6 +390,10 @@ TEST_P(FaultTest, IsFoundByItsChecker) {
     if (!found && !with.violations.empty())
       others += "\n  " + std::to_string(seed) + ": " + with.violations.front().checker;
     if (!found || !p.run(schedule).violations.empty()) continue;
+    // A run ends at its first broken invariant, so no other class or checker may have objected.
+    if (std::string_view(p.checker).starts_with("invariants of ")) {
+      for (const Violation& v : with.violations) EXPECT_EQ(v.checker, p.checker) << v.text;
+    }
     std::printf("found by \"%s\" under seed %lu\n", p.checker, static_cast<unsigned long>(seed));
     return;
   }

@@ -79,6 +79,35 @@ enum class Fault : std::uint8_t {
   half_written_published,  // a file is read while an application writes it
   path_not_dirty,          // a write is forgotten at its first read, even if that is outdated
   base_not_compared,       // a delta is applied without checking its base or result
+  // the bookkeeping of one class, which its check_invariants() must find
+  scan_backlog_leaks,     // a read of a scan still counts after its end
+  change_dated_back,      // a change is dated before an older one
+  locked_out_unstuck,     // a path whose problem has ended counts as locked out
+  stopped_timer_queued,   // a timer is stopped, but stays in the queue
+  pushed_before_written,  // the next entry already counts as pushed
+  watermark_unclaimed,    // the watermark rises to whatever logs the node has
+  window_never_shrinks,   // acknowledged bytes still count
+  deadline_outlives,      // an answered request keeps its deadline
+  source_not_listed,      // a log waits for a peer whose needs are not recorded
+  credit_not_returned,    // an answered request keeps its credit
+  written_still_counts,   // written pieces still count as unwritten
+  served_still_counts,    // an answered request still counts against its peer
+  delta_not_counted,      // a cached delta takes no space
+  age_never_expires,      // the age of a content is remembered for ever
+  lock_not_released,      // a task ends without releasing its lock
+  intent_not_ended,       // the slot of a finished apply is not freed
+  task_counted_twice,     // a task is counted once more than its Charge returns
+  claim_outlives_task,    // an apply keeps its claim on the path
+  grant_counted_twice,    // a transfer is counted once more than its Charge returns
+  retry_without_timer,    // a failed path is listed, but gets no timer
+  rename_before_sync,     // a directory is renamed before its intent is durable
+  retry_without_time,     // an accepted page is marked for a retry that never comes
+  client_counted_twice,   // a barrier counts twice against its client
+  answered_query_counts,  // an answered query still counts as open
+  reader_not_renewed,     // an upload does not prolong its client's entry
+  find_stays_active,      // a finished find stays its path's active one
+  question_still_counts,  // an answered question still counts as waiting
+  link_key_not_listed,    // a second member could get the same link key
 };
 
 inline Fault planted_fault = Fault::none;
