@@ -4,14 +4,12 @@
 
 #include <algorithm>
 
-#include "protocol/delta/patch.h"
 #include "protocol/limits.h"
 #include "protocol/rule.h"
-#include "storage/folder/changed_blocks.h"
 #include "storage/folder/holes.h"
 #include "storage/folder/impl.h"
 #include "storage/folder/names.h"
-#include "storage/folder/piece_pipeline.h"
+#include "storage/folder/patch_file.h"
 
 namespace syncline {
 
@@ -22,9 +20,6 @@ namespace names = folder_names;
 constexpr std::uint64_t kSaveProgressEvery = 16 << 20;
 // At most this many files are hashed while they arrive. The others are read back when complete.
 constexpr std::ptrdiff_t kHashersMax = 32;
-// A smaller file is written anew instead of being patched in a reflink, because making a reflink
-// waits until the old file's data is on the disk.
-constexpr std::uint64_t kReflinkBytesMin = 1 << 20;
 
 Status Staging::open() {
   const auto make = [this](std::string_view directory) {
@@ -314,43 +309,6 @@ Status Staging::copy_from(const Hash128& hash, std::optional<std::uint64_t> size
   return verified;
 }
 
-namespace {
-
-struct PatchTarget {
-  File& file;
-  bool is_reflink;  // `file` starts with the old contents, instead of being empty
-  bool holes;
-};
-
-// Applies `delta` to `base`, and passes the whole result both to `target` and to `builder`. Every
-// byte of a reflink is compared with that result, so the builder's hash is the target's even if an
-// application changes the base meanwhile.
-Status write_patched(const DeltaHeader& header, BytesView delta, File& base, PatchTarget target,
-                     SignatureBuilder& builder) {
-  const auto write = target.is_reflink ? write_changed_blocks : write_sparsely;
-  std::uint64_t written = 0;
-  PiecePipeline writing(header.target_bytes, [&](BytesView piece) {
-    auto done = write(target.file, written, piece, target.holes);
-    written += piece.size();
-    return done;
-  });
-  const auto read_base = [&](std::uint64_t offset, std::span<char> into) {
-    return base.read_at(offset, into);
-  };
-  const auto put = [&](BytesView piece) {
-    builder.update(piece);
-    return writing.add(piece);
-  };
-  // The patcher gets no hash key, because the builder hashes in the pass that sums the blocks.
-  DeltaPatcher patcher(header, read_base, put, nullptr, [&] { return writing.space(); });
-  return patcher.update(delta)
-      .and_then([&] { return patcher.finish(); })
-      .and_then([&] { return writing.end(); })
-      .and_then([&] { return target.is_reflink ? target.file.truncate(written) : Status{}; });
-}
-
-}  // namespace
-
 Status Staging::patch(const Hash128& hash, std::uint64_t size, std::string_view base_path,
                       BytesView delta) {
   if (!Folder::Impl::is_tree_path(base_path))
@@ -361,16 +319,10 @@ Status Staging::patch(const Hash128& hash, std::uint64_t size, std::string_view 
     return fail(Error::Code::invalid, "the delta is for a different file");
   }
   if (const Status space = fs_.check_free_space(size); !space) return space;
-  auto base = fs_.open(base_path);
-  if (!base) return tl::unexpected(base.error());
   const std::string at = names::building(next_number());
-  // Without a reflink, the whole file is written, so the reason for a failure does not matter.
-  const bool is_reflink = size >= kReflinkBytesMin && fs_.reflink(base_path, at);
   SignatureBuilder builder(key_);
   builder.expect(size);
-  auto patched = fs_.open_write(at).and_then([&](const std::unique_ptr<File>& file) {
-    return write_patched(*header, delta, **base, {*file, is_reflink, holes_}, builder);
-  });
+  Status patched = patch_file(fs_, {base_path, at, *header, delta, holes_}, builder);
   if (patched && builder.file_hash() != hash)
     patched = fail(Error::Code::invalid,
                    fmt::format("the result of the delta does not have the hash {}", to_hex(hash)));

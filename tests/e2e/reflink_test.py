@@ -78,6 +78,10 @@ class Checks:
         for path in self.history_files():
             self.assertTrue(path.read_bytes() in self.versions[:-1])
 
+    def test_a_small_rest_of_a_file_shares_no_blocks(self):
+        """On Btrfs they would keep the whole extent allocated, unknown to the history's quota."""
+        self.assertGreaterEqual(self.upload(self.versions[-1][:SIZE // 4]), SIZE // 4)
+
     def history_files(self):
         return list((self.node.store() / "history").glob("*/*"))
 
