@@ -1,6 +1,7 @@
 """Two Windows servers leave cwRsync: the installer, the commands of `import`, and the service."""
 import json
 import pathlib
+import shutil
 import subprocess
 import tempfile
 import unittest
@@ -60,10 +61,9 @@ class Install(unittest.TestCase):
         token = ""
         for line in json.loads(printed)["commands"]:
             print(line)
-            if line.startswith("rem First copy .synclineignore"):
+            if line.startswith("rem First copy .synclineignore, keeping its date"):
                 (self.app2.drive_c / FOLDER).mkdir(parents=True, exist_ok=True)
-                rules = (self.app1.drive_c / FOLDER / ".synclineignore").read_bytes()
-                (self.app2.drive_c / FOLDER / ".synclineignore").write_bytes(rules)
+                shutil.copy2(self.app1.drive_c / FOLDER / ".synclineignore", self.app2.drive_c / FOLDER)
                 continue
             if line.startswith("rem "):
                 server = self.app1 if "has the files" in line else self.app2

@@ -101,10 +101,13 @@ void windows_firewall(const ImportResult& result, std::vector<std::string>& out)
 void write_ignore_file(const ImportFolder& folder, const std::string& path, bool is_source,
                        std::vector<std::string>& out) {
   if (folder.rules.empty()) return;
-  // cmd.exe cannot look for a line reliably, and it ends lines differently.
+  // cmd.exe cannot look for a line reliably, and it ends lines differently. A newer copy
+  // would make `join` stop to ask.
   if (!is_source && (has_drive(path) || has_drive(folder.path)))
     return out.push_back(comment(
-        path, "First copy .synclineignore from the server that has the files into " + path));
+        path,
+        "First copy .synclineignore, keeping its date, from the server that has the files into " +
+            path));
   if (has_drive(path)) return cmd_append_lines(path + "\\.synclineignore", folder.rules, out);
   std::string rules;
   for (const std::string& rule : folder.rules) rules += " " + sh_word(rule);

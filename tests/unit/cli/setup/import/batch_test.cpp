@@ -16,23 +16,22 @@ TEST(Batch, yields_only_rsync_commands_with_their_variables) {
 TEST(Batch, a_mixed_farm_gets_the_commands_of_each_system) {
   const auto result = import_rsync("hosts allow = 192.0.2.0/24\n[up]\npath = /srv/up\n", "f",
                                    {"rsync -a --exclude=a^&b app1::up/ /cygdrive/d/up/"});
-  EXPECT_THAT(
-      import_commands(result),
-      testing::IsSupersetOf(
-          {"syncline init /srv/up",
-           "netsh advfirewall firewall set rule name=Syncline new remoteip=192.0.2.0/24",
-           R"(rem First copy .synclineignore from the server that has the files into D:\up)",
-           R"(syncline cluster join - "D:\up"   & rem paste the token)"}));
+  EXPECT_THAT(import_commands(result),
+              testing::IsSupersetOf(
+                  {"syncline init /srv/up",
+                   "netsh advfirewall firewall set rule name=Syncline new remoteip=192.0.2.0/24",
+                   R"(rem First copy .synclineignore, keeping its date, from the server )"
+                   R"(that has the files into D:\up)",
+                   R"(syncline cluster join - "D:\up"   & rem paste the token)"}));
 }
 
 TEST(Batch, only_a_windows_source_writes_the_rules_because_its_line_ends_differ) {
   const auto result =
       import_rsync("", "f", {"rsync -a --exclude=a^&b /cygdrive/d/up/ app2:/srv/up/"});
-  EXPECT_THAT(
-      import_commands(result),
-      testing::IsSupersetOf(
-          {R"(>>"D:\up\.synclineignore" echo - a^&b)",
-           "# First copy .synclineignore from the server that has the files into /srv/up"}));
+  EXPECT_THAT(import_commands(result),
+              testing::IsSupersetOf({R"(>>"D:\up\.synclineignore" echo - a^&b)",
+                                     "# First copy .synclineignore, keeping its date, from the "
+                                     "server that has the files into /srv/up"}));
 }
 
 }  // namespace syncline
