@@ -39,6 +39,26 @@ std::optional<std::string> read_if_regular(const Fd& place, std::size_t max_byte
   return text;
 }
 
+// `number` is errno or kForeignSymlink.
+tl::unexpected<Error> path_failure(const std::string& path, int number) {
+  if (number == posix::kForeignSymlink)
+    return fail(Error::Code::refused, posix::foreign_symlink_text(path));
+  return fail(number == ENOENT ? Error::Code::not_found : Error::Code::io,
+              path + ": " + std::generic_category().message(number));
+}
+
+// Like open_trusted_directory(), but first creates what is missing.
+tl::expected<Fd, int> make_trusted_directory(const std::filesystem::path& path) {
+  if (path.empty()) return posix::open_trusted_directory(".");
+  auto directory = posix::open_trusted_directory(path);
+  if (directory || directory.error() != ENOENT || !path.has_relative_path()) return directory;
+  const auto parent = make_trusted_directory(path.parent_path());
+  if (!parent) return tl::unexpected(parent.error());
+  if (::mkdirat(parent->get(), path.filename().c_str(), 0777) != 0 && errno != EEXIST)
+    return tl::unexpected(errno);
+  return posix::open_trusted_directory(path);
+}
+
 }  // namespace
 
 bool create_public_file(const std::string& root, const std::string& path,
@@ -63,6 +83,30 @@ std::optional<std::string> read_file_below(const std::string& root, const std::s
 bool remove_file_below(const std::string& root, const std::string& path) {
   const SiteEntry entry = find_site_entry(root, path);
   return ::unlinkat(entry.directory.get(), entry.name.c_str(), 0) == 0;
+}
+
+Result<std::string> read_trusted_file(const std::string& path, std::size_t max_bytes) {
+  const auto end = posix::walk_trusted_path(path);
+  if (!end) return path_failure(path, end.error());
+  if (end->is_doubtful) return path_failure(path, posix::kForeignSymlink);
+  struct stat about {};
+  if (auto text = read_if_regular(end->place, max_bytes, about)) return *std::move(text);
+  return fail(Error::Code::io, path + ": is not a regular file that this user can read");
+}
+
+Status create_trusted_file(const std::string& path, std::string_view content) {
+  const std::filesystem::path name = path;
+  const auto directory = make_trusted_directory(name.parent_path());
+  if (!directory) return path_failure(path, directory.error());
+  Fd file(::openat(directory->get(), name.filename().c_str(),
+                   O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666));
+  if (!file.valid()) return path_failure(path, errno);
+  while (!content.empty()) {
+    const ssize_t written = ::write(file.get(), content.data(), content.size());
+    if (written < 0) return path_failure(path, errno);
+    content.remove_prefix(static_cast<std::size_t>(written));
+  }
+  return ::close(file.release()) == 0 ? Status{} : path_failure(path, errno);
 }
 
 std::string read_regular_file(const std::string& path, std::size_t max_bytes, struct stat& about) {

@@ -1,5 +1,6 @@
 #include "cli/site_files.h"
 
+#include "storage/win32/links_win32.h"
 #include "storage/win32/security_win32.h"
 
 namespace syncline {
@@ -45,6 +46,23 @@ bool remove_file_below(const std::string& root, const std::string& path) {
   if (!file || !is_file_below(root, file->get())) return false;
   FILE_DISPOSITION_INFO removal{TRUE};
   return ::SetFileInformationByHandle(file->get(), FileDispositionInfo, &removal, sizeof removal);
+}
+
+Result<std::string> read_trusted_file(const std::string& path, std::size_t max_bytes) {
+  std::string text(max_bytes, '\0');
+  return win32::check_no_foreign_link(path)
+      .and_then([&] { return win32::open_path(path, GENERIC_READ); })
+      .and_then([&](const auto& file) { return win32::read_at(file.get(), 0, text, path); })
+      .map([&](std::size_t size) { return text.substr(0, size); });
+}
+
+Status create_trusted_file(const std::string& path, std::string_view content) {
+  if (const Status plain = win32::check_no_foreign_link(path); !plain) return plain;
+  std::error_code ignored;  // the file cannot be created then, which is reported
+  std::filesystem::create_directories(std::filesystem::path(path).parent_path(), ignored);
+  return win32::open_path(path, GENERIC_WRITE, CREATE_NEW).and_then([&](const auto& file) {
+    return win32::write_at(file.get(), 0, content, path);
+  });
 }
 
 }  // namespace syncline

@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "node/home/home_file.h"
+#include "storage/win32/links_win32.h"
 #include "storage/win32/security_win32.h"
 
 namespace syncline {
@@ -24,29 +25,12 @@ Status write_new(const std::string& path, BytesView content) {
   return win32::os_error(::GetLastError(), "sync", path);
 }
 
-win32::Handle open_unfollowed(const fs::path& path) {
-  return win32::own(::CreateFileW(
-      path.c_str(), READ_CONTROL | FILE_READ_ATTRIBUTES, win32::kShareAll, nullptr, OPEN_EXISTING,
-      FILE_FLAG_BACKUP_SEMANTICS | FILE_FLAG_OPEN_REPARSE_POINT, nullptr));
-}
-
-bool is_link(const win32::Handle& entry) {
-  BY_HANDLE_FILE_INFORMATION info;
-  return ::GetFileInformationByHandle(entry.get(), &info) &&
-         (info.dwFileAttributes & FILE_ATTRIBUTE_REPARSE_POINT) != 0;
-}
-
-bool is_foreign_link(const fs::path& path) {
-  const win32::Handle entry = open_unfollowed(path);
-  return is_link(entry) && !win32::Security(entry.get()).has_trusted_owner();
-}
-
 // Every user can create directories and junctions in ProgramData. One handle answers both
 // questions, or the entry could be swapped between them.
 Status check_private_directory(const std::string& path) {
-  const win32::Handle directory = open_unfollowed(path);
+  const win32::Handle directory = win32::open_unfollowed(path);
   if (!directory) return win32::os_error(::GetLastError(), "open", path);
-  if (win32::Security(directory.get()).is_private() && !is_link(directory)) return {};
+  if (win32::Security(directory.get()).is_private() && !win32::is_link(directory)) return {};
   return fail(Error::Code::refused, path +
                                         ": is a link, or others own it or may enter it; see "
                                         "\"Permissions\" in cli/manual/windows.md");
@@ -94,7 +78,7 @@ Status make_private_directory(const std::string& path, std::vector<std::string>&
   for (const fs::path& name : directory.parent_path())
     if (fs::create_directory(above /= name, error)) made.push_back(above.generic_string());
   // An empty directory is made anew: others may hold handles that no new ACL would take away.
-  if (!check_private_directory(path) && !is_link(open_unfollowed(directory)))
+  if (!check_private_directory(path) && !win32::is_link(win32::open_unfollowed(directory)))
     ::RemoveDirectoryW(directory.c_str());
   if (::CreateDirectoryW(directory.c_str(), win32::private_security())) {
     made.push_back(path);
@@ -109,12 +93,7 @@ Status check_writable_directory(const std::string& path) {
   std::error_code error;
   if (!fs::is_directory(path, error))
     return fail(Error::Code::refused, path + ": is not a directory");
-  for (fs::path part = path; part.has_relative_path(); part = part.parent_path()) {
-    if (is_foreign_link(part))
-      return fail(Error::Code::refused,
-                  part.generic_string() +
-                      ": is another user's link; check where it leads, and name that directory");
-  }
+  if (const Status plain = win32::check_no_foreign_link(path); !plain) return plain;
   if (win32::open_path(path, FILE_LIST_DIRECTORY | FILE_ADD_FILE | FILE_ADD_SUBDIRECTORY))
     return {};
   return fail(Error::Code::refused, path + ": not writable; run as administrator");

@@ -45,10 +45,14 @@ inline Fd open_without_following(int directory, const std::string& name) {
   return Fd(fd < 0 && errno == ENOTDIR ? ::openat(directory, name.c_str(), kFlags) : fd);
 }
 
-// Opens a directory for reading. Follows only the symlinks of root and of this process's user. If
-// another user may have moved such a symlink, it must not lead to a directory that is closed to
-// that user. Fails with errno or kForeignSymlink.
-inline tl::expected<Fd, int> open_trusted_directory(const std::string& path) {
+struct PathEnd {
+  Fd place;                  // opened with O_PATH
+  bool is_doubtful = false;  // another user may have moved one of the symlinks on the way
+};
+
+// Follows only the symlinks of root and of this process's user. Fails with errno or
+// kForeignSymlink.
+inline tl::expected<PathEnd, int> walk_trusted_path(const std::string& path) {
   constexpr int kMaxSymlinks = 40;  // as in the kernel
   if (path.empty()) return tl::unexpected(ENOENT);
   std::deque<std::filesystem::path> names;
@@ -77,9 +81,18 @@ inline tl::expected<Fd, int> open_trusted_directory(const std::string& path) {
     if (length < 0) return tl::unexpected(errno);
     prepend(target.substr(0, static_cast<std::size_t>(length)));
   }
-  Fd directory(::openat(reached.get(), ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  return PathEnd{std::move(reached), is_doubtful};
+}
+
+// Opens a directory for reading, and fails like walk_trusted_path(). If another user may have moved
+// a symlink on the way, it must not lead to a directory that is closed to that user.
+inline tl::expected<Fd, int> open_trusted_directory(const std::string& path) {
+  const auto end = walk_trusted_path(path);
+  if (!end) return tl::unexpected(end.error());
+  Fd directory(::openat(end->place.get(), ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  struct stat info {};
   if (!directory.valid() || ::fstat(directory.get(), &info) != 0) return tl::unexpected(errno);
-  if (is_doubtful && is_closed_to_others(info)) return tl::unexpected(kForeignSymlink);
+  if (end->is_doubtful && is_closed_to_others(info)) return tl::unexpected(kForeignSymlink);
   return directory;
 }
 

@@ -197,6 +197,55 @@ class Commands(HostileSite):
             for _ in range(20):
                 self.try_command(node, "conflicts", "diff", "page.html")
 
+    def test_lb_writes_through_no_symlink_in_its_output_directory(self):
+        """The README's `--output-dir lb` may be typed in the site's directory."""
+        def generate(directory):
+            return self.try_command(self.first, "lb", "haproxy", "--listen=80", "--output-dir", directory / "lb")
+
+        file = pathlib.Path("lb/balancer/etc/haproxy/haproxy.cfg")
+        targets = {name: self.decoys / "empty" for name in file.parents[:-1]} | {file: self.decoys / "new"}
+        for number, (name, target) in enumerate(targets.items()):
+            site = sites_directory(self.farm.directory / f"site{number}")
+            (site / name).parent.mkdir(parents=True, exist_ok=True)
+            sites_symlink(site / name, target)
+            self.assert_refused(generate(site), 1, "another user's symlink")
+
+        (site / file).unlink()
+        os.mkfifo(site / file)
+        self.assert_refused(generate(site), 1, "not a regular file")
+        (site / file).unlink()
+        swap = Swap(site / "lb", self.decoys / "empty")
+        for _ in range(20):
+            with swap.racing(self.random, 0.0005):
+                generate(site)
+            shutil.rmtree(site / "lb/balancer", ignore_errors=True)
+
+        self.say("a directory of another user works, as with sudo, and so does a symlink of root's")
+        home = sites_directory(self.farm.directory / "home")
+        (self.farm.directory / "shortcut").symlink_to(home)
+        for _ in range(2):
+            self.assertEqual(0, generate(self.farm.directory / "shortcut").returncode)
+        self.assertIn("backend", (home / file).read_text())
+
+    def test_import_shows_no_secret_as_the_rules_of_a_job(self):
+        site = sites_directory(self.farm.directory / "site")
+        rules = site / "rules/page.html"
+
+        def translate():
+            return self.try_command(self.first, "import", "--client",
+                                    f"rsync -a --exclude-from={rules} {site}/up/ web2:{site}/up/")
+
+        sites_directory(rules.parent)
+        rules.write_text("/cache/\n")
+        self.assertIn("/cache/", translate().stdout)
+        for swap in (Swap(rules, self.secret), Swap(rules.parent, self.secret.parent)):
+            swap.toggle()
+            self.assertIn("another user's symlink", translate().stdout)
+            swap.toggle()
+        rules.unlink()
+        os.mkfifo(rules)
+        self.assertIn("not a regular file", translate().stdout)
+
     def test_a_symlink_of_roots_works_unless_the_site_has_moved_it_there(self):
         node = self.new_node()
         node.folder.rmdir()

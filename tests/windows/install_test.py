@@ -23,7 +23,7 @@ read only = true
 CLIENT_BATCH = r"""@ECHO OFF
 SET CWRSYNCHOME=%PROGRAMFILES%\cwRsync
 SET TARGET=/cygdrive/c/inetpub/my site/uploads
-"%CWRSYNCHOME%\bin\rsync.exe" -avz --delete-after --exclude=*.tmp app1::uploads/ "%TARGET%/"
+"%CWRSYNCHOME%\bin\rsync.exe" -avz --delete-after --exclude-from=/cygdrive/c/rules.txt app1::uploads/ "%TARGET%/"
 """
 FOLDER = "inetpub/my site/uploads"
 
@@ -57,6 +57,7 @@ class Install(unittest.TestCase):
     def follow_import(self):
         (self.app1.drive_c / "rsyncd.conf").write_text(RSYNCD_CONF, newline="\r\n")
         (self.app1.drive_c / "pull.bat").write_text(CLIENT_BATCH, newline="\r\n")
+        (self.app1.drive_c / "rules.txt").write_text("*.tmp\n", newline="\r\n")
         printed = self.typed(self.app1, "syncline import rsyncd.conf --client pull.bat --json")
         token = ""
         for line in json.loads(printed)["commands"]:
@@ -81,11 +82,22 @@ class Install(unittest.TestCase):
             self.typed(source, f'>"{FOLDER}/{name}" echo upload')
             wine.wait_until((target.drive_c / FOLDER / name).exists, f"{name} has arrived")
 
+    def generate_lines(self):
+        command = "syncline lb haproxy --backend app --server app1=10.0.0.1 --server app2=10.0.0.2 --output-dir new\\lb"
+        for _ in range(2):
+            self.typed(self.app1, command)
+        lines = self.app1.drive_c / "new/lb/balancer/haproxy-changes.txt"
+        self.assertIn("10.0.0.2", lines.read_text())
+        lines.write_text("edited")
+        self.assertIn("exists and differs", self.typed(self.app1, f"{command} 2>&1\nexit 0"))
+        self.assertEqual("edited", lines.read_text())
+
     def test_from_cwrsync_to_uninstall(self):
         (self.app1.drive_c / FOLDER / "excluded.tmp").write_text("stays here")
         self.follow_import()
         self.assert_syncs("first")
         self.assertIn("server app1 syncs C:/" + FOLDER, self.app1.log.read_text())
+        self.generate_lines()
 
         self.app2.power_off()
         self.app2.boot()

@@ -11,6 +11,7 @@
 #include <sstream>
 
 #include "cli/setup/import/tables.h"
+#include "cli/site_files.h"
 #include "protocol/limits.h"
 #include "protocol/text/native_path.h"
 #include "protocol/text/text.h"
@@ -261,6 +262,16 @@ Result<std::string> read_import_file(const std::string& name) {
     return fail(Error::Code::invalid,
                 fmt::format("{}: the file is larger than {} bytes, so it cannot be an rsyncd.conf",
                             printable(name), limits::import_file_bytes));
+  return text;
+}
+
+Result<std::string> read_rule_list(const std::string& path) {
+  auto text = read_trusted_file(path, limits::import_file_bytes + 1);
+  if (!text) return fail(text.error().code, printable(text.error().message));
+  if (text->size() > limits::import_file_bytes)
+    return fail(Error::Code::refused,
+                fmt::format("{}: the list is larger than {} bytes; name a shorter one",
+                            printable(path), limits::import_file_bytes));
   return text;
 }
 

@@ -9,7 +9,7 @@
 
 // `syncline import`: translates an rsyncd.conf and its clients' command lines into a Syncline
 // set-up. The translation is exact, or there is none. tests/e2e/import_test.py holds it against
-// the real rsync. Only read_import_file() does IO.
+// the real rsync. Only read_import_file() and read_rule_list() do IO.
 namespace syncline {
 
 enum class Verdict : std::uint8_t {
@@ -48,12 +48,15 @@ struct ImportResult {
 
 // "-" is standard input. Error: it cannot be read, or is larger than limits::import_file_bytes.
 Result<std::string> read_import_file(const std::string& name);
+// Reads a list that a job names, as with --exclude-from. Its lines end up where the site can read
+// them, so this also fails for a path through another user's link, and for a FIFO or a device.
+Result<std::string> read_rule_list(const std::string& path);
 using ImportFiles = std::function<Result<std::string>(const std::string& name)>;
 
 // `conf` is the text of the file named `file`. `files` reads the lists of rules that a job names.
 ImportResult import_rsync(std::string_view conf, const std::string& file,
                           const std::vector<std::string>& clients,
-                          const ImportFiles& files = read_import_file);
+                          const ImportFiles& files = read_rule_list);
 
 std::string render(const ImportResult& result);
 std::string import_json(const ImportResult& result);

@@ -47,6 +47,7 @@ Status add_file(std::string_view sign, const std::string& name, const ImportFile
   if (!path.starts_with('/') && !has_drive(path))
     return fail(Error::Code::invalid, "write the list's absolute path");
   const auto text = files(path);
+  if (!text && text.error().code == Error::Code::refused) return tl::unexpected(text.error());
   if (!text) return fail(Error::Code::io, text.error().message + "; copy that list to this server");
   std::istringstream lines(*text);
   for (std::string line; std::getline(lines, line);) {

@@ -5,12 +5,11 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <fstream>
 #include <nlohmann/json.hpp>
 #include <set>
-#include <sstream>
 
 #include "cli/setup/lb/parts.h"
+#include "cli/site_files.h"
 
 namespace syncline {
 namespace {
@@ -29,10 +28,28 @@ std::string comment_of(const LbPart& part, std::string_view text) {
   return fmt::format("{} {}\n", part.file.ends_with(".lua") ? "--" : "#", text);
 }
 
-std::string contents_of(const std::filesystem::path& path) {
-  std::ostringstream text;
-  text << std::ifstream(path).rdbuf();
-  return text.str();
+struct OutputFile {
+  std::string path, text;
+  bool exists = false;  // with this text
+};
+
+std::vector<OutputFile> output_files(const std::vector<LbPart>& parts,
+                                     const std::filesystem::path& directory) {
+  std::vector<OutputFile> files;
+  for (const LbPart& part : parts) {
+    std::vector<std::string> machines;
+    for (const std::string& node : part.nodes) machines.push_back("app/" + node);
+    if (machines.empty()) machines.push_back("balancer");
+    const auto file = std::filesystem::path(part.file).relative_path();
+    for (const std::string& machine : machines)
+      files.push_back({(directory / machine / file).string(), render({part})});
+  }
+  return files;
+}
+
+tl::unexpected<Error> unusable_output(const Error& error) {
+  if (error.code == Error::Code::refused) return tl::unexpected(error);  // has its own advice
+  return fail(error.code, error.message + "; choose another --output-dir");
 }
 
 }  // namespace
@@ -61,28 +78,20 @@ Result<LbPart> find_lb_part(const std::vector<LbPart>& parts, std::string_view n
 
 Result<std::vector<std::string>> write_lb_parts(const std::vector<LbPart>& parts,
                                                 const std::string& directory) {
-  std::vector<std::pair<std::filesystem::path, std::string>> files;
-  for (const LbPart& part : parts) {
-    std::vector<std::string> machines;
-    for (const std::string& node : part.nodes) machines.push_back("app/" + node);
-    if (machines.empty()) machines.push_back("balancer");
-    const auto file = std::filesystem::path(part.file).relative_path();
-    for (const std::string& machine : machines)
-      files.emplace_back(std::filesystem::path(directory) / machine / file, render({part}));
-  }
-  std::error_code error;
-  for (const auto& [path, text] : files) {
-    if (std::filesystem::exists(path, error) && contents_of(path) != text)
-      return fail(Error::Code::exists,
-                  fmt::format("{} exists and differs; choose another --output-dir", path.string()));
+  std::vector<OutputFile> files = output_files(parts, directory);
+  for (OutputFile& file : files) {
+    const auto found = read_trusted_file(file.path, file.text.size() + 1);
+    if (!found && found.error().code != Error::Code::not_found)
+      return unusable_output(found.error());
+    if (found && *found != file.text)
+      return unusable_output({Error::Code::exists, file.path + " exists and differs"});
+    file.exists = found.has_value();
   }
   std::vector<std::string> written;
-  for (const auto& [path, text] : files) {
-    std::filesystem::create_directories(path.parent_path(), error);
-    if (error || !(std::ofstream(path) << text << std::flush))
-      return fail(Error::Code::io,
-                  fmt::format("cannot write {}; choose another --output-dir", path.string()));
-    written.push_back(path.string());
+  for (const OutputFile& file : files) {
+    const Status created = file.exists ? Status{} : create_trusted_file(file.path, file.text);
+    if (!created) return unusable_output(created.error());
+    written.push_back(file.path);
   }
   return written;
 }
