@@ -91,6 +91,8 @@ class Install(unittest.TestCase):
         lines.write_text("edited")
         self.assertIn("exists and differs", self.typed(self.app1, f"{command} 2>&1\nexit 0"))
         self.assertEqual("edited", lines.read_text())
+        module = self.typed(self.app1, "syncline lb iis --server app1=10.0.0.1 --server app2=10.0.0.2 --fetch-on-miss")
+        self.assertIn(f'@"C:/{FOLDER}/"', module)
 
     def test_from_cwrsync_to_uninstall(self):
         (self.app1.drive_c / FOLDER / "excluded.tmp").write_text("stays here")

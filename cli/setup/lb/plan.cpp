@@ -8,6 +8,7 @@
 
 #include "protocol/address.h"
 #include "protocol/limits.h"
+#include "protocol/text/native_path.h"
 #include "protocol/text/text.h"
 
 namespace syncline {
@@ -27,10 +28,6 @@ bool is_alnum(char c) {
 bool made_of(std::string_view text, std::string_view others) {
   return std::ranges::all_of(text,
                              [&](char c) { return is_alnum(c) || others.find(c) != text.npos; });
-}
-
-bool is_windows_path(std::string_view path) {
-  return path.size() > 3 && path.substr(1, 2) == ":\\";
 }
 
 // Guesses the URL prefix of a folder from the layouts of common applications.
@@ -88,10 +85,11 @@ Status check_folder(const LbOptions& o, const LbFolder& f) {
                     f.uri, o.fetch_on_miss ? "--fetch-on-miss" : "--serve-files"));
   if (f.uri == "/")
     return invalid("--uri /: the uploads need a prefix of their own, like /uploads/");
-  const bool windows = o.app_server == LbProgram::iis && is_windows_path(f.path);
-  if ((!f.path.starts_with('/') && !windows) || f.path.size() > limits::path_bytes ||
+  // A node on Windows reports "C:/inetpub/uploads". Only the parts for IIS can hold a backslash.
+  const bool allows_backslash = o.app_server == LbProgram::iis && has_drive(f.path);
+  if ((!f.path.starts_with('/') && !has_drive(f.path)) || f.path.size() > limits::path_bytes ||
       printable(f.path) != f.path ||
-      f.path.find_first_of(windows ? "\"$<>&@{}" : "\"\\$<>&@{}") != std::string::npos)
+      f.path.find_first_of(allows_backslash ? "\"$<>&@{}" : "\"\\$<>&@{}") != std::string::npos)
     return invalid(
         fmt::format("--folder {}: expected an absolute path without quotes or any of $<>&@{{}}",
                     printable(f.path)));
@@ -136,8 +134,8 @@ Result<Named> named(const std::vector<std::string>& values, std::string_view opt
   Named out;
   for (const std::string& value : values) {
     const std::size_t equals = value.find('=');
-    const bool bare = equals == std::string::npos || equals == 0 || value.starts_with('/') ||
-                      is_windows_path(value);
+    const bool bare =
+        equals == std::string::npos || equals == 0 || value.starts_with('/') || has_drive(value);
     if (bare && !out.bare.empty())
       return invalid(fmt::format("{} {}: name the folder, as in NAME={}", option, printable(value),
                                  printable(value)));

@@ -398,6 +398,27 @@ TEST(Lb, only_the_503_of_apache_and_iis_takes_a_server_out_of_nginx) {
   }
 }
 
+TEST(Lb, a_folder_is_accepted_as_a_node_on_windows_reports_it) {
+  using enum LbProgram;
+  StatusReply on_windows = status();
+  on_windows.folders.front().path = "C:/inetpub/my site/uploads";
+  for (const LbProgram balancer : {nginx, haproxy, apache, caddy, traefik, iis}) {
+    LbOptions o;
+    o.balancer = balancer;
+    const auto made = make_lb_plan(o, three(), on_windows);
+    EXPECT_TRUE(made) << made.error().message;
+  }
+}
+
+TEST(Lb, only_the_parts_for_iis_can_hold_a_backslash) {
+  LbOptions o;
+  o.paths = {"C:\\inetpub\\uploads"};
+  o.fetch_on_miss = true;
+  EXPECT_THAT(refusal(o), HasSubstr("expected an absolute path"));
+  o.app_server = LbProgram::iis;
+  EXPECT_THAT(text(o), HasSubstr("@\"C:\\inetpub\\uploads/\""));
+}
+
 TEST(Lb, a_skipped_section_leaves_no_blank_line) {
   EXPECT_THAT(text(with([](auto& o) { o.listen = 80; })),
               HasSubstr("    listen 80;\n    client_max_body_size 0;\n"));
