@@ -75,9 +75,10 @@ bool is_path_of(const ConflictEntry& c, const std::string& path, const StatusRep
     return path == c.path || path == "./" + c.path || path == c.folder + '/' + c.path;
   const auto folder = std::ranges::find(status.folders, c.folder, &FolderStatus::name);
   if (folder == status.folders.end() || !path.ends_with('/' + c.path)) return false;
+  const std::filesystem::path root = path.substr(0, path.size() - c.path.size());
   std::error_code error;
-  return std::filesystem::equivalent(path.substr(0, path.size() - c.path.size()), folder->path,
-                                     error);
+  // parent_path() removes the last slash, with which Windows finds no directory.
+  return std::filesystem::equivalent(root.parent_path(), folder->path, error);
 }
 
 bool exists_in_a_folder(const std::string& path, const StatusReply& status) {

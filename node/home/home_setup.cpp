@@ -65,7 +65,7 @@ std::optional<Home> find_same_home(const SetupOptions& options, std::optional<Cl
                              asked == home->config;
   std::error_code error;
   const bool same_folder =
-      fs::equivalent(options.folder, home->folders.front().settings.path, error);
+      fs::equivalent(lasting_path(options.folder), home->folders.front().settings.path, error);
   const Member& self = *std::ranges::find(home->members, home->identity.node, &Member::node);
   const bool same_cluster = joined ? *joined == home->cluster.cluster : self.admitted_by.is_zero();
   if (!same_settings || !same_folder || !same_cluster || self.state != MemberState::joined)

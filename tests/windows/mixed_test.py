@@ -153,6 +153,9 @@ class Mixed(e2e_case.ClusterTest):
         self.restart(self.windows)
         self.settle()
         (conflict,) = wine.wait_until(self.windows.conflicts, "the conflict is listed")
+        for typed, cwd in ((self.windows.folder / "page", None), ("page", self.windows.folder)):
+            shown = self.windows.cli("conflicts", "show", typed, cwd=cwd)
+            self.assertIn(conflict["id"], shown.stdout, shown.stderr)
         restore = ("conflicts", "restore", conflict["id"], "--as", "loser")
         wine.wait_until(lambda: self.windows.cli(*restore).returncode == 0, "the loser is restored")
         self.expected["loser"] = tree.digest(b"from Windows")
@@ -166,6 +169,15 @@ class Mixed(e2e_case.ClusterTest):
         (kept,) = wine.wait_until(lambda: list(history.glob("*/*")), "the version is kept")
         self.assertEqual(b"old", kept.read_bytes())
         wine.wait_until(lambda: kept.stat().st_mode & 0o007 == 0, "it is closed to others")
+
+    def test_the_folder_can_be_named_with_a_final_backslash_or_a_dot(self):
+        self.on_linux("page", b"old")
+        self.settle()
+        (self.linux.folder / "page").unlink()
+        wine.wait_until(lambda: "page" in self.windows.command("deleted"), "the deletion is listed")
+        for typed in (wine.windows_word(self.windows.folder) + "\\", "."):
+            self.assertIn("page", self.windows.cli("deleted", typed, cwd=self.windows.folder).stdout)
+            self.windows.command("wait", typed, "--timeout", "1m", cwd=self.windows.folder)
 
     def test_kill_of_either_node_among_uploads(self):
         self.on_linux("old/deep/file", b"1")

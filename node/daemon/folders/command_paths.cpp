@@ -4,6 +4,7 @@
 
 #include <filesystem>
 
+#include "node/home/home_folders.h"
 #include "protocol/text/native_path.h"
 #include "storage/index/history_table.h"
 
@@ -29,10 +30,11 @@ Result<Folders::Location> CommandPaths::locate_absolute(const std::string& name,
                                                         const std::string& path) const {
   const auto inside = folders_.locate(name, path);
   if (inside) return inside;
+  const std::string directory = lasting_path(path);  // Windows finds none with a final slash
   for (const auto& f : folders_.all()) {
     std::error_code error;
     if (!f->home.removing && (name.empty() || f->home.name == name) &&
-        std::filesystem::equivalent(path, f->path(), error))
+        std::filesystem::equivalent(directory, f->path(), error))
       return Folders::Location{f.get(), ""};
   }
   return inside;
