@@ -97,15 +97,23 @@ Error ambiguous_conflict(const std::string& typed, const ConflictIds& ids) {
                       fmt::join(ids, ", "))};
 }
 
+bool is_whole_id(const Context& context, const std::string& folder, const std::string& typed) {
+  if (typed.find_first_not_of("0123456789abcdef") != typed.npos) return false;
+  const auto shown = ask(context.home, ConflictShowRequest{typed});
+  return shown && shown->conflict.id == typed &&
+         (folder.empty() || shown->conflict.folder == folder);
+}
+
 // Returns the IDs of the open conflicts that `typed` names: one by its whole ID, else all of one
 // file by its path, else one by the start of its ID. Looks only in `folder`, unless that is empty.
 Result<ConflictIds> find_conflicts(const Context& context, const std::string& folder,
                                    const std::string& typed) {
+  // A script that handles each conflict must not fetch the whole list each time.
+  if (is_whole_id(context, folder, typed)) return ConflictIds{typed};
   const auto open = ask(context.home, ConflictsRequest{folder});
   if (!open && open.error().code == Error::Code::full)
     return ConflictIds{typed};  // too many to list
   if (!open) return tl::unexpected(open.error());
-  if (std::ranges::count(open->conflicts, typed, &ConflictEntry::id) > 0) return ConflictIds{typed};
   const auto status = ask(context.home, StatusRequest{});
   if (!status) return tl::unexpected(status.error());
   std::string path = with_slashes(typed);
