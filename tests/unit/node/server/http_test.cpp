@@ -35,6 +35,31 @@ void break_listener(const std::string& address) {
   }
 }
 
+// Keeps a TCP port free on every address for as long as it lives, although other tests run at the
+// same time. Linux gives a bound port neither to connect() nor to a bind() to port 0. A server that
+// names the port can still listen there, because this socket does not listen (socket(7)).
+class ReservedPort {
+ public:
+  ReservedPort() {
+    const int yes = 1;
+    socklen_t size = sizeof bound_;
+    EXPECT_EQ(::setsockopt(fd_, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes), 0);
+    EXPECT_EQ(::bind(fd_, reinterpret_cast<sockaddr*>(&bound_), size), 0);
+    EXPECT_EQ(::getsockname(fd_, reinterpret_cast<sockaddr*>(&bound_), &size), 0);
+  }
+  ~ReservedPort() { ::close(fd_); }
+  ReservedPort(const ReservedPort&) = delete;
+  ReservedPort& operator=(const ReservedPort&) = delete;
+
+  std::string on(const std::string& host) const {
+    return Address{host, ntohs(bound_.sin_port)}.text();
+  }
+
+ private:
+  const int fd_ = ::socket(AF_INET, SOCK_STREAM, 0);
+  sockaddr_in bound_ = ipv4_address("0.0.0.0", 0);
+};
+
 class HttpServerTest : public ::testing::Test {
  protected:
   ~HttpServerTest() override { stop(); }
@@ -205,7 +230,8 @@ TEST_F(HttpServerTest, stopping_answers_those_who_wait) {
 }
 
 TEST_F(HttpServerTest, another_address_is_an_addition_to_loopback) {
-  for (const char* listen : {"0.0.0.0:0", "127.0.0.2:0"}) {
+  const ReservedPort port;  // a port that is free on 127.0.0.2 may be in use on 127.0.0.1
+  for (const std::string& listen : {std::string("0.0.0.0:0"), port.on("127.0.0.2")}) {
     start(listen);
     const auto waited = wait(R"({"path":"have"})");
     ASSERT_TRUE(waited) << listen;
@@ -251,9 +277,8 @@ TEST_F(HttpServerTest, a_port_in_use_is_one_clear_line) {
 }
 
 TEST_F(HttpServerTest, a_failed_accept_is_not_the_end) {
-  start();
-  const std::string address = server_->local_address();
-  stop();
+  const ReservedPort port;  // the server closes its socket for a moment
+  const std::string address = port.on("127.0.0.1");
   start(address);  // a port that was asked for by its number stays the socket's own
   break_listener(address);
   int refused = 0;
