@@ -106,6 +106,18 @@ class Conflicts(e2e_case.ClusterTest):
         self.wait_conflicts(0)
         self.assertEqual("first\n", self.read(third, "page.html"))
 
+    def test_a_whole_id_counts_only_in_the_named_folder(self):
+        second = self.farm.nodes[1]
+        self.edit_apart("page.html", "first\n", "third\n")
+        (conflict,) = self.wait_conflicts(1)
+        media = self.farm.directory / "media"
+        media.mkdir()
+        second.command("folder", "add", media)
+        self.assert_refused(second.cli("conflicts", "drop", conflict["id"], "--folder", "media"), 1, "no open conflict")
+        self.assertEqual([conflict["id"]], [each["id"] for each in second.conflicts()])
+        second.command("conflicts", "drop", conflict["id"], "--folder", conflict["folder"])
+        self.assertEqual([], second.conflicts())
+
     def test_the_advice_about_a_shared_log_ends_its_conflicts(self):
         first, second, _ = self.farm.nodes
         log = "php [1].log"
