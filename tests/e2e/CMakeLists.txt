@@ -32,7 +32,9 @@ endif()
 # real time says `alone` instead.
 function(syncline_e2e name slots)
   add_test(NAME e2e.${name} COMMAND ${SYNCLINE_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
-  math(EXPR timeout "400 * ${slower}")
+  # The limit only ends a test that hangs. Beside the other tests, the longest takes 275 s, and it
+  # has to pass on a machine that is half as fast.
+  math(EXPR timeout "800 * ${slower}")
   set_tests_properties(e2e.${name} PROPERTIES
     TIMEOUT ${timeout}
     ENVIRONMENT "SYNCLINE_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};SYNCLINE_E2E_SLOWER=${slower};PYTHONDONTWRITEBYTECODE=1")
