@@ -124,9 +124,9 @@ Result<std::vector<IgnorePattern::State>> compile_states(std::string_view text, 
 
 Result<IgnorePattern> IgnorePattern::parse(std::string_view text) {
   IgnorePattern out;
-  out.below_too = text.ends_with("***");
   out.directory_only = text.size() > 1 && text.ends_with('/');
   if (out.directory_only) text.remove_suffix(1);
+  out.below_too = text.ends_with("***");
   if (text.empty() || text == "/") return bad_pattern("names nothing");
   if (text.find('\0') != text.npos) return bad_pattern("has a zero byte");
   if (has_impossible_name(text))
