@@ -2,12 +2,31 @@
 
 #include "protocol/arrival.h"
 #include "protocol/former_directory.h"
+#include "protocol/rule.h"
 
 namespace syncline::core {
 
 constexpr std::chrono::minutes kDisposeAfter{60};
 constexpr auto kDisposeEvery = kDisposeAfter / 6;
 constexpr std::chrono::milliseconds kDisposePause{50};
+
+// The meta value that says when the last tombstone of the folder was erased. It keeps the absence
+// of old files from becoming evidence when an administrator makes the folder an ordinary one.
+static std::string disposed_at_key(FolderId folder) { return "disposed/" + std::to_string(folder); }
+
+bool may_be_disposed_here(const Env& env, const Record& version) {
+  if (version.content.kind == Kind::directory) return false;
+  if (env.disposable.contains(version.folder)) return true;
+  const Bytes saved = env.load(disposed_at_key(version.folder));
+  return RULE(former_session_is_no_evidence,
+              !saved.empty() && version.hlc.ms() <= Reader(saved).varint());
+}
+
+bool may_be_disposed_elsewhere(const Env& env, const Record& version) {
+  const std::uint64_t latest_clock_ms = env.now.wall_ms + limits::clock_ahead_ms;
+  return version.content.kind == Kind::deleted && may_be_disposed_here(env, version) &&
+         arrival_ms(version, env.now.wall_ms) + to_ms(kDisposeAfter) <= latest_clock_ms;
+}
 
 void Disposer::tick(bool is_fully_synced) {
   if (env_.disposable.empty() || !is_fully_synced) return unswept_.clear();
@@ -38,6 +57,7 @@ void Disposer::sweep_page() {
   const FolderId folder = unswept_.back();
   const auto page =
       env_.index.below(folder, "", cursor_, env_.disposable.contains(folder) ? kPageEntries : 0);
+  bool has_disposed = false;
   for (const auto& [path, entry] : page) {
     if (!has_tombstone(entry) || entry.disk || last_directory(*entry.live)) continue;
     const Record& tombstone = *entry.live;
@@ -45,8 +65,15 @@ void Disposer::sweep_page() {
       return peer.greeted && !peer.vector.covers(tombstone.dot);
     };
     if (arrival_ms(tombstone, env_.now.wall_ms) + to_ms(kDisposeAfter) <= env_.now.wall_ms &&
-        ledger_.gc_watermark.disposed().covers(tombstone.dot) && !peers_.any(lacks_it))
+        ledger_.gc_watermark.disposed().covers(tombstone.dot) && !peers_.any(lacks_it)) {
       ledger_.dispose(entry);
+      has_disposed = true;
+    }
+  }
+  if (has_disposed) {
+    Writer out;
+    out.varint(env_.now.wall_ms);
+    env_.save(disposed_at_key(folder), out.data());
   }
   cursor_ = page.size() < kPageEntries ? std::string() : page.back().first;
   if (cursor_.empty()) unswept_.pop_back();

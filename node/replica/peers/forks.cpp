@@ -4,8 +4,10 @@
 #include "node/replica/peers/forks.h"
 
 #include "node/replica/api/rollback_keys.h"
+#include "node/replica/peers/disposer.h"
 #include "protocol/attributes.h"
 #include "protocol/rule.h"
+#include "protocol/text/plural.h"
 
 namespace syncline::core {
 
@@ -43,11 +45,13 @@ static bool is_same_item(const LogItem& a, const LogItem& b) {
          x.content == y.content;
 }
 
-Forks::Forks(Env& env, Ledger& ledger, const Peers& peers, Requests& requests)
+Forks::Forks(Env& env, Ledger& ledger, const Peers& peers, Requests& requests,
+             const RollCalls& roll_calls)
     : env_(env),
       ledger_(ledger),
       peers_(peers),
       requests_(requests),
+      roll_calls_(roll_calls),
       runs_(load_runs(env)),
       forked_(load_actor(env, kForkedActorKey)) {}
 
@@ -111,6 +115,12 @@ void Forks::note_acknowledgements() {
   ledger_.unverified_dots.set_acknowledged(std::move(positions));
 }
 
+// True if this node has heard of every ordinary reason for which the peer may have dropped one of
+// our entries: a later version of the path, or the end of a session whose tombstone is gone.
+bool Forks::may_compare(const NodeId& peer, bool caught_up) const {
+  return caught_up && !RULE(roll_call_precedes_repair, roll_calls_.is_running(peer));
+}
+
 void Forks::tick(bool caught_up) {
   // If some of our dots may have been used twice, the peers' acknowledgements count only after the
   // logs have been compared, and all versions that may have overwritten those dots have arrived.
@@ -120,7 +130,7 @@ void Forks::tick(bool caught_up) {
   checked_ms_ = env_.now.mono_ms;
   for (auto& [key, reading] : readings_) {
     if (!reading.need.is_open() && env_.now.mono_ms >= reading.due_ms &&
-        (caught_up || (key.second != forked_ && reading.suspects.empty())))
+        (may_compare(key.first, caught_up) || (key.second != forked_ && reading.suspects.empty())))
       ask(key, reading);
   }
   // A peer that has more of our log than we have written indicates a fork. This can happen long
@@ -148,7 +158,7 @@ void Forks::on_entries(const Peer& peer, const Entries& entries, bool caught_up)
   if (entries.after != found->second.after) return;
   found->second.need = {};
   if (entries.actor != forked_) return on_end_of_log(peer, entries, caught_up);
-  if (!caught_up || forked_ == env_.options.actor) return;
+  if (!may_compare(peer.node, caught_up) || forked_ == env_.options.actor) return;
   if (entries.upto == entries.after) return on_repaired(peer.node);
   // This is a page of the peer's copy of the forked log. Publish again what only one side has.
   if (RULE(fork_is_mended, true)) repair(entries);
@@ -189,13 +199,8 @@ void Forks::on_end_of_log(const Peer& peer, const Entries& entries, bool caught_
   }
   if (reading.suspects.empty()) {
     for (const LogItem& item : differences(entries)) reading.suspects.insert(seq_in_log(item));
-  } else if (caught_up) {
-    for (const LogItem& item : differences(entries)) {
-      // Nothing proves a fork if the forgotten entries have all been overwritten. But this entry
-      // has differed in both checks, so one side would never receive it.
-      if (RULE(unproven_fork_is_mended, reading.suspects.contains(seq_in_log(item))))
-        write_again(item);
-    }
+  } else if (may_compare(peer.node, caught_up)) {
+    repair_unproven(peer, entries, reading);
     reading.suspects.clear();
   }
   if (!reading.suspects.empty()) {
@@ -208,12 +213,32 @@ void Forks::on_end_of_log(const Peer& peer, const Entries& entries, bool caught_
   }
 }
 
-// True if this node has neither the version nor a later one of its path.
+// Nothing proves a fork if the forgotten entries have all been overwritten. But an entry that has
+// differed in both checks would never reach one side.
+void Forks::repair_unproven(const Peer& peer, const Entries& theirs, const Reading& reading) {
+  std::uint64_t count = 0;
+  for (const LogItem& item : differences(theirs)) {
+    if (!RULE(unproven_fork_is_mended, reading.suspects.contains(seq_in_log(item)))) continue;
+    write_again(item);
+    ++count;
+  }
+  if (count == 0) return;
+  env_.info(peer.name + " and this server disagree about " + counted(count, "change") +
+            " of this server, as after a revert to a snapshot; publishing them again");
+}
+
+// True if this node has neither the version nor a later one of its path, and has never had one.
 bool Forks::is_unknown(const Record& record) const {
   // The path may have been deleted, and its tombstone garbage-collected.
   if (ledger_.gc_watermark.covers(record.dot)) return false;
-  const auto live = ledger_.get(record.folder, record.path).live;
-  return !live || newer(record, *live);
+  const PathEntry entry = ledger_.get(record.folder, record.path);
+  if (!exists(entry) && may_have_ended(record)) return false;
+  return !entry.live || newer(record, *entry.live);
+}
+
+// True if the record may be that of a session which has ended, and has left no trace on this node.
+bool Forks::may_have_ended(const Record& record) const {
+  return RULE(ended_session_is_no_evidence, may_be_disposed_here(env_, record));
 }
 
 // Reverting a machine also reverts its history. So a version that is in the history was replaced in
@@ -235,7 +260,7 @@ bool Forks::proves_fork(const Entries& entries) const {
     // If our entry with this dot has been overwritten, it has left the log. It still proves the
     // fork if this node remembers it, and it differs from the peer's.
     if (ours.empty() || ours.front().seq != record->dot.seq)
-      return is_unknown(*record) ||
+      return (is_unknown(*record) && !may_have_ended(*record)) ||
              RULE(overwritten_twin_proves_fork, ledger_.conflicts.knows_a_twin_of(*record));
     return !is_same_item(ours.front().item, item.entry);
   });
@@ -288,6 +313,10 @@ std::vector<LogItem> Forks::only_ours(const Entries& theirs) const {
     // Below the GC watermark (the log positions up to which tombstones may be garbage-collected),
     // an entry may be missing just because the peer has erased an old tombstone.
     if (ours.seq > theirs.upto || ledger_.gc_watermark.covers({theirs.actor, ours.seq})) continue;
+    const Record* record = std::get_if<Record>(&ours.item);
+    if (RULE(erased_tombstone_is_no_evidence,
+             record && same == by_seq.end() && may_be_disposed_elsewhere(env_, *record)))
+      continue;
     if (same == by_seq.end() || !is_same_item(ours.item, *same->second))
       items.push_back(std::move(ours.item));
   }

@@ -5,6 +5,7 @@
 #include "node/replica/ledger/ledger.h"
 #include "node/replica/peers/peers.h"
 #include "node/replica/peers/requests.h"
+#include "node/replica/peers/roll_calls.h"
 
 namespace syncline::core {
 
@@ -24,9 +25,14 @@ namespace syncline::core {
 // that the peer does not have some of our entries, although its version vector covers their dots.
 // Those entries are published again without a restart. If the overwriting version wins against
 // ours, the Ledger lists ours as a conflict (see UnverifiedDots).
+//
+// Both signs are entries that one side does not have. But healthy nodes forget entries, too: the
+// TombstoneCollector erases deleted paths after a month, and the Disposer after an hour. What
+// either of them may have erased is no evidence, and is never published again.
 class Forks {
  public:
-  Forks(Env& env, Ledger& ledger, const Peers& peers, Requests& requests);
+  Forks(Env& env, Ledger& ledger, const Peers& peers, Requests& requests,
+        const RollCalls& roll_calls);
 
   void on_greeted(const Peer& peer);
   void on_link_down(const NodeId& node);
@@ -58,11 +64,14 @@ class Forks {
   void note_acknowledgements();
   void read(const Peer& peer, const ActorId& actor);
   void ask(const Key& key, Reading& reading);
+  bool may_compare(const NodeId& peer, bool caught_up) const;
   bool proves_fork(const Entries& entries) const;
   bool is_unknown(const Record& record) const;
+  bool may_have_ended(const Record& record) const;
   bool is_in_history(const LogItem& item) const;
   void on_fork(const Peer& peer, const ActorId& actor);
   void on_end_of_log(const Peer& peer, const Entries& entries, bool caught_up);
+  void repair_unproven(const Peer& peer, const Entries& theirs, const Reading& reading);
   std::vector<LogItem> only_theirs(const Entries& theirs) const;
   std::vector<LogItem> only_ours(const Entries& theirs) const;
   std::vector<LogItem> differences(const Entries& theirs) const;
@@ -76,6 +85,7 @@ class Forks {
   Ledger& ledger_;
   const Peers& peers_;
   Requests& requests_;
+  const RollCalls& roll_calls_;
   // The actors of the earlier runs whose logs have not been compared with all members yet, followed
   // by the actor of this run.
   const std::vector<ActorId> runs_;

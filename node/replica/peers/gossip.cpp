@@ -16,7 +16,7 @@ Gossip::Gossip(Env& env, Ledger& ledger)
       roll_calls(env, ledger, peers, requests),
       announcer(env, ledger, peers, collector),
       sender(env, ledger, peers, clock, announcer),
-      receiver(env, ledger, peers, requests, clock, announcer, problems),
+      receiver(env, ledger, peers, requests, clock, announcer, roll_calls, problems),
       env_(env),
       ledger_(ledger) {}
 

@@ -17,8 +17,8 @@ namespace syncline::core {
 class LogReceiver {
  public:
   LogReceiver(Env& env, Ledger& ledger, Peers& peers, Requests& requests, ClockGuard& clock,
-              Announcer& announcer, Problems& problems)
-      : forks(env, ledger, peers, requests),
+              Announcer& announcer, const RollCalls& roll_calls, Problems& problems)
+      : forks(env, ledger, peers, requests, roll_calls),
         early(env, peers),
         env_(env),
         ledger_(ledger),

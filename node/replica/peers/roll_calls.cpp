@@ -1,5 +1,7 @@
 #include "node/replica/peers/roll_calls.h"
 
+#include "protocol/rule.h"
+
 namespace syncline::core {
 
 constexpr std::chrono::milliseconds kRollRetry{200};
@@ -17,8 +19,13 @@ RollAnswer RollCalls::answer(const RollCall& call) const {
   RollAnswer answer{call.id};
   for (std::size_t i = 0; i < call.items.size(); ++i) {
     const auto& [path, dot] = call.items[i];
-    if (env_.index.vector().covers(dot) && !env_.index.peek(call.folder, path))
-      answer.forgotten.push_back(i);
+    const PathEntry* entry = env_.index.peek(call.folder, path);
+    // Another returning node may have repeated the deletion of an earlier version of the file. That
+    // tombstone loses against the caller's version, so it must not hide that the file is forgotten.
+    const bool is_forgotten =
+        !entry || RULE(repeated_deletion_hides_nothing,
+                       has_tombstone(*entry) && entry->live->cause == Cause::repeat);
+    if (is_forgotten && env_.index.vector().covers(dot)) answer.forgotten.push_back(i);
   }
   return answer.forgotten.empty() || peers_.has_all_announced() ? answer
                                                                 : RollAnswer{call.id, true};

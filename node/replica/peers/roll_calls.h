@@ -20,6 +20,8 @@ class RollCalls {
 
   void start(const Peer& peer);
   void on_link_down(const NodeId& peer) { calls_.erase(peer); }
+  // True until this node has deleted the files that the peer has deleted and forgotten.
+  bool is_running(const NodeId& peer) const { return calls_.contains(peer); }
   RollAnswer answer(const RollCall& call) const;
   // True if this node must not become ready for users yet, because its roll call with this peer is
   // unfinished. Returns false if the peer is not ready itself, or has stopped answering.

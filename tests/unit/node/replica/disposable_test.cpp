@@ -27,15 +27,21 @@ struct DisposableTest : ::testing::Test {
       for (int tick = 0; tick < 4; ++tick) farm.advance(kMinuteMs / 4);
     }
   }
+  void pass_seconds(int seconds) {
+    for (int n = 0; n < seconds; ++n) farm.advance(1000);
+  }
   void end_session(const std::string& name) {
     farm.machines[0].disk->app_remove(name);
     farm.observe(0, name);
   }
+  void go_away(std::size_t n) {
+    pass_minutes(1);
+    farm.restart(n);
+    begin(n);
+  }
   void forget_while_away() {
     for (const char* name : {"ended", "lasting"}) farm.upload(0, name, "user=1");
-    pass_minutes(1);
-    farm.restart(2);
-    begin(2);
+    go_away(2);
     end_session("ended");
     pass_minutes(80);
     for (const std::size_t n : {0u, 1u}) ASSERT_FALSE(farm.machines[n].index->get(1, "ended"));
@@ -73,7 +79,7 @@ TEST_F(DisposableTest, AReturningServerIsReadyOnlyWithoutEndedSessions) {
   forget_while_away();
   farm.held = [](const auto& packet) { return packet.template is<RollAnswer>(); };
   for (const std::size_t n : {0u, 1u}) farm.link(n, 2);
-  for (int second = 0; second < 5; ++second) farm.advance(1000);
+  pass_seconds(5);
   EXPECT_FALSE(farm.machines[2].replica->readiness().takes_readers());
   farm.held = nullptr;
   expect_only_the_lasting_one();
@@ -107,6 +113,65 @@ TEST_F(DisposableTest, AChmodAtItsBootRevivesNothing) {
   }
   farm.link_all();
   expect_only_the_lasting_one();
+}
+
+TEST_F(DisposableTest, AnEndedSessionOfAReturningServerIsNoSignOfARevert) {
+  forget_while_away();
+  farm.link_all();
+  expect_only_the_lasting_one();
+  for (const auto& machine : farm.machines) EXPECT_FALSE(machine.starts_anew);
+}
+
+TEST_F(DisposableTest, NorIsItOnceTheFolderIsAnOrdinaryOne) {
+  forget_while_away();
+  for (auto& machine : farm.machines) machine.replica->set_disposable(1, false, farm.now());
+  farm.link_all();
+  pass_seconds(5);
+  for (const auto& machine : farm.machines) EXPECT_FALSE(machine.starts_anew);
+  EXPECT_EQ(farm.shown(0, "ended"), "(nothing)");
+}
+
+TEST_F(DisposableTest, ASlowRollCallRevivesNoSessionThatTheReturningServerHadWritten) {
+  farm.upload(0, "lasting", "user=1");
+  farm.upload(2, "ended", "user=2");
+  go_away(2);
+  end_session("ended");
+  pass_minutes(80);
+  farm.held = [](const auto& packet) { return packet.template is<RollAnswer>(); };
+  for (const std::size_t n : {0u, 1u}) farm.link(n, 2);
+  pass_seconds(5);
+  farm.held = nullptr;
+  expect_only_the_lasting_one();
+}
+
+TEST_F(DisposableTest, ATombstoneThatOnlyThePeerHasErasedIsNotPublishedAgain) {
+  farm.upload(0, "ended", "user=1");
+  pass_minutes(2);
+  end_session("ended");
+  pass_minutes(61);
+  go_away(1);  // a node sweeps as soon as it has started, and the others only every ten minutes
+  farm.link(1, 2);
+  pass_seconds(5);
+  ASSERT_FALSE(farm.machines[1].index->get(1, "ended"));
+  const VersionVector before = farm.machines[0].index->vector();
+  farm.link(0, 1);
+  pass_seconds(5);
+  ASSERT_TRUE(farm.machines[0].index->get(1, "ended"));
+  EXPECT_EQ(farm.machines[0].index->vector(), before);
+}
+
+TEST_F(DisposableTest, TwoServersReturnWithDifferentVersionsOfAnEndedSession) {
+  for (const char* name : {"ended", "lasting"}) farm.upload(0, name, "user=1");
+  go_away(2);
+  farm.upload(0, "ended", "user=1;seen=2");
+  go_away(1);
+  end_session("ended");
+  pass_minutes(80);
+  farm.link(0, 2);
+  pass_seconds(5);
+  farm.link(0, 1);
+  expect_only_the_lasting_one();
+  EXPECT_FALSE(farm.machines[0].starts_anew);
 }
 
 TEST_F(DisposableTest, TheIndexStopsGrowingWhileAServerIsAway) { expect_no_growth(60); }
