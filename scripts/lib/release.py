@@ -23,6 +23,7 @@ CHECKS = {
     "dotnet": f"{WITH_SHIPPED} scripts/test dotnet",
     "soak": f"{SOAK} --minutes 3",
     "soak-optional-steps": f"{SOAK} --minutes 3 --optional-steps",
+    "year": f"{WITH_SHIPPED} scripts/soak year",
     "upgrade": f"{SOAK} --upgrade-from 1.4.0",
     "portable": "scripts/test portable",
     "kubernetes": "FOLDER_MB=200 scripts/test kubernetes",
