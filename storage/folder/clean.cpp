@@ -4,6 +4,7 @@
 #include <set>
 #include <tuple>
 
+#include "protocol/limits.h"
 #include "protocol/rule.h"
 #include "storage/disk/attributes.h"
 #include "storage/folder/apply.h"
@@ -106,6 +107,7 @@ void Cleaner::clean_old(const Entry& entry) {
   if (put_back(entry)) return;
   if (entry.stat.type == FileType::symlink) return clean_old_symlink(entry);
   if (entry.stat.type == FileType::directory) return void(f_.fs.remove_directory(entry.at));
+  if (entry.stat.type != FileType::file) return;  // the site has planted a FIFO or a socket
   if (entry.stat.links > 1) return void(f_.fs.remove_file(entry.at));
   f_.retired.add({entry.at,
                   swap.path,
@@ -126,8 +128,14 @@ void Cleaner::clean_old_symlink(const Entry& entry) {
   // application's write.
   if (RULE(replaced_link_is_removed, f_.key.hash(*target) == swap.old_hash))
     return void(f_.fs.remove_file(entry.at));
-  Content content = content_of(entry.stat, {}, *target);
-  f_.retired.report({swap.path, swap.old_hash, swap.new_hash, {std::move(content), {}}});
+  // The link must keep its owner, or it would get that of its directory, who may be root. If the
+  // owner cannot be looked up now, the link stays here for the next start.
+  std::string problem;
+  auto disk = f_.attributes.read(entry.stat, nullptr, problem);
+  if (!disk || target->empty() || target->size() > limits::symlink_target_bytes) return;
+  disk->content.target = *target;
+  disk->fingerprint = {};
+  f_.retired.report({swap.path, swap.old_hash, swap.new_hash, *std::move(disk)});
   // Keep the link for a while, in case the node is killed again before the report reaches the
   // index.
   f_.retired.keep_note(entry.at);
@@ -167,8 +175,8 @@ bool Cleaner::put_back(const Entry& entry) {
 // moved, for example because its name is taken, is saved by keep_displaced().
 void Cleaner::merge_into(const std::string& from, const std::string& to) {
   for (const DirectoryItem& item : f_.fs.list(from).value_or(std::vector<DirectoryItem>{})) {
-    const std::string at = from + '/' + item.name, path = to + '/' + item.name;
-    if (f_.fs.rename_new(at, path)) continue;
+    const std::string at = from + '/' + item.name, path = names::checked_path(to + '/' + item.name);
+    if (path.empty() || f_.fs.rename_new(at, path)) continue;
     if (item.type == FileType::directory) {
       merge_into(at, path);
     } else {

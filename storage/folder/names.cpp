@@ -4,7 +4,9 @@
 
 #include <charconv>
 
+#include "protocol/ignore.h"
 #include "protocol/limits.h"
+#include "protocol/record.h"
 
 namespace syncline::folder_names {
 
@@ -83,6 +85,11 @@ bool fits_every_swap(std::string_view path) {
   return kLongestStart + escape(path).size() <= limits::name_bytes;
 }
 
+std::string checked_path(std::string path) {
+  if (!is_canonical_path(path) || path == kRootPath || is_own_path(path)) path.clear();
+  return path;
+}
+
 std::optional<Hash128> parse_hash(std::string_view hex) {
   const auto raw = from_hex(hex);
   if (!raw || raw->size() != Hash128::size) return std::nullopt;
@@ -127,10 +134,10 @@ std::optional<Found> parse_swap(std::string_view rest) {
   const auto old_hash = parse_hash(next_field(rest));
   if (!n || (keep != "k" && keep != "h" && keep != "d") || !inode || !new_hash || !old_hash)
     return std::nullopt;
-  return Found{
-      Found::What::swap,
-      {},
-      {*n, keep == "k", *inode, *new_hash, *old_hash, unescape(rest), keep == "h", undoable}};
+  return Found{Found::What::swap,
+               {},
+               {*n, keep == "k", *inode, *new_hash, *old_hash, checked_path(unescape(rest)),
+                keep == "h", undoable}};
 }
 
 }  // namespace

@@ -57,6 +57,10 @@ std::string swap(const Swap& swap);
 // True if the path is short enough to be included in the name, whatever the other fields are.
 bool fits_every_swap(std::string_view path);
 
+// Returns `path` if it can be that of an entry in the synced folder, and otherwise "". The site may
+// have written to the store, so every path that is found there must pass through this function.
+std::string checked_path(std::string path);
+
 // A parsed name from staging/.
 struct Found {
   enum class What { staged, part, progress, building, swap, orphan_note } what = What::building;

@@ -15,8 +15,10 @@ namespace syncline {
 // Never fails, because an application's write must be saved even if its attributes cannot be read.
 DiskState RetiredFiles::describe(File& file, const FileStat& stat, const Hash128& hash) {
   std::string problem;
-  DiskState state =
-      attributes_.read(stat, &file, problem).value_or(DiskState{content_of(stat), {}});
+  auto read = attributes_.read(stat, &file, problem);
+  // Without an owner, the file would get that of its directory on the other servers.
+  if (!read) read = attributes_.read(stat, nullptr, problem);
+  DiskState state = read.value_or(DiskState{content_of(stat), {}});
   state.content.hash = hash;
   state.fingerprint = {};
   return state;
@@ -207,12 +209,12 @@ void RetiredFiles::recall(const std::string& note) {
   content.hash = r.id<Hash128>();
   orphan.replaced = r.id<Hash128>();
   orphan.by = r.id<Hash128>();
-  orphan.path = r.bytes(limits::path_bytes);
   // Without a valid path, the receiver of the report looks the path up by the two hashes.
-  if (!is_canonical_path(orphan.path)) orphan.path.clear();
+  orphan.path = folder_names::checked_path(std::string(r.bytes(limits::path_bytes)));
   const auto kept = fs_.open(folder_names::version(content.hash));
   const auto stat = kept ? (*kept)->stat() : Result<FileStat>(tl::unexpected(kept.error()));
-  const bool whole = r.done() && stat && is_whole(**kept, *stat, content.hash);
+  const bool whole =
+      r.done() && stat && stat->type == FileType::file && is_whole(**kept, *stat, content.hash);
   // If versions/ has no intact copy, the note is useless. Either the crash came before the file was
   // moved, and the cleanup will find it in staging, or a power loss has destroyed it.
   if (!whole) return void(fs_.remove_file(note));
