@@ -39,12 +39,11 @@ std::optional<std::string> read_if_regular(const Fd& place, std::size_t max_byte
   return text;
 }
 
-// `number` is errno or kForeignSymlink.
+// `number` is errno, or a refusal of the walk.
 tl::unexpected<Error> path_failure(const std::string& path, int number) {
-  if (number == posix::kForeignSymlink)
-    return fail(Error::Code::refused, posix::foreign_symlink_text(path));
-  return fail(number == ENOENT ? Error::Code::not_found : Error::Code::io,
-              path + ": " + std::generic_category().message(number));
+  const Error::Code code = number == ENOENT ? Error::Code::not_found : Error::Code::io;
+  return fail(posix::is_refusal(number) ? Error::Code::refused : code,
+              posix::walk_error_text(path, number));
 }
 
 // Like open_trusted_directory(), but first creates what is missing.
@@ -86,11 +85,10 @@ bool remove_file_below(const std::string& root, const std::string& path) {
 }
 
 Result<std::string> read_trusted_file(const std::string& path, std::size_t max_bytes) {
-  const auto end = posix::walk_trusted_path(path);
-  if (!end) return path_failure(path, end.error());
-  if (end->is_doubtful) return path_failure(path, posix::kForeignSymlink);
+  const auto walk = posix::walk_trusted_path(path);
+  if (!walk) return path_failure(path, walk.error());
   struct stat about {};
-  if (auto text = read_if_regular(end->place, max_bytes, about)) return *std::move(text);
+  if (auto text = read_if_regular(walk->end.place, max_bytes, about)) return *std::move(text);
   return fail(Error::Code::io, path + ": is not a regular file that this user can read");
 }
 

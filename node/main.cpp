@@ -120,6 +120,8 @@ void add_setup_options(CLI::App& command, Arguments& a) {
                   fmt::format("TCP address for HTTP (default: {})", Config::kDefaultHttp))
       ->type_name("HOST:PORT");
   command.add_flag("--archive", a.setup.archive, "make this server an archive");
+  command.add_option("--owner", a.setup.owner, "confirm that the folder belongs to this user")
+      ->type_name("USER");
 }
 
 // For `syncline doctor`, which words it for people.

@@ -27,8 +27,8 @@ struct Error {
     io,           // the operating system failed
     timed_out,
   };
-  // What the operating system blames for an error, if that calls for advice of its own.
-  enum class Cause { other, read_only, permission, device };
+  // What is to blame for an error, if that calls for advice of its own.
+  enum class Cause { other, read_only, permission, device, private_directory };
   Code code = Code::io;
   std::string message;
   Cause cause = Cause::other;

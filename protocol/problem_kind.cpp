@@ -52,7 +52,7 @@ constexpr ProblemTraits kProblemKinds[] = {
     {ProblemKind::history_room, "history_room", Severity::warning, true,
      "Free some disk space outside the folder."},
     {ProblemKind::lost_history, "lost_history", Severity::warning, false,
-     "Copy the history directory to the new place, as the message says."},
+     "Keep the old history directory until Syncline has copied it, as the message says."},
     {ProblemKind::unwatched, "unwatched", Severity::warning, false,
      "Put the folder on a local disk, fix the named cause, and restart."},
     {ProblemKind::folder_owner, "folder_owner", Severity::warning, false,
@@ -74,6 +74,8 @@ constexpr ProblemTraits kProblemKinds[] = {
      "Add the file to .synclineignore as the site's user, or let only one server write to it."},
     {ProblemKind::other_mount, "other_mount", Severity::note, true,
      "Mount it elsewhere, and add it as a folder."},
+    {ProblemKind::private_directory, "private_directory", Severity::note, false,
+     "Give the directory to the site's user, or add it to .synclineignore as that user."},
     {ProblemKind::unread_file, "unread_file", Severity::note, true,
      "Wait until the program closes the file, or add it to .synclineignore as the site's user."},
     {ProblemKind::unsupported_file, "unsupported_file", Severity::note, true,
@@ -109,6 +111,8 @@ ProblemKind problem_kind_of(const Error& error) {
       return ProblemKind::permission_denied;
     case Error::Cause::device:
       return ProblemKind::disk_error;
+    case Error::Cause::private_directory:
+      return ProblemKind::private_directory;
     case Error::Cause::other:
       break;
   }

@@ -46,6 +46,7 @@ enum class ProblemKind : std::uint8_t {
   useless_rule,
   repeated_conflicts,
   other_mount,
+  private_directory,
   unread_file,
   unsupported_file,
   stuck_path,

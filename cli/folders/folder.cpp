@@ -95,6 +95,8 @@ void declare_folder_add(Command add) {
   add.option(
       "--name", request.name,
       "the folder's name, which is the same on all servers (default: the last part of PATH)");
+  add.option("--owner", request.owner,
+             "sync the folder although it is private, if it belongs to this user");
   add.flag("--dry-run", options.dry_run, "show what would happen to the files, but change nothing");
   add.flag("--yes", options.yes, "do not ask before files on the other servers are replaced");
   add.option("--mode", request.mode,
@@ -131,9 +133,15 @@ void declare_folder_resume(Command resume) {
             "files from the other servers, and remove the files that they have deleted")
       .excludes(accept);
   resume.flag("--refill", request.refill, "the old name of --restored").excludes(accept).hidden();
+  resume.option("--owner", request.owner,
+                "with root: accept another directory of root's although it has no marker");
+  resume.option("--history-from", request.history_from,
+                "copy this server's old versions from this former history directory");
   const LossOptions& options = declare_loss_options(resume);
   resume.runs([&request, &options](const Context& context) {
+    if (!request.history_from.empty()) request.history_from = absolute_path(request.history_from);
     LossesRequest losses{LossesRequest::Command::resume, request.name};
+    losses.owner = request.owner;
     if (request.accept_deletions) losses.command = LossesRequest::Command::accept_changes;
     if (request.refill) losses.command = LossesRequest::Command::restored;
     return run_with_losses(context, losses, options,

@@ -23,7 +23,7 @@ namespace {
 constexpr std::uint32_t kFirstTokenUses = 10;
 
 struct SetupOptions {
-  std::string folder, name, listen, http;
+  std::string folder, name, listen, http, owner;
   bool joins = false;
   std::string token;  // "-": read it from standard input
   bool archive = false, dry_run = false, yes = false;
@@ -102,6 +102,7 @@ std::vector<std::string> synclined_words(const std::string& home, const SetupOpt
   if (!setup.name.empty()) words.push_back("--name=" + setup.name);
   if (!setup.listen.empty()) words.push_back("--listen=" + setup.listen);
   if (!setup.http.empty()) words.push_back("--http=" + setup.http);
+  if (!setup.owner.empty()) words.push_back("--owner=" + setup.owner);
   if (setup.archive) words.push_back("--archive");
   if (setup.dry_run) words.push_back("--dry-run");
   if (setup.yes) words.push_back("--yes");
@@ -172,6 +173,8 @@ void declare_setup(Command command, SetupOptions& setup) {
       .check(check_host_port, "HOST:PORT");
   command.flag("--archive", setup.archive,
                "make this server an archive, whose old versions no other server can delete");
+  command.option("--owner", setup.owner,
+                 "sync the folder although it is private, if it belongs to this user");
   command.with_json();
   command.runs([&setup](const Context& context) { return set_up_node(context, setup); });
 }

@@ -37,12 +37,13 @@ Result<std::vector<CheckDiagnostic>> check_disk(const std::string& folder) {
   const auto fs = open_file_system(folder);
   if (!fs) return tl::unexpected(fs.error());
   const std::string name =
-      fmt::format("{}{}check-{:08x}", kOwnDirectory, (*fs)->stat(kOwnDirectory) ? "/folder." : "-",
-                  randombytes_random());
-  if (const Status made = (*fs)->make_directory(name, 0700); !made)
-    return tl::unexpected(made.error());
-  auto diagnostics = probe_in(**fs, name, folder + '/' + name);
+      fmt::format("{}/folder.check-{:08x}", kOwnDirectory, randombytes_random());
+  const bool has_made_parent = (*fs)->make_directory(kOwnDirectory, 0700).has_value();
+  auto diagnostics = (*fs)->make_directory(name, 0700).and_then([&] {
+    return probe_in(**fs, name, folder + '/' + name);
+  });
   (void)(*fs)->remove_directory(name);
+  if (has_made_parent) (void)(*fs)->remove_directory(kOwnDirectory);
   return diagnostics;
 }
 

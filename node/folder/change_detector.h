@@ -4,6 +4,7 @@
 #include "node/folder/event_forwarder.h"
 #include "node/folder/exclusions.h"
 #include "node/folder/ignore_follower.h"
+#include "node/folder/private_directories.h"
 #include "node/folder/read_runner.h"
 #include "node/folder/recovery/marker_keeper.h"
 #include "node/folder/scan_queue.h"
@@ -104,6 +105,8 @@ class ChangeDetector {
   bool awaits_ignore_file() const { return ignore_file_.is_waiting(); }
   // Returns the directories on which other file systems are mounted.
   const std::vector<std::string>& elsewhere() const { return exclusions_.mounts(); }
+  // Returns the directories that are not synced because only root may enter them.
+  std::vector<std::string> private_directories() const { return private_directories_.reported(); }
   // Returns why some changes are found by scans only; empty if none are.
   std::string watch_problem() const;
   bool is_at_watch_limit() const { return watcher_ && watcher_->health().is_at_limit; }
@@ -154,6 +157,7 @@ class ChangeDetector {
   FolderPlatform& platform_;
   FolderCondition condition_;
   Exclusions exclusions_;
+  PrivateDirectories private_directories_;
   IgnoreFollower ignore_file_;
   MarkerKeeper marker_;
   EventForwarder events_;

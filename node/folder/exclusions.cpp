@@ -41,7 +41,7 @@ bool Exclusions::remove_mounts(const std::vector<std::string>& directories) {
 }
 
 void Exclusions::publish() {
-  rules_ = std::make_shared<IgnoreRules>(file_rules_.without(mounts_));
+  rules_ = std::make_shared<IgnoreRules>(file_rules_.without(mounts_).without(private_));
   context_.tell(IgnoreChanged{context_.options.id, rules_});
 }
 

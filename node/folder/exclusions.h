@@ -7,9 +7,9 @@
 
 namespace syncline {
 
-// What is not synced in a folder: the paths that its ignore file names, and other file systems
-// mounted in it. Mounts are excluded because unmounting one would look like the deletion of its
-// files. Use it on the loop thread.
+// What is not synced in a folder: the paths that its ignore file names, root's private directories
+// (see PrivateDirectories), and other file systems mounted in it. Mounts are excluded because
+// unmounting one would look like the deletion of its files. Use it on the loop thread.
 class Exclusions {
  public:
   explicit Exclusions(const FolderContext& context) : context_(context) {}
@@ -20,10 +20,14 @@ class Exclusions {
   // Both return whether anything has changed.
   bool add_mounts(const std::vector<std::string>& directories);
   bool remove_mounts(const std::vector<std::string>& directories);
+  // Takes effect with the next publish().
+  void set_private_directories(std::vector<std::string> paths) { private_ = std::move(paths); }
+  // Sends the rules to the replica, as the first three methods do.
+  void publish();
 
   const IgnoreRules& file_rules() const { return file_rules_; }
   const std::vector<std::string>& mounts() const { return mounts_; }
-  // Returns the file's rules and the mounts as one set of rules, which any thread may read.
+  // Returns all of these as one set of rules, which any thread may read.
   std::shared_ptr<const IgnoreRules> rules() const { return rules_; }
   // Returns false for an event about excluded paths only. Turns a rename between an excluded path
   // and a synced one into an arrival or a removal.
@@ -33,11 +37,9 @@ class Exclusions {
   std::optional<WatchEvent> freed_by(const WatchEvent& event) const;
 
  private:
-  void publish();
-
   const FolderContext& context_;
   IgnoreRules file_rules_;
-  std::vector<std::string> mounts_;
+  std::vector<std::string> mounts_, private_;
   std::shared_ptr<const IgnoreRules> rules_ = std::make_shared<IgnoreRules>();
 };
 

@@ -34,6 +34,10 @@ struct FolderOptions {
   // Returns true while the index cannot be written. Scans do not start then, because their results
   // would only pile up in memory.
   std::function<bool()> is_index_stalled = [] { return false; };
+  // Opens the directory at `path`, if it may be this folder. See open_folder_directory(). The
+  // second function is for an administrator's command, and also makes the directory the folder's
+  // own.
+  std::function<Result<std::shared_ptr<FileSystem>>()> open_directory, adopt_directory;
   // Fails if `path` is not a directory that the node is allowed to sync. See
   // check_writable_directory().
   std::function<Status()> check_path = [] { return Status{}; };

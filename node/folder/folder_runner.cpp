@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "storage/disk/root_access.h"
-#include "storage/folder/marked_folder.h"
 
 namespace syncline {
 
@@ -15,15 +14,12 @@ constexpr std::chrono::seconds kPathCheckPause{1};
 }  // namespace
 
 SystemPlatform::SystemPlatform(const FolderOptions& options, Loop& loop, Executor& executor)
-    : path_(options.path),
-      identity_(options.identity),
+    : open_directory_(options.open_directory),
       loop_(loop),
       scheduler_(loop, executor),
       poll_timer_(scheduler_.add_timer([this] { on_readable(); })) {}
 
-Result<std::shared_ptr<FileSystem>> SystemPlatform::open_disk() {
-  return open_marked_folder(path_, identity_);
-}
+Result<std::shared_ptr<FileSystem>> SystemPlatform::open_disk() { return open_directory_(); }
 
 Result<Watcher*> SystemPlatform::start_watching(const FileSystem& disk,
                                                 std::function<std::size_t()> drain) {

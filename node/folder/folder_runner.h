@@ -19,8 +19,7 @@ class SystemPlatform : public FolderPlatform {
  private:
   void on_readable();
 
-  const std::string path_;
-  const Folder::Identity identity_;
+  const std::function<Result<std::shared_ptr<FileSystem>>()> open_directory_;
   Loop& loop_;
   LoopScheduler scheduler_;
   const WorkScheduler::Timer poll_timer_;

@@ -151,6 +151,8 @@ void ReadRunner::finish(Batch& batch) {
 void ReadRunner::report(const ReadOrder& order, Observation seen, bool is_verified) {
   const ReadRequest& request = order.request;
   note_step_back(order.known, seen);
+  if (seen.problem_kind == ProblemKind::private_directory)
+    listener_.met_private_directory(request.path);
   if (seen.state == State::busy) {
     spdlog::debug("{}: waits: {}", context_.options.shown(request.path),
                   text_of(PathReason::open_for_writing).name);

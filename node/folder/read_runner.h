@@ -33,6 +33,8 @@ class ReadRunner {
     // restored. The time is in milliseconds since 1970.
     std::function<void(std::uint64_t ms)> stepped_back;
     std::function<void()> ignore_file_touched;
+    // Called when a path could not be read, because it is in a private directory of root's.
+    std::function<void(const std::string& path)> met_private_directory;
     // Passes the watcher's waiting events to the replica. Returns false if more are left.
     std::function<bool()> drain_events;
   };

@@ -6,11 +6,11 @@
 #include <filesystem>
 #include <sstream>
 
+#include "node/home/folder_directory.h"
 #include "protocol/limits.h"
 #include "protocol/text/text.h"
 #include "storage/disk/accounts.h"
 #include "storage/disk/attributes.h"
-#include "storage/folder/marked_folder.h"
 
 namespace syncline {
 namespace {
@@ -21,17 +21,6 @@ std::string owner_file(const std::string& home, const HomeFolder& folder) {
 
 Result<FileStat> stat_root(const Result<std::unique_ptr<FileSystem>>& folder) {
   return folder.and_then([](const auto& files) { return files->stat(""); });
-}
-
-bool only_root_writes(const FileStat& directory) {
-  return directory.uid == 0 && (directory.mode & (directory.gid == 0 ? 002 : 022)) == 0;
-}
-
-bool has_no_files(FileSystem& files) {
-  const auto items = files.list("");
-  return items && std::ranges::all_of(*items, [](const DirectoryItem& item) {
-           return item.name == kOwnDirectory || item.name == "lost+found";
-         });
 }
 
 bool site_can_write(const FileStat& here, const FolderOwner& there) {
@@ -48,18 +37,16 @@ bool site_can_write(const FileStat& here, const FolderOwner& there) {
 }  // namespace
 
 FolderOwner read_folder_owner(const Home& home, const HomeFolder& folder) {
-  const auto root =
-      stat_root(open_marked_folder(folder.settings.path, {home.cluster.cluster, folder.id}));
+  const auto root = stat_root(open_folder_directory(home, folder));
   if (!root) return {};
   return {user_name(root->uid).substr(0, limits::name_bytes),
           group_name(root->gid).substr(0, limits::name_bytes), content_of(*root).mode};
 }
 
-void adopt_folder_owner(const std::string& home, const HomeFolder& folder,
-                        const FolderOwner& wanted) {
+void adopt_folder_owner(const Home& home, const HomeFolder& folder, const FolderOwner& wanted) {
   std::error_code ignored;
-  std::filesystem::remove(owner_file(home, folder), ignored);
-  const auto opened = open_file_system(folder.settings.path);
+  std::filesystem::remove(owner_file(home.path, folder), ignored);
+  const auto opened = open_folder_directory(home, folder);
   if (!opened || wanted.user.empty() || !(*opened)->traits().modes) return;
   FileSystem& files = **opened;
   const std::uint32_t mode =
@@ -67,11 +54,13 @@ void adopt_folder_owner(const std::string& home, const HomeFolder& folder,
   const auto uid = user_id(wanted.user), gid = group_id(wanted.group);
   const auto before = files.stat("");
   if (uid && gid && before && only_root_writes(*before) && has_no_files(files) &&
-      files.set_owner("", *uid, *gid))
+      files.set_owner("", *uid, *gid)) {
     (void)files.set_attributes("", mode, std::nullopt);
+    (void)record_directory(home.path, folder.id, files);  // after an error, the first start does it
+  }
   if (const auto after = files.stat(""); after && site_can_write(*after, wanted)) return;
   (void)write_private(
-      owner_file(home, folder),
+      owner_file(home.path, folder),
       fmt::format("{}\n{}\n{:o}\n", printable(wanted.user), printable(wanted.group), mode));
 }
 

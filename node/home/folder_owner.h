@@ -15,8 +15,7 @@ FolderOwner read_folder_owner(const Home& home, const HomeFolder& folder);
 // Gives `folder` the owner and mode that it has on another member, provided that it is empty and
 // only root can write to it. If the site cannot write afterwards, saves `wanted` in HOME/owner-ID
 // for folder_owner_warning().
-void adopt_folder_owner(const std::string& home, const HomeFolder& folder,
-                        const FolderOwner& wanted);
+void adopt_folder_owner(const Home& home, const HomeFolder& folder, const FolderOwner& wanted);
 
 // Returns one line with the cure while that saved owner cannot write to `folder`, otherwise "".
 std::string folder_owner_warning(const std::string& home, const HomeFolder& folder);

@@ -15,6 +15,7 @@
 // - keys: the keys of the cluster and their revocations, for the same reason.
 // - trust: the statements that enforce revocations and evictions, likewise. Only if there are any.
 // - folders.json: the folders that are paused or being removed (home_folders.h).
+// - directory-ID: the owner and the identity of each folder's directory (folder_directory.h).
 // - founder: this node's id, if `init` has made it. Its folder is then fully synced from the start.
 // - http-token: the bearer token for HTTP.
 // - lock, control.sock and index/.

@@ -174,20 +174,10 @@ Status make_private_directory(const std::string& path, std::vector<std::string>&
 }
 
 Status check_writable_directory(const std::string& path) {
-  struct stat info {};
-  if (::stat(path.c_str(), &info) != 0)
-    return fail(Error::Code::refused, fmt::format("{}: {}", path, std::strerror(errno)));
-  if (!S_ISDIR(info.st_mode)) return fail(Error::Code::refused, path + ": is not a directory");
-  for (std::filesystem::path part = path; part.has_relative_path(); part = part.parent_path()) {
-    if (::lstat(part.c_str(), &info) == 0 && S_ISLNK(info.st_mode) && info.st_uid != 0 &&
-        info.st_uid != ::geteuid())
-      return fail(Error::Code::refused,
-                  part.string() +
-                      ": is another user's symlink, which Syncline does not follow; if a deploy "
-                      "changes it, move the uploads to a directory that all releases share, such "
-                      "as shared/uploads, and sync that one; otherwise check where it leads, and "
-                      "use that path");
-  }
+  const auto walk = posix::walk_trusted_path(path);
+  if (!walk) return fail(Error::Code::refused, posix::walk_error_text(path, walk.error()));
+  if (!S_ISDIR(walk->end.status.st_mode))
+    return fail(Error::Code::refused, path + ": is not a directory");
   if (::faccessat(AT_FDCWD, path.c_str(), R_OK | W_OK | X_OK, AT_EACCESS) !=
       0)  // with capabilities
     return fail(errno == EROFS ? Error::Code::unsupported : Error::Code::refused,

@@ -115,10 +115,10 @@ Result<std::string> usable_folder(const std::string& path, const std::string& ho
     return fail(Error::Code::not_found, fmt::format("folder {}: {}; check the name, or create it",
                                                     printable(path), error.message()));
   if (error) return refuse(error.message());
-  if (const Status good = check_writable_directory(path);
+  if (const Status good = check_writable_directory(lasting_path(path));
       !good && good.error().code != Error::Code::unsupported)
     return fail(Error::Code::refused, "folder " + printable(good.error().message));
-  const auto resolved = trusted_real_path(path);
+  const auto resolved = trusted_real_path(lasting_path(path));
   if (!resolved) return fail(Error::Code::refused, "folder " + printable(resolved.error().message));
   const fs::path canonical = *resolved;
   const std::string text = canonical.generic_string();

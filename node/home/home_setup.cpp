@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "node/home/folder_directory.h"
 #include "node/home/home_folders.h"
 #include "protocol/address.h"
 #include "protocol/limits.h"
@@ -77,6 +78,7 @@ Result<HomeSetup> HomeSetup::begin(const SetupOptions& options, MissingFolder mi
                                    std::optional<ClusterId> keyed) {
   HomeSetup setup;
   setup.home_ = options.home;
+  setup.confirmed_owner_ = options.owner;
   setup.config_.ephemeral = keyed.has_value();
   auto config = with_environment(setup.config_, "");
   if (!config) return tl::unexpected(config.error());
@@ -113,7 +115,9 @@ Status HomeSetup::check_folder(const std::string& folder) {
   if (!path) return tl::unexpected(path.error());
   folder_.path = lasting_path(folder);
   folder_name_ = fs::path(*path).filename().string();
-  return check_writable_directory(*path);
+  return check_writable_directory(*path)
+      .and_then([&] { return open_file_system(folder_.path); })
+      .and_then([&](const auto& files) { return check_new_directory(*files, confirmed_owner_); });
 }
 
 // A marker means that the folder is in use, unless a killed set-up of this home left it behind.
@@ -162,12 +166,15 @@ Status HomeSetup::write(const std::string& name, const std::string& text) {
 Status HomeSetup::mark_folder(const ClusterSecrets& cluster) {
   auto files = open_file_system(folder_.path);
   if (!files) return tl::unexpected(files.error());
+  // The site may have swapped the directory since begin().
+  if (const Status good = check_new_directory(**files, confirmed_owner_); !good) return good;
   if (const Status done = create_marker(**files, {cluster.cluster, cluster.folders.front().id});
       !done)
     return fail(done.error().code,
                 fmt::format("folder {}: {}", folder_.path, done.error().message));
   marked_ = !found_marker_;
-  return {};
+  written_.push_back(directory_file(home_, cluster.folders.front().id));
+  return record_directory(home_, cluster.folders.front().id, **files);
 }
 
 Status HomeSetup::finish(const Identity& identity, const ClusterSecrets& cluster,

@@ -16,6 +16,7 @@ struct SetupOptions {
   std::string listen;
   std::string http;
   bool archive = false;  // false leaves it to SYNCLINE_ARCHIVE
+  std::string owner{};   // see check_new_directory()
 };
 
 // Returns whether `path` holds a complete home, usable or not.
@@ -69,6 +70,7 @@ class HomeSetup {
   Config config_;
   FolderSettings folder_;  // enters `config_` once the cluster has named it
   std::string folder_name_;
+  std::string confirmed_owner_;
   std::optional<HomeLock> lock_;   // engaged until moved from
   std::vector<std::string> made_;  // directories of the home, outermost first
   NewFolder new_folder_;

@@ -178,7 +178,7 @@ Result<Home> join_cluster(const std::string& text, const SetupOptions& options,
   if (const Status done = setup->finish(identity, cluster, *members); !done)
     return tl::unexpected(done.error());
   auto home = load_home(options.home);
-  if (home) adopt_folder_owner(home->path, home->folders.front(), reply->owner);
+  if (home) adopt_folder_owner(*home, home->folders.front(), reply->owner);
   return home;
 }
 

@@ -22,7 +22,13 @@ Status NewFolder::create(const std::string& folder) {
   const std::string name = path.filename().string();
   if (const Status made = (*parent)->make_directory(name, 0755); !made) return made;
   made_.push_back(path.string());
-  return (*parent)->set_attributes(name, 0755, std::nullopt);  // whatever the umask
+  // The umask may have removed permissions. The site may have swapped the name for a private
+  // directory by now, so check the directory through the descriptor that changes it.
+  const auto directory = open_file_system(path.string());
+  if (!directory) return tl::unexpected(directory.error());
+  if (const auto items = (*directory)->list(""); !items || !items->empty())
+    return fail(Error::Code::busy, path.string() + " was changed by another program; try again");
+  return (*directory)->set_attributes("", 0755, std::nullopt);
 }
 
 NewFolder::~NewFolder() {

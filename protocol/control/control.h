@@ -313,6 +313,7 @@ struct FolderAddRequest {
   std::string name;        // empty: the last part of `path`
   std::string mode;        // a word of config.toml; empty for that file's value
   std::string durability;  // likewise
+  std::string owner{};     // the user to whom the administrator expects the directory to belong
   bool operator==(const FolderAddRequest&) const = default;
 };
 // Tells what `add` would do. It is no flag of that request, because an older node would ignore one.
@@ -342,6 +343,8 @@ struct FolderResumeRequest {
   std::string name;
   bool accept_deletions = false;  // believe the next scan, whatever it finds
   bool refill = false;            // accept a directory without a marker, such as a new disk
+  std::string owner{};            // as in FolderAddRequest
+  std::string history_from{};     // the absolute path of a former history directory to copy from
   bool operator==(const FolderResumeRequest&) const = default;
 };
 

@@ -375,6 +375,7 @@ void fields(Io& io, T& v) {
   io("path", v.path, limits::control_path_bytes), io("name", v.name, limits::name_bytes),
       io("mode", v.mode, limits::name_bytes);
   io("durability", v.durability, limits::name_bytes);
+  io("owner", v.owner, limits::name_bytes);
 }
 template <class Io, json::Is<FolderPreviewRequest> T>
 void fields(Io& io, T& v) {
@@ -402,6 +403,8 @@ template <class Io, json::Is<FolderResumeRequest> T>
 void fields(Io& io, T& v) {
   io("name", v.name, limits::name_bytes), io("accept_deletions", v.accept_deletions);
   io("refill", v.refill);
+  io("owner", v.owner, limits::name_bytes);
+  io("history_from", v.history_from, limits::control_path_bytes);
 }
 template <class Io, json::Is<LossesRequest> T>
 void fields(Io& io, T& v) {
@@ -409,6 +412,7 @@ void fields(Io& io, T& v) {
   io("folder", v.folder, limits::name_bytes);
   io("path", v.path, limits::control_path_bytes);
   io("keep", v.keep);
+  io("owner", v.owner, limits::name_bytes);
 }
 template <class Io, json::Is<LossesReply> T>
 void fields(Io& io, T& v) {

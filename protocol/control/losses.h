@@ -32,6 +32,7 @@ struct LossesRequest {
   // Also copies those of this server's files into the store whose contents the command would not
   // leave in a conflict or in the history.
   bool keep = false;
+  std::string owner{};  // as in FolderResumeRequest
   bool operator==(const LossesRequest&) const = default;
 };
 

@@ -79,6 +79,11 @@ class File {
 // follows a symlink. Usual errors are not_found, exists, busy, full, unsupported and io.
 // Error::refused means that the operation would be unsafe (THREATS.md).
 //
+// A *private directory of root's* is one that only root may enter, in a folder to which another
+// user can write. The site can move such a directory into the folder, and must not get at its files
+// through the node. So no operation enters, describes or changes one: it fails with
+// Error::unsupported and Error::Cause::private_directory.
+//
 // Paths below ".syncline/" name the node's working files, wherever open_store() has put them. Only
 // those that begin with ".syncline/folder" are always in the tree: they belong to the marker.
 class FileSystem {
@@ -161,7 +166,10 @@ class FileSystem {
       return DiskUsage{{free, Footprint::kEndless}, {free, Footprint::kEndless}};
     });
   }
-  // Fails with Error::refused if the root was moved, removed or covered by a mount.
+  // Returns the private directory of root's that is at or above `path`, or "" if there is none.
+  virtual std::string private_directory_at(std::string_view /*path*/) { return {}; }
+  // Fails with Error::refused if the root was moved, removed or covered by a mount, or if
+  // open_file_system() would refuse its path by now.
   virtual Status check_root() { return {}; }
   // Reads the clock behind mtime and ctime: nanoseconds since the Unix epoch.
   virtual std::int64_t now_ns();

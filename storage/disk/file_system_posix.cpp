@@ -45,8 +45,11 @@ bool read_protected_hardlinks() {
 
 class PosixFileSystem : public FileSystem {
  public:
-  PosixFileSystem(Fd root, std::string path, bool use_openat2)
-      : paths_(std::move(root), use_openat2), root_path_(std::move(path)) {}
+  PosixFileSystem(Fd root, std::string path, std::vector<PathDirectory> replaceable,
+                  bool use_openat2)
+      : paths_(std::move(root), use_openat2),
+        root_path_(std::move(path)),
+        replaceable_(std::move(replaceable)) {}
 
   Status open_store(const std::string& in_home) override;
   std::string store_path() const override { return paths_.store_path(); }
@@ -106,7 +109,9 @@ class PosixFileSystem : public FileSystem {
   bool can_set_owner() const override { return privileges_.sets_owners; }
   std::unique_ptr<Hold> hold_directories() override { return paths_.hold_directories(); }
   bool restricts_hard_links() const override { return restricts_hard_links_; }
+  std::string private_directory_at(std::string_view path) override;
   int root() const { return paths_.root(); }
+  Result<RootDirectory> describe() const;
 
  private:
   Result<std::unique_ptr<File>> open_write(std::string_view path, std::uint32_t mode,
@@ -125,6 +130,7 @@ class PosixFileSystem : public FileSystem {
 
   posix::Resolver paths_;
   const std::string root_path_;
+  const std::vector<PathDirectory> replaceable_;  // see RootDirectory
   const std::shared_ptr<std::atomic<bool>> interrupted_ =
       std::make_shared<std::atomic<bool>>(false);
   const posix::Privileges privileges_ = posix::read_privileges();
@@ -172,7 +178,20 @@ Result<FileStat> PosixFileSystem::stat(std::string_view path) {
   struct stat raw;
   if (::fstatat(at->fd(), at->c_name(), &raw, AT_SYMLINK_NOFOLLOW) != 0)
     return os_error(errno, "look at", path);
-  return to_file_stat(raw, path);
+  auto found = to_file_stat(raw, path);
+  if (found && paths_.is_roots_private(at->fd(), at->c_name(), raw) && !is_own_path(path))
+    return posix::private_directory_error(path);
+  return found;
+}
+
+std::string PosixFileSystem::private_directory_at(std::string_view path) {
+  std::string_view outermost;
+  for (; !path.empty(); path = parent_path(path)) {
+    const auto found = stat(path);
+    if (found || found.error().cause != Error::Cause::private_directory) break;
+    outermost = path;
+  }
+  return std::string(outermost);
 }
 
 // The mode of our own directory may have come from another server, so it does not count.
@@ -225,10 +244,14 @@ std::vector<Result<FileStat>> PosixFileSystem::stat_many(std::string_view direct
   out.reserve(items.size());
   for (const DirectoryItem& item : items) {
     struct stat raw;
-    if (::fstatat(fd->get(), item.name.c_str(), &raw, AT_SYMLINK_NOFOLLOW) == 0)
-      out.push_back(to_file_stat(raw, item.name));
-    else
+    if (::fstatat(fd->get(), item.name.c_str(), &raw, AT_SYMLINK_NOFOLLOW) != 0) {
       out.emplace_back(listing_error(os_error(errno, "look at", item.name).value(), fd->get(), ""));
+      continue;
+    }
+    out.push_back(to_file_stat(raw, item.name));
+    if (out.back() && paths_.is_roots_private(fd->get(), item.name.c_str(), raw) &&
+        !is_own_path(directory))
+      out.back() = posix::private_directory_error(item.name);
   }
   return out;
 }
@@ -412,6 +435,8 @@ Result<Fd> PosixFileSystem::open_directory_or_symlink(const Place& at, std::stri
   if (raw.st_dev != paths_.device()) return os_error(EXDEV, "change", path);
   if (!posix::is_private_path(path) && paths_.is_private_directory(raw.st_ino))
     return os_error(ENOENT, "change", path);
+  if (paths_.is_roots_private(fd.get(), ".", raw) && !is_own_path(path))
+    return posix::private_directory_error(path);
   return fd;
 }
 
@@ -542,18 +567,34 @@ Result<DiskUsage> PosixFileSystem::usage() {
 }
 
 Status PosixFileSystem::check_root() {
-  struct stat held, named;
+  struct stat held;
   if (::fstat(paths_.root(), &held) != 0) return os_error(errno, "look at", root_path_);
-  if (::stat(root_path_.c_str(), &named) != 0) {
+  const auto walk = posix::walk_trusted_path(root_path_);
+  if (!walk && posix::is_refusal(walk.error()))
+    return fail(Error::Code::refused, posix::walk_error_text(root_path_, walk.error()));
+  if (!walk) {
     return fail(Error::Code::refused,
                 fmt::format("the folder '{}' is gone: mount it or put it back", root_path_));
   }
+  const struct stat& named = walk->end.status;
   if (held.st_dev == named.st_dev && held.st_ino == named.st_ino) return {};
   return fail(
       Error::Code::refused,
       fmt::format("'{}' is no longer the directory that the server opened: it was replaced, or a "
                   "file system was mounted or unmounted there; Syncline tries the new one",
                   root_path_));
+}
+
+Result<RootDirectory> PosixFileSystem::describe() const {
+  struct stat raw;
+  if (::fstat(root(), &raw) != 0) return os_error(errno, "look at", root_path_);
+  RootDirectory directory{{posix::to_file_stat(raw), posix::has_acl(root())}};
+  if (struct statx more{}; ::statx(root(), "", AT_EMPTY_PATH, STATX_BTIME, &more) == 0 &&
+                           (more.stx_mask & STATX_BTIME) != 0)
+    directory.birth_ns = more.stx_btime.tv_sec * 1'000'000'000 + more.stx_btime.tv_nsec;
+  directory.location = posix::location_of(root(), root_path_);
+  directory.replaceable = replaceable_;
+  return directory;
 }
 
 std::int64_t PosixFileSystem::now_ns() {
@@ -572,18 +613,20 @@ void survive_lease_breaks() {
 
 static Result<std::unique_ptr<FileSystem>> open_root(const std::string& root, bool use_openat2) {
   survive_lease_breaks();
-  auto fd = posix::open_trusted_directory(root);
-  if (fd) return std::make_unique<PosixFileSystem>(*std::move(fd), root, use_openat2);
-  if (fd.error() != posix::kForeignSymlink) return os_error(fd.error(), "open the folder", root);
-  return fail(Error::Code::refused, posix::foreign_symlink_text(root));
+  const auto walk = posix::walk_trusted_path(root);
+  auto fd = walk.and_then(posix::open_walked_directory);
+  if (!fd && posix::is_refusal(fd.error()))
+    return fail(Error::Code::refused, posix::walk_error_text(root, fd.error()));
+  if (!fd) return os_error(fd.error(), "open the folder", root);
+  std::vector<PathDirectory> replaceable;
+  for (const posix::PathStep& step : walk->replaceable)
+    replaceable.push_back({posix::to_file_stat(step.status), posix::has_acl(step.place.get())});
+  return std::make_unique<PosixFileSystem>(*std::move(fd), root, std::move(replaceable),
+                                           use_openat2);
 }
 
-Result<std::unique_ptr<FileSystem>> open_unchecked_root(const std::string& root) {
-  survive_lease_breaks();
-  // Avoids O_PATH, which syncfs() refuses.
-  Fd fd(::open(root.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (!fd.valid()) return os_error(errno, "open the folder", root);
-  return std::make_unique<PosixFileSystem>(std::move(fd), root, true);
+Result<RootDirectory> describe_root(const FileSystem& fs) {
+  return dynamic_cast<const PosixFileSystem&>(fs).describe();
 }
 
 std::string path_to_open_root(const FileSystem& fs) {

@@ -299,8 +299,8 @@ std::string path_to_open_root(const FileSystem& fs) {
   return dynamic_cast<const win32::WindowsFileSystem&>(fs).root_path();
 }
 
-Result<std::unique_ptr<FileSystem>> open_unchecked_root(const std::string& root) {
-  return open_file_system(root);
+Result<RootDirectory> describe_root(const FileSystem&) {
+  return fail(Error::Code::unsupported, "Syncline does not read owners on Windows");
 }
 
 Result<std::unique_ptr<FileSystem>> open_file_system(const std::string& root) {

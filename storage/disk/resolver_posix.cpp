@@ -12,9 +12,14 @@
 #include <cerrno>
 
 #include "protocol/record.h"
+#include "storage/disk/privileges.h"
+#include "storage/posix/access.h"
 
 namespace syncline::posix {
 namespace {
+
+// Stands beside the values of errno, for a path in a private directory of root's.
+constexpr int kInPrivateDirectory = -3;
 
 struct HeldDirectories final : FileSystem::Hold {
   explicit HeldDirectories(const Resolver& resolver) : of(resolver), before(current) {
@@ -40,7 +45,20 @@ bool is_fixed_private_directory(std::string_view path) {
   return depth < 2 || (depth == 2 && path.substr(path.rfind('/') + 1).size() <= 2);
 }
 
+// True if the application may have put a directory at this path or above it. In the store, those
+// are the entries that have come out of the tree, whose names folder_names::swap() makes.
+bool may_be_sites(std::string_view path) {
+  if (path.substr(0, path.find('/')) != kOwnDirectory) return true;
+  return path.starts_with(".syncline/staging/") && path.find("/swap-") != path.npos;
+}
+
 }  // namespace
+
+tl::unexpected<Error> private_directory_error(std::string_view path) {
+  return fail(Error::Code::unsupported,
+              fmt::format("'{}' is not synced, because only root may enter it", path),
+              Error::Cause::private_directory);
+}
 
 bool is_private_path(std::string_view path) {
   return path.starts_with(".syncline/") && !path.starts_with(".syncline/folder");
@@ -50,6 +68,7 @@ Resolver::Resolver(Fd root, bool use_openat2)
     : root_(std::make_shared<Fd>(std::move(root))),
       device_(device_of(root_->get())),
       user_(::geteuid()),
+      reads_private_files_(read_privileges().reads_private_files),
       has_openat2_(use_openat2) {}
 
 Status Resolver::open_store(const std::string& root_path, const std::string& in_home) {
@@ -92,29 +111,45 @@ Result<Fd> Resolver::open(std::string_view path, int flags, std::string_view ver
     base = *std::move(checked);
     rest.remove_prefix(above.size() + 1);
   }
+  const bool is_checked = (reads_private_files_ || inner_store_ != 0) && may_be_sites(path);
   const auto open_with = [&](int with) {
-    return base ? open_beneath(base->get(), rest, with) : open_outside_store(path, with);
+    const int from = base ? base->get() : root();
+    return is_checked ? open_checking_each_name(from, rest, with) : open_beneath(from, rest, with);
   };
   int fd = open_with(flags);
   // Root in a container may not use O_NOATIME on the files of unmapped users.
   if (fd < 0 && errno == EPERM) fd = open_with(flags & ~O_NOATIME);
+  if (fd < 0 && errno == kInPrivateDirectory) return private_directory_error(path);
   if (fd < 0) return os_error(errno, verb, path);
   return Fd(fd);
 }
 
-// The application can rename a store inside the folder. Its files must not be published then.
-int Resolver::open_outside_store(std::string_view path, int flags) {
-  if (inner_store_ == 0 || path.substr(0, path.find('/')) == kOwnDirectory)
-    return open_beneath(root(), path, flags);
+bool Resolver::is_roots_private(int parent, const char* name, const struct stat& entry) const {
+  if (!reads_private_files_ || !S_ISDIR(entry.st_mode) ||
+      !only_root_has(S_IXOTH, parent, name, entry))
+    return false;
+  struct stat folder;
+  return ::fstat(root(), &folder) != 0 ||
+         (folder.st_ino != entry.st_ino && !only_root_has(S_IWOTH, root(), ".", folder));
+}
+
+// The application can give any name to a store inside the folder, and can move a private directory
+// of root's into the folder. Their files must not be published, so each directory on the way is
+// checked through the descriptor that the next step uses.
+int Resolver::open_checking_each_name(int base, std::string_view path, int flags) {
   for (Fd at;;) {
     const std::size_t slash = path.find('/');
     const bool is_last = slash == path.npos;
-    Fd next(open_beneath(at.valid() ? at.get() : root(), path.substr(0, slash),
+    Fd next(open_beneath(at.valid() ? at.get() : base, path.substr(0, slash),
                          is_last ? flags : O_PATH | O_DIRECTORY));
     struct stat raw;
     if (!next.valid() || ::fstat(next.get(), &raw) != 0) return -1;
     if (S_ISDIR(raw.st_mode) && is_inner_store(raw.st_ino)) {
       errno = ENOENT;
+      return -1;
+    }
+    if (is_roots_private(next.get(), ".", raw)) {
+      errno = kInPrivateDirectory;
       return -1;
     }
     if (is_last) return next.release();

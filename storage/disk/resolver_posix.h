@@ -1,4 +1,6 @@
 #pragma once
+#include <sys/stat.h>
+
 #include <atomic>
 #include <map>
 #include <memory>
@@ -18,11 +20,14 @@ struct Place {
   const char* c_name() const { return name.c_str(); }
 };
 
+// Returns the error for `path`, which is in a private directory of root's (see FileSystem).
+tl::unexpected<Error> private_directory_error(std::string_view path);
+
 // Returns true for the paths of working files. The marker's paths are in the tree.
 bool is_private_path(std::string_view path);
 
-// Turns paths of a folder into descriptors. Never follows a symlink and never enters another file
-// system. Thread-safe.
+// Turns paths of a folder into descriptors. Never follows a symlink, and never enters another file
+// system or a private directory of root's. Thread-safe.
 //
 // Directories of the tree are opened for each operation, because an application may rename them.
 // The private directories (the store and its fixed subdirectories) stay open. Whoever can write
@@ -46,6 +51,10 @@ class Resolver {
   // True if `inode` is that of a store inside the folder.
   bool is_inner_store(ino_t inode) const { return inode != 0 && inode == inner_store_; }
 
+  // True if the entry `name` of `parent`, whose status is `entry`, is a private directory of root's
+  // (see FileSystem). The caller must know that it is not one of the node's own directories.
+  bool is_roots_private(int parent, const char* name, const struct stat& entry) const;
+
   // Opens `path` with the flags of open(2). An error reads "cannot VERB 'PATH': ...".
   Result<Fd> open(std::string_view path, int flags, std::string_view verb);
   // Opens the directory that holds `path`.
@@ -66,7 +75,7 @@ class Resolver {
   // Returns the store, after making it again if it was removed.
   Result<std::shared_ptr<const Store>> store();
   // These four return a descriptor, or -1 and set errno.
-  int open_outside_store(std::string_view path, int flags);
+  int open_checking_each_name(int base, std::string_view path, int flags);
   int open_beneath(int base, std::string_view path, int flags);
   int open_step_by_step(int base, std::string_view path, int flags) const;
   int unless_mounted(int fd, int base, std::string_view path);
@@ -74,6 +83,7 @@ class Resolver {
   const std::shared_ptr<Fd> root_;
   const dev_t device_;
   const uid_t user_;
+  const bool reads_private_files_;  // see Privileges
   std::atomic<bool> has_openat2_;
   std::string root_path_, store_in_home_;  // empty before open_store()
   std::atomic<ino_t> inner_store_ = 0;

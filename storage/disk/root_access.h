@@ -1,16 +1,32 @@
 #pragma once
 #include "storage/disk/file_system.h"
 
-// Two ways to a folder's root beside open_file_system(). Both are thread-safe.
+// About the directory that open_file_system() has opened. `fs` must be on the real disk. Both
+// functions are thread-safe.
 namespace syncline {
 
 // Returns a path that leads to the directory that `fs` has open, for calls that take no descriptor.
-// It is valid in this process while `fs` lives. `fs` must be on the real disk. On Windows this is
-// the path by which the directory was opened.
+// It is valid in this process while `fs` lives. On Windows this is the path by which the directory
+// was opened.
 std::string path_to_open_root(const FileSystem& fs);
 
-// Like open_file_system(), but follows anybody's symlinks, so the site chooses the directory. Only
-// open_marked_folder() may call it, which tests/lint/paths.py enforces.
-Result<std::unique_ptr<FileSystem>> open_unchecked_root(const std::string& root);
+// A directory in the path of a folder.
+struct PathDirectory {
+  FileStat stat;
+  bool has_acl = false;  // then the group's bits of the mode may stand for other users, too
+};
+
+struct RootDirectory : PathDirectory {
+  // When the directory was created, in nanoseconds since 1970; 0 if the disk does not say. No user
+  // can set this time, so it tells the directory from a later one with the same inode number.
+  std::int64_t birth_ns = 0;
+  std::string location{};  // its absolute path without symlinks
+  // The directories above it when it was opened, from the first in which another user can replace
+  // the next name. Empty if no other user can make the path lead elsewhere.
+  std::vector<PathDirectory> replaceable{};
+};
+// Describes the directory as it is now. Fails with Error::unsupported on Windows, where Syncline
+// does not read owners. Blocks on the disk.
+Result<RootDirectory> describe_root(const FileSystem& fs);
 
 }  // namespace syncline

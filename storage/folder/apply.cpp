@@ -346,7 +346,11 @@ Result<LocalAttributes> PathWriter::change_directory_metadata(const FileStat& st
   if (!opened) return tl::unexpected(opened.error());
   if (opened->fingerprint.inode != stat.fingerprint.inode)
     return fail(Error::Code::not_found, "an application has swapped the directory");
-  return change_metadata(**directory, *opened);
+  const auto local = change_metadata(**directory, *opened);
+  if (!local || local->uid != 0 || !f_.fs.can_set_owner()) return local;
+  // Between its old mode and its new one, a directory that goes to root may be private to root. It
+  // could not be opened again then.
+  return (*directory)->set_attributes(local->mode, std::nullopt).map([&] { return *local; });
 }
 
 // True if the node is not root, and the entry belongs to another user. The node learns its own user

@@ -4,6 +4,7 @@
 
 #include "protocol/rule.h"
 #include "storage/folder/hash.h"
+#include "storage/folder/holes.h"
 #include "storage/folder/names.h"
 
 namespace syncline {
@@ -91,6 +92,36 @@ Status HistoryFiles::copy_in(const Hash128& hash, const std::string& from) {
   (void)fs_.make_directory(folder_names::kHistory, 0700);
   (void)fs_.make_directory(parent_path(to), 0700);
   return fs_.clone(from, to);
+}
+
+Result<bool> HistoryFiles::carry_over(FileSystem& former, const Hash128& hash, std::uint64_t size) {
+  constexpr std::string_view kUnfinished = ".syncline/history/carried";
+  if (has(hash, size)) return true;
+  const std::string path = folder_names::past(hash).substr(kOwnDirectory.size() + 1);
+  const auto source = former.open(path);
+  const auto stat = source.and_then(&File::stat);
+  if (!stat || stat->type != FileType::file || stat->fingerprint.size != size) return false;
+  (void)fs_.remove_file(kUnfinished);
+  const auto copy =
+      fs_.check_free_space(size).and_then([&] { return make_directory_for(hash); }).and_then([&] {
+        return fs_.open_new(kUnfinished, kSealedMode);
+      });
+  if (!copy) return tl::unexpected(copy.error());
+  Status written;
+  std::uint64_t offset = 0;
+  const Status read = read_pieces(**source, 0, size, [&](BytesView piece) {
+    written = write_sparsely(**copy, std::exchange(offset, offset + piece.size()), piece, true);
+    return written;
+  });
+  // The copy is hashed instead of the source, which the site could change in between.
+  const auto hashed = read.and_then([&] { return hash_file(**copy, size, key_); });
+  const bool is_genuine = hashed && hashed->hash == hash;
+  if (is_genuine) {
+    seal(**copy);
+    written = fs_.replace(kUnfinished, folder_names::past(hash));
+  }
+  (void)fs_.remove_file(kUnfinished);
+  return written.map([&] { return is_genuine; });
 }
 
 // Moves the file `from` to its place in the history.

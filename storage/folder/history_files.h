@@ -36,6 +36,11 @@ class HistoryFiles {
   // link.
   Status copy_in(const Hash128& hash, const std::string& from);
 
+  // Copies the file with these contents from `former`, the root of another store of this folder.
+  // The site may have written there, so a file is taken only if it has the hash. Returns whether
+  // the history has the contents now. Fails only if they cannot be written here.
+  Result<bool> carry_over(FileSystem& former, const Hash128& hash, std::uint64_t size);
+
   // These move contents from versions/ (the directory for the losing versions of conflicts) into
   // the history when their conflict ends, and back for a new conflict. The latter returns false
   // unless the contents were here and intact.

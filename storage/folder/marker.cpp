@@ -6,9 +6,7 @@
 #include <charconv>
 
 #include "protocol/record.h"
-#include "storage/disk/root_access.h"
 #include "storage/folder/impl.h"
-#include "storage/folder/marked_folder.h"
 #include "storage/folder/names.h"
 
 namespace syncline {
@@ -142,16 +140,6 @@ Result<Marker> read_marker(FileSystem& fs, const Folder::Identity& identity) {
   marker.fits =
       !old_link && has_owner(*file) && (site || is_open) && directory && has_owner(*directory);
   return marker;
-}
-
-Result<std::unique_ptr<FileSystem>> open_marked_folder(const std::string& path,
-                                                       const Folder::Identity& identity) {
-  auto trusted = open_file_system(path);
-  if (trusted || trusted.error().code != Error::Code::refused) return trusted;
-  auto followed = open_unchecked_root(path);
-  if (!followed) return trusted;
-  const auto marker = read_marker(**followed, identity);
-  return marker && !marker->has_foreign_owner ? std::move(followed) : std::move(trusted);
 }
 
 Status write_marker(FileSystem& fs, const Folder::Identity& identity, std::int64_t mtime_ns) {

@@ -1,41 +1,45 @@
 #pragma once
-#include <fcntl.h>
-#include <sys/stat.h>
-
 #include <cerrno>
 #include <climits>
-#include <cstdlib>
 #include <deque>
 #include <filesystem>
 #include <string>
+#include <vector>
 
 #include "protocol/error.h"
-#include "storage/posix/fd.h"
+#include "storage/posix/access.h"
 
 // Opens a path that the site may influence. The site can swap a name for a symlink at any moment,
 // so a check before the open proves nothing: the walk here checks each name through the descriptor
 // that it goes on with. All functions block on the disk, and are thread-safe.
 namespace syncline::posix {
 
-// Stands beside the values of errno, for a symlink that another user has made or put in its place.
-inline constexpr int kForeignSymlink = -1;
+// These stand beside the values of errno, for the two things that the walk refuses.
+inline constexpr int kForeignSymlink = -1;  // a symlink or ".." that another user controls
+inline constexpr int kForeignMount = -2;    // another user's FUSE mount
 
-inline bool is_roots_or_ours(const struct stat& entry) {
-  return entry.st_uid == 0 || entry.st_uid == ::geteuid();
+inline bool is_refusal(int error) { return error == kForeignSymlink || error == kForeignMount; }
+
+// Returns the message for an error of the walk. It never names a symlink's target, because the site
+// may have chosen that, and an administrator might configure it.
+inline std::string walk_error_text(const std::string& path, int error) {
+  if (error == kForeignSymlink)
+    return path +
+           ": leads through another user's symlink, or one that another user can replace; if you "
+           "did not make that symlink, remove it; otherwise sync the directory that really holds "
+           "the files, such as shared/uploads";
+  if (error == kForeignMount)
+    return path + ": leads into a FUSE file system that another user has mounted; unmount it";
+  return path + ": " + std::generic_category().message(error);
 }
 
-inline bool is_closed_to_others(const struct stat& directory) {
-  return is_roots_or_ours(directory) && (directory.st_mode & (S_IWGRP | S_IWOTH)) == 0;
-}
-
-// Whoever can write to a directory can move root's symlinks into it, such as those that a package
-// installs among a site's files. That changes the symlink's ctime, but not its mtime.
-inline bool may_have_been_moved(const struct stat& symlink, int directory) {
-  struct stat holder {};
-  if (::fstatat(directory, "", &holder, AT_EMPTY_PATH) != 0) return true;
-  const bool is_sticky = is_roots_or_ours(holder) && (holder.st_mode & S_ISVTX) != 0;
-  return !is_closed_to_others(holder) && !is_sticky &&
-         std::abs(symlink.st_ctime - symlink.st_mtime) > 1;
+// True if nobody but root and this process's user can have put `entry` into `directory`. In a
+// sticky directory such as /tmp, that holds for a subdirectory that is closed to others, because
+// moving a directory there takes the right to write to it.
+inline bool is_irreplaceable(const struct stat& directory, const struct stat& entry) {
+  return is_closed_to_others(directory) ||
+         ((directory.st_mode & S_ISVTX) != 0 && is_roots_or_ours(directory.st_uid) &&
+          S_ISDIR(entry.st_mode) && is_closed_to_others(entry));
 }
 
 // Only O_DIRECTORY triggers an automount, but it refuses a symlink.
@@ -45,13 +49,34 @@ inline Fd open_without_following(int directory, const std::string& name) {
   return Fd(fd < 0 && errno == ENOTDIR ? ::openat(directory, name.c_str(), kFlags) : fd);
 }
 
-struct PathEnd {
-  Fd place;                  // opened with O_PATH
-  bool is_doubtful = false;  // another user may have moved one of the symlinks on the way
+// An entry that the walk has reached, opened with O_PATH.
+struct PathStep {
+  Fd place;
+  struct stat status {};
 };
 
-// Follows only the symlinks of root and of this process's user. Fails with errno or
-// kForeignSymlink.
+struct PathEnd {
+  PathStep end;
+  // The directories above `end`, from the first in which another user can replace the next name.
+  // Empty if no other user can make the path lead elsewhere.
+  std::vector<PathStep> replaceable{};
+};
+
+// Opens the entry `name` of `directory`, without following it.
+inline tl::expected<PathStep, int> take_step(const PathStep& directory, const std::string& name) {
+  PathStep next{open_without_following(directory.place.get(), name)};
+  if (!next.place.valid() || ::fstat(next.place.get(), &next.status) != 0)
+    return tl::unexpected(errno);
+  if (next.status.st_dev != directory.status.st_dev &&
+      is_on_foreign_fuse_mount(next.place.get(), next.status.st_dev))
+    return tl::unexpected(kForeignMount);
+  return next;
+}
+
+// From the first name that another user can replace, the walk only goes down: it follows no
+// symlink, whoever owns it, and no "..". So it ends below the directory that holds that name.
+// Earlier symlinks must belong to root or to this process's user, because their directory may have
+// been the site's until a chown. Fails with errno, kForeignSymlink or kForeignMount.
 inline tl::expected<PathEnd, int> walk_trusted_path(const std::string& path) {
   constexpr int kMaxSymlinks = 40;  // as in the kernel
   if (path.empty()) return tl::unexpected(ENOENT);
@@ -60,51 +85,45 @@ inline tl::expected<PathEnd, int> walk_trusted_path(const std::string& path) {
     names.insert(names.begin(), more.begin(), more.end());
   };
   prepend(path);
-  Fd reached(AT_FDCWD);
-  bool is_doubtful = false;
-  struct stat info {};
+  if (!path.starts_with('/')) prepend(".");
+  PathEnd walk{{Fd(AT_FDCWD)}};
   for (int symlinks = 0; !names.empty();) {
     const std::string name = names.front();
     names.pop_front();
     if (name.empty()) continue;
-    Fd next = open_without_following(reached.get(), name);
-    if (!next.valid() || ::fstat(next.get(), &info) != 0) return tl::unexpected(errno);
-    if (!S_ISLNK(info.st_mode)) {
-      reached = std::move(next);
+    auto next = take_step(walk.end, name);
+    if (!next) return tl::unexpected(next.error());
+    const bool goes_down = name != "/" && name != "." && name != "..";
+    const bool is_replaceable = !walk.replaceable.empty() ||
+                                (goes_down && !is_irreplaceable(walk.end.status, next->status));
+    if (is_replaceable && name == "..") return tl::unexpected(kForeignSymlink);
+    if (!S_ISLNK(next->status.st_mode)) {
+      if (is_replaceable) walk.replaceable.push_back(std::move(walk.end));
+      walk.end = *std::move(next);
       continue;
     }
-    if (!is_roots_or_ours(info)) return tl::unexpected(kForeignSymlink);
+    if (is_replaceable || !is_roots_or_ours(next->status.st_uid))
+      return tl::unexpected(kForeignSymlink);
     if (++symlinks > kMaxSymlinks) return tl::unexpected(ELOOP);
-    is_doubtful |= may_have_been_moved(info, reached.get());
     std::string target(PATH_MAX, '\0');
-    const ssize_t length = ::readlinkat(next.get(), "", target.data(), target.size());
+    const ssize_t length = ::readlinkat(next->place.get(), "", target.data(), target.size());
     if (length < 0) return tl::unexpected(errno);
     prepend(target.substr(0, static_cast<std::size_t>(length)));
   }
-  return PathEnd{std::move(reached), is_doubtful};
+  return walk;
 }
 
-// Opens a directory for reading, and fails like walk_trusted_path(). If another user may have moved
-// a symlink on the way, it must not lead to a directory that is closed to that user.
-inline tl::expected<Fd, int> open_trusted_directory(const std::string& path) {
-  const auto end = walk_trusted_path(path);
-  if (!end) return tl::unexpected(end.error());
-  Fd directory(::openat(end->place.get(), ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  struct stat info {};
-  if (!directory.valid() || ::fstat(directory.get(), &info) != 0) return tl::unexpected(errno);
-  if (end->is_doubtful && is_closed_to_others(info)) return tl::unexpected(kForeignSymlink);
+// Opens the directory at the end of a walk for reading. Fails with errno.
+inline tl::expected<Fd, int> open_walked_directory(const PathEnd& walk) {
+  Fd directory(::openat(walk.end.place.get(), ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (!directory.valid()) return tl::unexpected(errno);
   return directory;
 }
 
-// The message for kForeignSymlink.
-inline std::string foreign_symlink_text(const std::string& path) {
-  return path +
-         ": leads through another user's symlink, or one that another user may have moved there; "
-         "check where it leads, and use that path";
+// Opens a directory for reading, and fails like walk_trusted_path().
+inline tl::expected<Fd, int> open_trusted_directory(const std::string& path) {
+  return walk_trusted_path(path).and_then(open_walked_directory);
 }
-
-// Returns a path that leads to the open file for as long as `fd` is open, whatever is renamed.
-inline std::string path_through(int fd) { return "/proc/self/fd/" + std::to_string(fd); }
 
 // Returns where the open file is now, without symlinks. Returns `otherwise` if /proc is missing.
 inline std::string location_of(int fd, const std::string& otherwise) {
@@ -117,10 +136,8 @@ inline std::string location_of(int fd, const std::string& otherwise) {
 inline Result<std::string> trusted_location(const std::string& path) {
   const auto directory = open_trusted_directory(path);
   if (directory) return location_of(directory->get(), path);
-  if (directory.error() == kForeignSymlink)
-    return fail(Error::Code::refused, foreign_symlink_text(path));
   return fail(directory.error() == ENOENT ? Error::Code::not_found : Error::Code::refused,
-              path + ": " + std::generic_category().message(directory.error()));
+              walk_error_text(path, directory.error()));
 }
 
 }  // namespace syncline::posix

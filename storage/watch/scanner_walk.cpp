@@ -82,6 +82,7 @@ bool TreeWalk::next_item() {
 
 static void note_failure(WalkEntry& entry, const Error& error, WalkEntry::State state) {
   entry.state = error.code == Error::Code::unsupported ? WalkEntry::State::elsewhere : state;
+  if (error.cause == Error::Cause::private_directory) entry.state = WalkEntry::State::closed;
   entry.problem = error.message;
   entry.problem_kind = problem_kind_of(error);
   entry.is_disk_error = error.code == Error::Code::io || error.code == Error::Code::busy;

@@ -17,6 +17,7 @@ struct WalkEntry {
     unlistable,  // `stat` is valid, but the directory cannot be listed; see `problem`.
     unknown,     // The stat failed; see `problem`.
     elsewhere,   // A directory of another file system. It is never entered.
+    closed,      // In a private directory of root's (see FileSystem). It is never entered.
     too_long,    // The path or name is too long, and is not entered; see `problem`.
   };
   State state = State::found;

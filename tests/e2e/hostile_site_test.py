@@ -246,28 +246,10 @@ class Commands(HostileSite):
         os.mkfifo(rules)
         self.assertIn("not a regular file", translate().stdout)
 
-    def test_a_symlink_of_roots_works_unless_the_site_has_moved_it_there(self):
-        node = self.new_node()
-        node.folder.rmdir()
-        theme = node.folder.with_name("theme")
-        theme.symlink_to(self.decoys / "empty/uploads")
-        os.utime(theme, (0, 0), follow_symlinks=False)  # a package installed it long ago
-        theme.rename(node.folder)
-        self.assert_refused(self.try_command(node, "init", node.folder), 1, "may have moved")
-
-        node.folder.unlink()
-        (disk := self.farm.directory / "disk").mkdir()
-        node.folder.symlink_to(disk)
-        node.join(self.first.invite())
-        self.assertEqual(SITE, disk.owner())
-
-        self.say("a folder that is set up stays in service if `chown -R` gives its symlink away")
-        subprocess.run(["chown", "-R", SITE, node.folder.parent], check=True)
-        node.start()
-        (self.first.folder / "a.jpg").write_text("a")
-        self.until((disk / "a.jpg").exists, "the upload arrives")
+    def test_doctor_notes_a_parent_that_the_site_can_write_to(self):
+        node = self.joined_node()
         said = node.cli("doctor").stdout
-        self.assertRegex(said, rf"(?s)note +path .*another user's.*note +parent +the site can write to {node.folder.parent},")
+        self.assertRegex(said, rf"note +parent +the site can write to {node.folder.parent},")
         self.assertNotIn("cannot test the disk", said)
         self.assertNotIn("the site can write to", self.first.cli("doctor").stdout)
 

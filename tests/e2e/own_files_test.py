@@ -1,5 +1,5 @@
 """The node's marker and store, under root's cron jobs, the site's walkers and the site's attacks."""
-import re
+import pwd
 import shutil
 import subprocess
 
@@ -118,49 +118,74 @@ class OwnFiles(e2e_case.ClusterTest):
         self.assert_undisturbed()
         self.assert_history_is_kept_and_private()
 
-    def test_a_moved_folder_is_told_where_its_history_is(self):
-        self.begin(mount="home")
+    def move_folder(self, name, meanwhile=lambda: None):
+        """Gives web2's folder another path, and with it another store."""
+        self.two.stop()
+        old, config = self.two.folder, self.two.home / "config.toml"
+        self.two.folder = old.rename(old.with_name(name))
+        config.write_text(config.read_text().replace(f'"{old}"', f'"{self.two.folder}"'))
+        meanwhile()
+        self.start()
 
-        def move(name):
-            self.two.stop()
-            old, config = self.two.folder, self.two.home / "config.toml"
-            self.two.folder = old.rename(old.with_name(name))
-            config.write_text(config.read_text().replace(f'"{old}"', f'"{self.two.folder}"'))
-            self.start()
-            self.until(lambda: "cp -a" in self.two.cli("status").stdout, "status says what to type")
-
-        move("media")
-        self.root(self.two, re.search("`(cp -a .*?)`", self.two.command("status"))[1])
+    def wait_history_has_moved(self):
+        self.until(lambda: f"to {self.two.store()}" in self.two.log.read_text(), "the node has copied the history")
         self.assertEqual([], self.two.status()["problems"])
         self.assertEqual([["web2"]], [v["kept_on"] for v in self.two.json("history", "scan.txt")["versions"]])
-        move("files")
+
+    def test_a_moved_folder_takes_its_history_along(self):
+        self.begin(mount="home")
+        self.move_folder("media")
+        self.wait_history_has_moved()
+        self.assert_history_is_kept_and_private()
+
+    def test_a_history_that_is_somewhere_else_is_named_or_given_up(self):
+        self.begin(mount="home")
+        elsewhere = self.two.home / "old disk"
+        self.move_folder("media", lambda store=self.two.store(): store.rename(elsewhere))
+        self.until(lambda: "--history-from" in self.two.cli("status").stdout, "status says what to type")
+        self.assert_refused(self.two.cli("folder", "resume", "--history-from", elsewhere / "history"), 1, "above")
+        self.two.command("folder", "resume", "--history-from", elsewhere)
+        self.wait_history_has_moved()
+        self.move_folder("files", lambda store=self.two.store(): shutil.rmtree(store))
+        self.until(lambda: "old versions are missing" in self.two.cli("status").stdout, "the loss is reported")
+        self.assertNotIn("cp ", self.two.command("status"))
         self.two.command("folder", "resume")
         self.assertEqual([], self.two.status()["problems"])
 
-    def test_the_advised_copy_writes_through_no_symlink_of_the_site(self):
-        self.begin(mount="folder")
-        self.two.stop()
-        store, old = self.two.store(), self.two.home / "old"
-        old.mkdir()
-        (store / "history").rename(old / "history")
-        self.start()
-        self.until(lambda: "cp -a" in self.two.cli("status").stdout, "status says what to type")
-        advice = re.search("`([^`]*cp -a .*?)`", self.two.cli("status").stdout)[1].replace("OLD-STORE", str(old))
-        self.two.stop()  # or the node would put its store back
-
-        victim = self.two.home / "victim"
+    def test_the_node_copies_nothing_that_the_site_has_planted(self):
+        """The site owns the top of the disk, and has put its own directories in the place of both stores."""
+        self.begin(mount="home")
+        old = self.two.store()
+        top, kept = old.parent.parent, next(old.glob("history/*/*")).relative_to(old)
+        new, victim = old.with_name(old.name.replace("uploads", "media")), self.two.home / "victim"
         victim.write_text("root's")
-        kept = next(old.glob("history/*/*")).relative_to(old)
-        self.site(self.two, f"mv .syncline aside; mkdir -m 700 .syncline; mkdir -p .syncline/{kept.parent}; "
-                            f"ln -s {victim} .syncline/{kept}")
-        self.assertNotEqual(0, subprocess.run(["sh", "-c", advice]).returncode)
+        shutil.chown(top, "www-data")
+        plant = (f"cd {top}; mv .syncline aside; mkdir -p {(old / kept).parent} {(new / kept).parent}; "
+                 f"printf %{len(SECRET)}s forged >{old / kept}; echo planted >{old}/history/x; "
+                 f"ln -s {victim} {new / kept}; ln -s {victim} {new}/history/carried")
+        # Without the sign by which the node finds its store again, it takes the site's directory.
+        self.move_folder("media", lambda: ((old.parent / ".syncline").unlink(), self.site(self.two, plant)))
+        self.wait_history_has_moved()
         self.assertEqual("root's", victim.read_text())
+        self.assertEqual(SECRET, (new / kept).read_bytes())
+        self.assertFalse((new / "history/x").exists())
 
-        self.site(self.two, "rm -r .syncline; mv aside .syncline")
-        self.root(self.two, advice)
+    def test_names_that_the_site_has_planted_in_the_store_are_checked(self):
+        self.begin(mount="home")
+        self.root(self.two, "mkdir roots")
+        self.wait_equal()
+        self.two.stop()
+        store = self.two.store()
+        swap = f"{store}/staging/swap-1-d-0-{'0' * 32}-{'0' * 32}-"
+        self.root(self.two, f"chown -R www-data {store.parent}; mkdir -p {swap}held/private; chmod 700 {swap}held/private; "
+                            f"echo secret >{swap}held/private/key")
+        self.site(self.two, f"mkdir -p held/private; for name in ..%2fx . .syncline%2ffolder a%2f%2fb roots%2flink; do "
+                            f"ln -s /root {swap}$name; echo x >{swap.replace('-1-', '-2-')}$name.txt; done; mkfifo {swap}fifo")
         self.start()
-        self.until(lambda: self.two.cli("status").returncode == 0, "the node has started")
-        self.assertEqual([], self.two.status()["problems"])
+        self.until((self.one.folder / "roots/link").is_symlink, "the one valid name is published")
+        self.assertEqual(pwd.getpwnam("www-data").pw_uid, (self.one.folder / "roots/link").lstat().st_uid)
+        self.assert_undisturbed()
+        self.assertEqual([], list((self.two.folder / "held/private").iterdir()))
 
     def test_a_store_inside_the_site_moves_out_when_the_mount_is_gone(self):
         """Release 1.2 made the folder's parent a mount of its own."""

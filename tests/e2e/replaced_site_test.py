@@ -90,6 +90,7 @@ class ReleaseDirectories(e2e_case.ClusterTest):
         self.assertRegex(self.shell("ln -sfn releases/2 current; syncline doctor").stdout, "bad +deploys .* old release")
         self.assertNotIn("deploys", self.shell("syncline doctor shared/uploads").stdout)
 
+    @e2e_case.own_folders  # Syncline follows `current` only if no other user can replace it
     def test_a_relative_path_keeps_the_symlink(self):
         self.assertNotIn("release", self.shell("cd current; syncline init uploads").stderr)
         self.assertIn('/current/uploads"', (self.node.home / "config.toml").read_text())

@@ -15,7 +15,7 @@ BY_NAME = re.compile(r"""
                  |chdir|realpath|setxattr)\(
   | \b(?:fs|filesystem|std)::(create_director\w+|create_\w+link|remove_all|remove(?=\()|rename|copy_file
                               |permissions|resize_file|\w*canonical|fopen|[io]?fstream)\b
-  | \b(uv_fs_(?!req_cleanup|close|statfs|t\b)\w+|real_path|open_path|open_unchecked_root|open_watcher)\(
+  | \b(uv_fs_(?!req_cleanup|close|statfs|t\b)\w+|real_path|open_path|open_watcher)\(
 """, re.VERBOSE)
 # These follow a symlink that has taken the place of their operand.
 IN_SCRIPTS = re.compile(r"\binstall,? +-d\b.* -o\b|\bchown +(?!-h)")
@@ -36,7 +36,6 @@ EXCEPTIONS = {
     "node/folder/folder_runner.cpp": ("open_watcher", "through path_to_open_root()"),
     "node/check/probes.cpp": ("open_watcher uv_fs_open", "through path_to_open_root()"),
     "node/main.cpp": ("create_directory uv_fs_lchown", "a pod's volume and one name in it, which is not followed"),
-    "storage/folder/marker.cpp": ("open_unchecked_root", "open_marked_folder() checks the marker through the descriptor"),
     "cli/site_files_posix.cpp": ("open", "O_PATH first, and then the descriptor"),
     "cli/site_files_win32.cpp": ("open_path create_directories", "checked through the handle, or for links"),
     "cli/service_posix.cpp": ("remove create_directory ofstream rename", "/etc/systemd"),

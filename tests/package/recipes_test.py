@@ -15,6 +15,34 @@ define('WP_HTTP_BLOCK_EXTERNAL', true);
 define('DISABLE_WP_CRON', true);
 """
 WORDPRESS = "cli/manual/wordpress.md"
+UPDATE = r"""<?php
+$_SERVER['HTTP_HOST'] = 'default';
+define('FS_METHOD', 'direct');
+require '/usr/share/wordpress/wp-load.php';
+foreach (['admin', 'class-wp-upgrader', 'class-pclzip'] as $part) require_once ABSPATH . "wp-admin/includes/$part.php";
+
+function package($name, $script) {
+    system("mkdir -p /tmp/$name && cd /tmp/$name && $script");
+    (new PclZip("/tmp/$name.zip"))->create(glob("/tmp/$name/*"), PCLZIP_OPT_REMOVE_PATH, "/tmp/$name");
+    return "/tmp/$name.zip";
+}
+function check($result) {
+    if (!$result || is_wp_error($result)) exit(print_r($result, true));
+}
+
+foreach ([1, 2] as $version) {
+    $zip = package("shop$version", "mkdir shop; printf '<?php\n// Plugin Name: Shop\n// Version: $version\n' >shop/shop.php");
+    check((new Plugin_Upgrader(new Automatic_Upgrader_Skin()))->install($zip, ['overwrite_package' => true]));
+}
+$zip = package('core', 'mkdir -p wordpress/wp-content; cp -r /usr/share/wordpress/*.* /usr/share/wordpress/wp-admin '
+    . '/usr/share/wordpress/wp-includes wordpress; touch wordpress/readme.html; '
+    . 'sed -i "s/^.wp_version = .*/\$wp_version = \'6.99\';/" wordpress/wp-includes/version.php');
+$offer = (object) ['response' => 'upgrade', 'current' => '6.99', 'version' => '6.99', 'locale' => 'en_US',
+    'packages' => (object) ['full' => $zip, 'partial' => '', 'no_content' => '', 'new_bundled' => '', 'rollback' => ''],
+    'partial_version' => '', 'new_bundled' => ''];
+check((new Core_Upgrader(new Automatic_Upgrader_Skin()))->upgrade($offer, ['pre_check_md5' => false]));
+echo "both updates are done\n";
+"""
 
 
 def log_in_to_wordpress(browser):
@@ -24,17 +52,18 @@ def log_in_to_wordpress(browser):
 
 
 class RecipeTest(web_farm.WebFarmTest):
-    def follow_recipe(self, page):
+    def follow_recipe(self, page, *earlier_sections):
         for server in self.web:
             server.install()
             pages.write_files(page, "Prepare each server", server)
-        self.reader.follow(pages.steps(page, "Sync the uploads"))
+        for section in (*earlier_sections, "Sync the uploads"):
+            self.reader.follow(pages.steps(page, section))
 
     def install_wordpress(self):
         self.start_database()
         for server in self.web:
             server.write("/etc/wordpress/config-default.php", WORDPRESS_CONFIG)
-        self.follow_recipe(WORDPRESS)
+        self.follow_recipe(WORDPRESS, "Move the uploads out of the site")
         self.install_balancer()
         self.check_balancer("/wp-content/uploads/")
         self.browser.text("/wp-admin/install.php?step=2", weblog_title="Farm", user_name="admin",
@@ -70,7 +99,22 @@ class Recipes(RecipeTest):
         for server in self.web:
             server.wait_for("test -s /var/lib/wordpress/wp-content/plugins/new/new.php")
             server.wait_for("test ! -e " + items[-1]["source_url"].replace(SITE, "/var/lib/wordpress"))
+        self.update_a_plugin_and_wordpress()
+        upload(picture())
+        self.assert_served_by_all(items[0]["source_url"])
         self.assert_all_took_posts_and_are_well()
+
+    def update_a_plugin_and_wordpress(self):
+        """Runs WordPress's own updaters on web2, with packages that are made there."""
+        web2 = self.web[1]
+        web2.write("/srv/update.php", UPDATE)
+        # Only a WordPress that belongs to its user can update itself, and Debian's has symlinks.
+        said = web2.run("cd /usr/share; cp -aL wordpress own || true; rm -r wordpress; mv own wordpress; "
+                        "chown -R www-data: wordpress; runuser -u www-data -- php /srv/update.php")
+        self.assertIn("both updates are done", said)
+        web2.run("grep -q 6.99 /usr/share/wordpress/wp-includes/version.php; test -L /var/lib/wordpress/wp-content/uploads")
+        for server in self.web:
+            server.wait_for("grep -q 'Version: 2' /var/lib/wordpress/wp-content/plugins/shop/shop.php")
 
     def spread_each_browser(self):
         """Takes the affinity out, so that each request of one browser goes to another server."""

@@ -133,7 +133,7 @@ Diagnostic describe_obstacle(const Obstacle& obstacle, const std::string& folder
 
 // Takes the owner and the group of the folder for the site's.
 bool is_open_to_the_site(const struct stat& parent, const struct stat& folder) {
-  if (!posix::is_roots_or_ours(parent) && parent.st_uid == folder.st_uid) return true;
+  if (!posix::is_roots_or_ours(parent.st_uid) && parent.st_uid == folder.st_uid) return true;
   const bool is_sites_group = parent.st_gid == folder.st_gid && parent.st_gid != ::getegid();
   return (parent.st_mode & S_ISVTX) == 0 &&
          (parent.st_mode & (is_sites_group ? S_IWGRP | S_IWOTH : S_IWOTH)) != 0;
@@ -156,11 +156,12 @@ Diagnostic check_user(const std::string& folder, uid_t uid) {
 
 std::optional<Diagnostic> check_symlinks(const std::string& folder) {
   const auto opened = posix::open_trusted_directory(folder);
-  if (opened || opened.error() != posix::kForeignSymlink) return std::nullopt;
-  return Diagnostic{Diagnostic::Grade::note,
+  if (opened || !posix::is_refusal(opened.error())) return std::nullopt;
+  return Diagnostic{Diagnostic::Grade::bad,
                     "path",
-                    posix::foreign_symlink_text(folder),
-                    {"until config.toml has that path, commands that enter the folder refuse it"}};
+                    posix::walk_error_text(folder, opened.error()),
+                    {"Syncline does not open a folder through this path; see \"The folder's "
+                     "parent\" in SECURITY.md"}};
 }
 
 Diagnostics check_parents(const std::string& folder) {
@@ -175,8 +176,8 @@ Diagnostics check_parents(const std::string& folder) {
          "parent",
          fmt::format("the site can write to {}, so it can put another directory in the place of {}",
                      above.string(), folder),
-         {"unless the site must write there, let only root do so; see \"The folder's parent\" in "
-          "SECURITY.md"}}};
+         {"keep no secrets below that directory, or move the folder to /srv; see \"The folder's "
+          "parent\" in SECURITY.md"}}};
   }
   return {};
 }

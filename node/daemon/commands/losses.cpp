@@ -11,7 +11,6 @@
 #include "storage/disk/attributes.h"
 #include "storage/folder/hash.h"
 #include "storage/folder/ignore_file.h"
-#include "storage/folder/marked_folder.h"
 #include "storage/index/history_table.h"
 
 namespace syncline {
@@ -252,8 +251,7 @@ void survey_losses(const LossesRequest& request, const Folders& folders, Replica
   const auto place = place_of(request, folders, driver);
   if (!place) return answer(tl::unexpected(place.error()));
   const FolderRunner& runner = *place->folder->runner;
-  Result<std::shared_ptr<FileSystem>> fs =
-      open_marked_folder(runner.options().path, runner.options().identity);
+  Result<std::shared_ptr<FileSystem>> fs = folders.open_for_command(*place->folder, request.owner);
   if (!fs && fs.error().code == Error::Code::refused) return answer(tl::unexpected(fs.error()));
   // The command itself explains what to do about a missing directory.
   if (!fs || !may_lose_files(request.command, *place->folder)) return answer(LossesReply{});
@@ -262,11 +260,8 @@ void survey_losses(const LossesRequest& request, const Folders& folders, Replica
   if (is_open) fs = open->fs;
   if (changes_other_servers(request.command)) {
     if (!would_publish(request.command, driver.index(), **fs, runner)) return answer(LossesReply{});
-  } else if (!is_open) {
-    // The application may have replaced the folder by a symlink to any directory.
-    const FolderOptions& options = runner.options();
-    fs = options.check_path().and_then([&] { return open_file_system(options.path); });
-    if (!fs) return answer(fail(Error::Code::refused, fs.error().message));
+  } else if (const Status usable = is_open ? Status{} : runner.options().check_path(); !usable) {
+    return answer(fail(Error::Code::refused, usable.error().message));
   }
   std::make_shared<LossSurvey>(request, runner.options(), *std::move(fs), is_open, driver,
                                scheduler, std::move(answer))

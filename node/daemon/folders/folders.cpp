@@ -6,6 +6,7 @@
 #include "node/daemon/folders/command_paths.h"
 #include "node/folder/recovery/failed_sync.h"
 #include "node/folder/recovery/tree_origin.h"
+#include "node/home/folder_directory.h"
 #include "node/home/folder_owner.h"
 #include "node/home/home_folders.h"
 #include "node/home/new_folder.h"
@@ -14,7 +15,6 @@
 #include "protocol/text/native_path.h"
 #include "protocol/text/text.h"
 #include "storage/folder/history_files.h"
-#include "storage/folder/marked_folder.h"
 #include "storage/folder/marker.h"
 
 namespace syncline {
@@ -22,11 +22,33 @@ namespace syncline {
 void Folders::load() {
   driver_.index().add_listener(disk_changes_);
   driver_.index().add_listener(*this);
-  for (const HomeFolder& folder : home_.folders) open_folder(folder);
+  for (const HomeFolder& folder : home_.folders) {
+    const auto root = driver_.index().get(folder.id, kRootPath);
+    const Status recorded = root && root->disk && !kOnWindows
+                                ? record_earlier_directory(home_.path, folder, root->disk->state)
+                                : Status{};
+    if (!recorded) spdlog::warn("{}", recorded.error().message);
+    open_folder(folder);
+  }
 }
 
-void Folders::on_entry(FolderId id, std::string_view, const PathEntry& was, const PathEntry& is) {
+void Folders::on_entry(FolderId id, std::string_view path, const PathEntry& was,
+                       const PathEntry& is) {
   if (FolderRunner* changed = runner(id)) changed->restores().on_entry(was, is);
+  if (path == kRootPath && is.disk && (!was.disk || was.disk->state.local != is.disk->state.local))
+    record_open_directory(id);
+}
+
+void Folders::record_open_directory(FolderId id) {
+  const auto open = slots_->get(id);
+  if (!open || !open->fs->check_root()) return;
+  if (const Status recorded = record_directory(home_.path, id, *open->fs); !recorded)
+    spdlog::warn("{}", recorded.error().message);
+}
+
+Result<std::shared_ptr<FileSystem>> Folders::open_for_command(const LocalFolder& folder,
+                                                              const std::string& owner) const {
+  return open_folder_directory(home_, folder.home, {.is_command = true, .owner = owner});
 }
 
 void Folders::poll() {
@@ -51,7 +73,10 @@ void Folders::stop() {
     f->runner->restores().save();
   }
   (void)driver_.index().commit();
-  for (const auto& f : folders_) f->runner.reset();
+  for (const auto& f : folders_) {
+    f->lost_store.reset();
+    f->runner.reset();
+  }
 }
 
 Status Folders::sync_for_last_time() {
@@ -113,7 +138,7 @@ Result<Folders::Location> Folders::locate(const std::string& name, const std::st
     // Either path may lead through a symlink, so the second attempt resolves both.
     bool resolves = false;
     const auto root_of = [&](const LocalFolder& f) {
-      return resolves ? real_path(f.path()) : f.path();
+      return resolves ? trusted_real_path(f.path()).value_or(f.path()) : f.path();
     };
     const auto holds = [&](const auto& f) {
       return !f->home.removing && is_below(path, root_of(*f));
@@ -188,6 +213,14 @@ LocalFolder& Folders::open_folder(HomeFolder home) {
   options.attributes = f.home.settings.attributes;
   options.missing_percent = static_cast<std::uint32_t>(home_.config.mass_delete_percent);
   options.rescan = std::chrono::seconds(home_.config.rescan_seconds);
+  options.open_directory = [this, &f]() -> Result<std::shared_ptr<FileSystem>> {
+    return open_folder_directory(home_, f.home);
+  };
+  options.adopt_directory = [this, &f] {
+    return open_for_command(f).and_then([&](const std::shared_ptr<FileSystem>& fs) {
+      return record_directory(home_.path, f.id(), *fs).map([&] { return fs; });
+    });
+  };
   options.check_path = [path = f.path()] { return check_writable_directory(path); };
   options.is_disposable = [this, id = f.id()] { return driver_.replica().is_disposable(id); };
   options.is_index_stalled = [this] { return driver_.stalled(); };
@@ -204,20 +237,22 @@ LocalFolder& Folders::open_folder(HomeFolder home) {
   };
   slots_->put(f.id(), options.slot);
   const auto tell = [this, id = f.id()](Event e) {
-    if (std::holds_alternative<DiskOpened>(e)) loop_.post([this, id] { prepare_history(id); });
+    if (std::holds_alternative<DiskOpened>(e)) loop_.post([this, id] { on_opened(id); });
     driver_.post(std::move(e));
   };
   f.runner = std::make_unique<FolderRunner>(std::move(options), loop_, executor_, driver_.index(),
                                             driver_.kv(), tell);
+  f.lost_store = std::make_unique<LostStore>(*f.runner, driver_, loop_, executor_);
   return f;
 }
 
-void Folders::prepare_history(FolderId id) {
+void Folders::on_opened(FolderId id) {
   const auto open = slots_->get(id);
   LocalFolder* f = find(id);
-  if (!open || !f) return;
+  if (!open || !f || !f->lost_store) return;
+  record_open_directory(id);
   executor_.run("", Priority::bulk, [open] { open->folder->history().make_reserve(); });
-  f->lost_store.on_opened(driver_.index(), id, f->path(), *open);
+  f->lost_store->on_opened(*open);
   driver_.post(Tick{});  // commits
 }
 
@@ -255,7 +290,9 @@ Result<HomeFolder> Folders::validate(const FolderAddRequest& request) const {
   add.settings.path = lasting_path(request.path);
   add.settings.durability = *durability;
   add.settings.mode = *mode;
-  return add;
+  return open_file_system(add.settings.path)
+      .and_then([&](const auto& files) { return check_new_directory(*files, request.owner); })
+      .map([&] { return add; });
 }
 
 Result<ControlReply> Folders::add(const FolderAddRequest& request,
@@ -269,6 +306,12 @@ Result<ControlReply> Folders::add(const FolderAddRequest& request,
     return tl::unexpected(good.error());
   auto files = open_file_system(add->settings.path);
   if (!files) return tl::unexpected(files.error());
+  // The site may have swapped the directory since validate().
+  if (const Status good = check_new_directory(**files, request.owner).and_then([&] {
+        return record_directory(home_.path, add->id, **files);
+      });
+      !good)
+    return tl::unexpected(good.error());
   if (const Status marked = create_marker(**files, {home_.cluster.cluster, add->id}); !marked)
     return fail(marked.error().code,
                 fmt::format("folder {}: {}", add->settings.path, marked.error().message));
@@ -286,7 +329,7 @@ Result<ControlReply> Folders::add(const FolderAddRequest& request,
   ClusterFolder known{f.id(), f.home.name, read_folder_owner(home_, model)};
   for (const ClusterFolder& other : cluster_folders())
     if (other.id == f.id()) known = other;
-  adopt_folder_owner(home_.path, f.home, known.owner);
+  adopt_folder_owner(home_, f.home, known.owner);
   FolderReply reply{f.home.name, f.path(),
                     !driver_.replica().values("folders").contains(folder_path(f.id())),
                     folder_owner_warning(home_.path, f.home)};
@@ -320,22 +363,16 @@ Result<ControlReply> Folders::pause(const FolderPauseRequest& request) {
   return FolderReply{(*f)->home.name, (*f)->path(), false};
 }
 
-// Fails if the folder would stop again at once.
-static Status prepare_resume(Index& index, const FolderRunner& runner,
-                             const FolderResumeRequest& request) {
+// Fails if a folder with this directory would stop again at once.
+static Status settle_resume(Index& index, FileSystem& fs, const FolderRunner& runner,
+                            const FolderResumeRequest& request) {
   const FolderOptions& options = runner.options();
-  const auto fs = open_marked_folder(options.path, options.identity);
-  if (!fs && fs.error().code == Error::Code::refused) return tl::unexpected(fs.error());
-  if (!fs) return fail(Error::Code::refused, fs.error().message + ": mount it or put it back");
   const auto settle = [&](WhoIsRight who) {
-    // The application may have replaced the folder by a symlink to any directory.
-    return options.check_path()
-        .and_then([&] { return open_file_system(options.path); })
-        .and_then([&](const auto& root) { return settle_origin(index, *root, options, who); });
+    return options.check_path().and_then([&] { return settle_origin(index, fs, options, who); });
   };
   if (request.refill) return settle(WhoIsRight::cluster);
   const auto origin = runner.stopped().empty() ? Result<TreeOrigin>(TreeOrigin::known)
-                                               : tree_origin(index, **fs, options);
+                                               : tree_origin(index, fs, options);
   if (!origin && origin.error().code == Error::Code::not_found)
     return fail(Error::Code::refused,
                 "its marker file is missing, and the index does not recognize its files; mount its "
@@ -347,20 +384,37 @@ static Status prepare_resume(Index& index, const FolderRunner& runner,
   if (origin == TreeOrigin::unverified) return fail(Error::Code::refused, origin_question(options));
   // Setting the marker's time shows whether the folder can be written.
   const std::lock_guard lock(*options.marker_mutex);
-  const auto marker = read_marker(**fs, options.identity);
-  return marker ? set_marker_mtime(**fs, options.identity, marker->fingerprint.mtime_ns) : Status{};
+  const auto marker = read_marker(fs, options.identity);
+  return marker ? set_marker_mtime(fs, options.identity, marker->fingerprint.mtime_ns) : Status{};
+}
+
+// Makes the directory at the folder's path the folder's own, unless the folder would stop again.
+Status Folders::prepare_resume(const LocalFolder& folder, const FolderResumeRequest& request) {
+  const auto fs = open_for_command(folder, request.owner);
+  if (!fs && fs.error().code == Error::Code::refused) return tl::unexpected(fs.error());
+  if (!fs) return fail(Error::Code::refused, fs.error().message + ": mount it or put it back");
+  return settle_resume(driver_.index(), **fs, *folder.runner, request).and_then([&] {
+    return record_directory(home_.path, folder.id(), **fs);
+  });
 }
 
 Result<ControlReply> Folders::resume(const FolderResumeRequest& request) {
   const auto f = named_or_only(request.name);
   if (!f) return tl::unexpected(f.error());
   FolderRunner& runner = *(*f)->runner;
+  if (!request.history_from.empty()) {
+    return (*f)->lost_store->copy_from(request.history_from).map([&] {
+      return ControlReply(FolderReply{(*f)->home.name, (*f)->path(), false,
+                                      "The old versions are now being copied. Keep that directory "
+                                      "until `syncline status` no longer mentions them."});
+    });
+  }
   if (runner.stopped().empty()) {
-    (*f)->lost_store.give_up(driver_.index());
+    (*f)->lost_store->give_up();
     // Whoever follows the advice for a stopped folder has not accepted the loss of any files.
     if (!request.refill || runner.restores().missing_files() == 0) runner.restores().dismiss();
   }
-  const Status prepared = prepare_resume(driver_.index(), runner, request);
+  const Status prepared = prepare_resume(**f, request);
   const auto refusal = [&](const Error& why) {
     return fail(Error::Code::refused,
                 fmt::format("folder {} stays stopped: {}", printable((*f)->path()), why.message));
@@ -417,10 +471,11 @@ void Folders::continue_removal() {
   LocalFolder& f = **leaving;
   if (f.runner && (driver_.replica().is_busy(f.id()) || !f.runner->closed())) return;
   if (f.runner) {
+    f.lost_store.reset();
     f.runner.reset();
     slots_->erase(f.id());
     const Folder::Identity identity{home_.cluster.cluster, f.id()};
-    const Status removed = open_marked_folder(f.path(), identity).and_then([&](const auto& files) {
+    const Status removed = open_folder_directory(home_, f.home).and_then([&](const auto& files) {
       return remove_marker(*files, identity);
     });
     if (!removed)

@@ -10,10 +10,10 @@ namespace syncline {
 // One synced folder of this node.
 struct LocalFolder {
   HomeFolder home;
-  std::unique_ptr<FolderRunner> runner;  // null in the last phase of a removal
-  std::string removal_cursor;            // the index has forgotten the paths up to this one
-  ControlAnswer removal_answer;          // empty if the removal began before a restart
-  LostStore lost_store;
+  std::unique_ptr<FolderRunner> runner;   // null in the last phase of a removal
+  std::string removal_cursor;             // the index has forgotten the paths up to this one
+  ControlAnswer removal_answer;           // empty if the removal began before a restart
+  std::unique_ptr<LostStore> lost_store;  // null whenever `runner` is
   FolderId id() const { return home.id; }
   const std::string& path() const { return home.settings.path; }
 };
@@ -57,6 +57,11 @@ class Folders final : private IndexListener {
   std::optional<FolderId> id_of(const std::string& name) const;
   const std::shared_ptr<FolderSlots>& slots() const { return slots_; }
 
+  // Opens the folder's directory for an administrator's command, whose --owner is `owner`. Fails
+  // like open_folder_directory().
+  Result<std::shared_ptr<FileSystem>> open_for_command(const LocalFolder& folder,
+                                                       const std::string& owner = "") const;
+
   // Returns the folder that add() would make, or why it would refuse. Changes nothing.
   Result<HomeFolder> validate(const FolderAddRequest& request) const;
   // Calls `before_start` once the new folder is in all().
@@ -69,10 +74,13 @@ class Folders final : private IndexListener {
   void remove(const FolderRemoveRequest& request, ControlAnswer answer);
 
  private:
-  void on_entry(FolderId id, std::string_view, const PathEntry& was, const PathEntry& is) override;
+  void on_entry(FolderId id, std::string_view path, const PathEntry& was,
+                const PathEntry& is) override;
   LocalFolder& open_folder(HomeFolder home);
   Result<LocalFolder*> set_paused(const std::string& name, bool paused);
-  void prepare_history(FolderId id);
+  void on_opened(FolderId id);
+  void record_open_directory(FolderId id);
+  Status prepare_resume(const LocalFolder& folder, const FolderResumeRequest& request);
   Status save() const;
   void continue_removal();
 

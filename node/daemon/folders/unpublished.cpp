@@ -26,7 +26,9 @@ std::vector<std::string> open_files_of(const LocalFolder& folder, const ReplicaD
 bool is_still_unread(FileSystem& disk, const std::string& path) {
   if (path == "lost+found") return false;
   const auto stat = disk.stat(path);
-  if (!stat) return stat.error().code != Error::Code::not_found;
+  if (!stat)
+    return stat.error().code != Error::Code::not_found &&
+           stat.error().cause != Error::Cause::private_directory;
   if (stat->type == FileType::directory) return !is_canonical_path(path) || !disk.list(path);
   return stat->type != FileType::other;
 }
@@ -49,7 +51,7 @@ std::vector<std::string> unpublished_in(const LocalFolder& folder, const Replica
   if (!open || !runner.stopped().empty()) {
     if (!runner.paused())
       add("", "the folder is not synced now");
-    else if (promise == Promise::hand_over)
+    else if (promise >= Promise::verify)
       add("", "the folder " + printable(folder.home.name) + " is paused");
     return found;
   }
@@ -58,10 +60,14 @@ std::vector<std::string> unpublished_in(const LocalFolder& folder, const Replica
   }
   if (promise == Promise::drain) return found;
   for (const std::string& path : runner.elsewhere()) add(path, "on another file system");
+  for (const std::string& path : runner.private_directories()) {
+    if (promise == Promise::hand_over || is_at_or_below(directory, path))
+      add(path, "only root may enter it");
+  }
   if (promise == Promise::wait) return found;
   for (const std::string& path : open_files_of(folder, driver, open_ms))
     add(path, "open for writing");
-  if (promise == Promise::hand_over && driver.index().counts(folder.id()).unpublished > 0)
+  if (promise >= Promise::verify && driver.index().counts(folder.id()).unpublished > 0)
     add("", "the folder " + printable(folder.home.name) + " has changes that it does not send");
   return found;
 }

@@ -10,7 +10,8 @@ enum class Promise : std::uint8_t {
   drain,     // the disk stays: only paths that cannot be read or synced count
   wait,      // also mounts
   leave,     // also open files
-  hand_over  // also paused folders, and the changes in a receive-only folder
+  verify,    // also paused folders, and the changes in a receive-only folder
+  hand_over  // also root's private directories, which otherwise count as ignored
 };
 
 // True while a read has found a file open for writing, and waits for its close.

@@ -260,8 +260,7 @@ void StatusReporter::add_folder_problems(StatusReply& s, LocalFolder& folder, bo
   };
   add(runner.is_at_watch_limit() ? ProblemKind::watch_limit : ProblemKind::unwatched, "",
       runner.watch_problem());
-  if (const auto open = runner.open())
-    add(ProblemKind::lost_history, "", folder.lost_store.problem(driver_.index(), *open));
+  add(ProblemKind::lost_history, "", folder.lost_store->problem());
   add(ProblemKind::restored_backup, "", runner.restores().problem(s.now.ms));
   add(ProblemKind::ignore_rules, std::string(kIgnoreFile), runner.ignore_problem());
   const auto [warning, is_first] = owner_warnings_.try_emplace(folder.id());
@@ -289,6 +288,10 @@ void StatusReporter::add_folder_problems(StatusReply& s, LocalFolder& folder, bo
   for (const std::string& path : runner.elsewhere())
     add(ProblemKind::other_mount, path,
         "this directory is on another file system, so nothing in it is synced");
+  for (const std::string& path : runner.private_directories())
+    add(ProblemKind::private_directory, driver_.replica().shown(folder.id(), path),
+        "only root may enter this directory, so nothing in it is synced; to sync it, give it to "
+        "the site's user or let others enter it, and otherwise add it to .synclineignore");
   const std::size_t at_limit = max_open_conflicts_of_a_path(s.peers.size() + 1);
   for (const std::string& path : repeated_conflicts_[folder.id()].paths(
            driver_.index(), folder.id(), at_limit, current_time().mono_ms))

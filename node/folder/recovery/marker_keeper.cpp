@@ -2,8 +2,6 @@
 
 #include <spdlog/spdlog.h>
 
-#include <filesystem>
-
 namespace syncline {
 
 namespace {
@@ -20,13 +18,6 @@ void log_store(const FolderOptions& options, const std::string& store) {
         options.path);
   else
     spdlog::info("{}: the history directory is {}", options.path, store);
-  std::error_code ignored;
-  if (store != options.store_in_state_dir &&
-      std::filesystem::exists(options.store_in_state_dir, ignored))
-    spdlog::warn(
-        "{} is now on a different mount than {}, so its old versions cannot be used; stop "
-        "Syncline, and move its contents to the history directory",
-        options.store_in_state_dir, options.path);
 }
 }  // namespace
 

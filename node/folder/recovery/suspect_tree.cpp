@@ -12,7 +12,7 @@ constexpr std::string_view kLostAndFound = "lost+found";
 
 Result<std::shared_ptr<SuspectTree>> SuspectTree::open(const FolderOptions& options,
                                                        const std::string& name) {
-  auto opened = open_file_system(options.path);
+  auto opened = options.adopt_directory();
   if (!opened) return tl::unexpected(opened.error());
   const std::shared_ptr<FileSystem> fs = *std::move(opened);
   auto folder = create_marker(*fs, options.identity)

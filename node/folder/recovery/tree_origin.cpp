@@ -90,14 +90,13 @@ Result<TreeOrigin> origin_of_known_tree(const Index& index, FileSystem& fs, Fold
   return RULE(restored_index_yields, true) ? TreeOrigin::ahead : TreeOrigin::known;
 }
 
-// True if the site's user could have put a marker into this directory. A hostile site may have
-// swapped the folder for any other directory, and a node that runs as root must not begin to
-// replicate one that the site has no access to.
-bool is_sites_directory(const Index& index, FileSystem& fs, const FolderOptions& options,
-                        const Result<Marker>& found) {
+// True if the directory has the folder's marker, or else its owner and mode. The mount point of a
+// missing disk usually has neither.
+bool looks_like_the_folder(const Index& index, FileSystem& fs, const FolderOptions& options,
+                           const Result<Marker>& found) {
   constexpr std::uint32_t kWritableByOthers = 0022;
   if (!options.check_path()) return false;
-  if (found && !found->has_foreign_owner) return true;
+  if (found) return true;
   const auto root = fs.stat("");
   const auto known = index.get(options.id, kRootPath);
   return root && known && known->disk && has_attributes(*root, known->disk->state) &&
@@ -127,7 +126,7 @@ Result<TreeOrigin> tree_origin(Index& index, FileSystem& fs, const FolderOptions
   // A folder of session files does not stop to ask an administrator. The cluster's files win,
   // because those are the sessions that users are logged in to.
   if ((!origin || origin == TreeOrigin::unverified) && options.is_disposable() &&
-      is_sites_directory(index, fs, options, found))
+      looks_like_the_folder(index, fs, options, found))
     origin = TreeOrigin::old_copy;
   set_unverified(index, options.id, origin == TreeOrigin::unverified);
   return origin;

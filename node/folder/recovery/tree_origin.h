@@ -4,7 +4,9 @@
 // When a folder is opened, these functions find out whether it is the directory tree that the index
 // describes, or whether one of the two was restored or copied. They go by the folder's *marker*,
 // the file .syncline/folder, whose mtime the node advances after each change (see generations.h).
-// Call them on the loop thread; the caller commits the index.
+// They tell how old a tree is, but not whose: the site can forge all that they read. See
+// FolderOptions::open_directory for that. Call them on the loop thread; the caller commits the
+// index.
 namespace syncline {
 
 enum class TreeOrigin : std::uint8_t {

@@ -43,6 +43,9 @@ class FolderRunnerTest : public ::testing::Test {
     std::memset(place_, 0, sizeof place_);
     FolderRunner::Options options;
     options.path = path_;
+    options.open_directory = [this]() -> Result<std::shared_ptr<FileSystem>> {
+      return open_file_system(path_);
+    };
     options.key = &key_;
     options.scan_backlog = [this] { return replica_->path_table(1)->scan_backlog(); };
     options.slot = slot_;

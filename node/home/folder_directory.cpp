@@ -1,0 +1,238 @@
+#include "node/home/folder_directory.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <sstream>
+
+#include "protocol/limits.h"
+#include "protocol/text/text.h"
+#include "storage/disk/accounts.h"
+#include "storage/disk/root_access.h"
+#include "storage/folder/marker.h"
+
+namespace syncline {
+namespace {
+
+// The contents of HOME/directory-ID; see FORMAT.md.
+struct DirectoryRecord {
+  std::uint32_t uid = 0, gid = 0, mode = 0;
+  std::uint64_t inode = 0;
+  std::int64_t birth_ns = 0;  // 0 if unknown
+  std::string user;           // a copied machine may have another number for it
+  std::string safe_location;  // "" if another user could replace a name in the path
+};
+
+std::string record_text(const DirectoryRecord& r) {
+  return fmt::format("{} {} {:o} {} {} {}\n{}\n", r.uid, r.gid, r.mode, r.inode, r.birth_ns, r.user,
+                     r.safe_location);
+}
+
+Result<DirectoryRecord> read_directory_record(const std::string& file) {
+  const auto text = read_private(file, limits::home_file_bytes);
+  if (!text) return tl::unexpected(text.error());
+  std::istringstream in(*text);
+  DirectoryRecord r;
+  in >> r.uid >> r.gid >> std::oct >> r.mode >> std::dec >> r.inode >> r.birth_ns;
+  std::getline(in >> std::ws, r.user);
+  std::getline(in, r.safe_location);
+  if (in) return r;
+  return fail(Error::Code::refused,
+              file + ": is damaged; check that the folder's path is right, and remove this file");
+}
+
+DirectoryRecord record_of(const RootDirectory& directory) {
+  const FileStat& stat = directory.stat;
+  return {stat.uid,
+          stat.gid,
+          stat.mode,
+          stat.fingerprint.inode,
+          directory.birth_ns,
+          user_name(stat.uid),
+          directory.replaceable.empty() ? printable(directory.location) : ""};
+}
+
+bool is_same_directory(const DirectoryRecord& known, const DirectoryRecord& found) {
+  return known.inode == found.inode && (known.birth_ns == 0 || known.birth_ns == found.birth_ns);
+}
+
+bool has_same_owner(const DirectoryRecord& known, const DirectoryRecord& found) {
+  return known.uid == found.uid || known.user == found.user;
+}
+
+// Names the directory for a message. Only root's symlinks in root's directories lead there.
+std::string located_text(const std::string& path, const RootDirectory& directory) {
+  if (directory.location == path) return printable(path);
+  return fmt::format("{}, which leads to {},", printable(path), printable(directory.location));
+}
+
+// Judges another directory than the recorded one, where both belong to root.
+Status check_roots_directory(FileSystem& fs, const RootDirectory& directory,
+                             const DirectoryRecord& known, const HomeFolder& folder,
+                             const Folder::Identity& identity, const Consent& consent) {
+  // Only root can have put it there, as when a tmpfs is mounted anew at every boot.
+  if (!known.safe_location.empty() && known.safe_location == record_of(directory).safe_location)
+    return {};
+  if (user_id(consent.owner) == 0u) return {};
+  // The site can plant a marker wherever it may write. So the marker counts only if the directory
+  // has the folder's own permissions, or if it is closed to the site.
+  const FileStat& stat = directory.stat;
+  const bool is_copy =
+      read_marker(fs, identity) && ((only_root_writes(stat) && !directory.has_acl) ||
+                                    (stat.gid == known.gid && stat.mode == known.mode));
+  if (is_copy && consent.is_command) return {};
+  return fail(Error::Code::refused,
+              fmt::format("{} is another directory of root's than before, and a hacked site may "
+                          "have put it there; if you have checked that it holds this folder's "
+                          "files, run `syncline folder resume {}{}`",
+                          located_text(folder.settings.path, directory), shell_word(folder.name),
+                          is_copy ? "" : " --restored --owner root"));
+}
+
+Status check_directory(FileSystem& fs, const RootDirectory& directory, const DirectoryRecord& known,
+                       const HomeFolder& folder, const Folder::Identity& identity,
+                       const Consent& consent) {
+  const DirectoryRecord found = record_of(directory);
+  if (is_same_directory(known, found) || (has_same_owner(known, found) && found.uid != 0))
+    return {};
+  const bool is_empty = has_no_files(fs);
+  if (is_empty && consent.is_command) return {};
+  const Status accepted =
+      has_same_owner(known, found)
+          ? check_roots_directory(fs, directory, known, folder, identity, consent)
+          : fail(Error::Code::refused,
+                 fmt::format("{} belongs to {}, but the folder belongs to {}, so a hacked site may "
+                             "have put another directory there; put the folder back, or, if you "
+                             "have checked that this directory holds its files, run `{}`",
+                             located_text(folder.settings.path, directory), found.user, known.user,
+                             command_in(directory.location,
+                                        fmt::format("chown -h {} .", shell_word(known.user)))));
+  if (accepted || !is_empty) return accepted;
+  // The usual cause is a disk that is not mounted, and the missing marker says that better.
+  const auto marker = read_marker(fs, identity);
+  return marker ? accepted : tl::unexpected(marker.error());
+}
+
+// True if those who may write to `parent` are kept out of `directory`, which is below it, and are
+// not its owners either. A directory with an ACL counts as open to everybody whom that may name.
+bool is_private_from(const PathDirectory& parent, const PathDirectory& directory,
+                     std::uint32_t rights) {
+  constexpr int kOthersToGroup = 3;
+  const FileStat &above = parent.stat, &stat = directory.stat;
+  const bool admits_group = (stat.mode >> kOthersToGroup & rights) == rights;
+  if (only_root_writes(above) && !parent.has_acl) return false;
+  if ((stat.mode & rights) == rights) return false;
+  if (admits_group && (directory.has_acl || (stat.gid != 0 && stat.gid == above.gid))) return false;
+  if (above.uid != 0 && account_of(above.uid).may(rights, stat)) return false;
+  return stat.uid == 0 || !account_of(stat.uid).may(Account::kWrite, above);
+}
+
+bool is_hidden_from_parents(const RootDirectory& root) {
+  const auto& path = root.replaceable;
+  for (auto parent = path.begin(); parent != path.end(); ++parent) {
+    const auto blocks = [&](const PathDirectory& below) {
+      return is_private_from(*parent, below, Account::kSearch);
+    };
+    if (std::any_of(parent + 1, path.end(), blocks) ||
+        is_private_from(*parent, root, Account::kRead | Account::kSearch))
+      return true;
+  }
+  return false;
+}
+
+// In a folder that only root can write to, the node does enter root's private directories.
+bool contains_private_directory(FileSystem& fs) {
+  for (std::vector<std::string> unlisted{""}; !unlisted.empty();) {
+    const std::string directory = std::move(unlisted.back());
+    unlisted.pop_back();
+    for (const DirectoryItem& item : fs.list(directory).value_or(std::vector<DirectoryItem>{})) {
+      const std::string path = directory.empty() ? item.name : directory + '/' + item.name;
+      if (item.type != FileType::directory || is_own_name(item.name) || path == "lost+found" ||
+          !is_canonical_path(path))
+        continue;
+      const auto stat = fs.stat(path);
+      if (stat && stat->uid == 0 && (stat->mode & (stat->gid == 0 ? 001 : 011)) == 0) return true;
+      unlisted.push_back(path);
+    }
+  }
+  return false;
+}
+
+// Windows has no owners to check, which is no error.
+Status without_owners(const Error& error) {
+  return error.code == Error::Code::unsupported ? Status{} : tl::unexpected(error);
+}
+
+}  // namespace
+
+std::string directory_file(const std::string& home, FolderId folder) {
+  return fmt::format("{}/directory-{:08x}", home, folder);
+}
+
+bool only_root_writes(const FileStat& directory) {
+  return directory.uid == 0 && (directory.mode & (directory.gid == 0 ? 002 : 022)) == 0;
+}
+
+bool has_no_files(FileSystem& fs) {
+  const auto items = fs.list("");
+  return items && std::ranges::all_of(*items, [](const DirectoryItem& item) {
+           return item.name == kOwnDirectory || item.name == "lost+found";
+         });
+}
+
+Status check_new_directory(FileSystem& fs, const std::string& owner) {
+  const auto root = describe_root(fs);
+  if (!root) return without_owners(root.error());
+  const std::string shown = printable(root->location), user = user_name(root->stat.uid);
+  if (!owner.empty() && user_id(owner) != root->stat.uid)
+    return fail(Error::Code::refused,
+                fmt::format("folder {} belongs to {}, not to {}; check the path and --owner", shown,
+                            user, printable(owner)));
+  if (!owner.empty() || root->replaceable.empty() || has_no_files(fs)) return {};
+  if (!is_hidden_from_parents(*root) &&
+      !(only_root_writes(root->stat) && contains_private_directory(fs)))
+    return {};
+  return fail(Error::Code::refused,
+              fmt::format("folder {} belongs to {} and has private files, but another user can "
+                          "write above it, and may have renamed it to this path; if you have "
+                          "checked that these are the files to sync, add --owner {}",
+                          shown, user, shell_word(user)));
+}
+
+Status record_directory(const std::string& home, FolderId folder, FileSystem& fs) {
+  const auto root = describe_root(fs);
+  if (!root) return without_owners(root.error());
+  const std::string file = directory_file(home, folder), text = record_text(record_of(*root));
+  if (read_private(file, limits::home_file_bytes).value_or("") == text) return {};
+  return write_private(file, text);
+}
+
+Status record_earlier_directory(const std::string& home, const HomeFolder& folder,
+                                const DiskState& root) {
+  const std::string file = directory_file(home, folder.id);
+  const auto known = read_directory_record(file);
+  if (known || known.error().code != Error::Code::not_found || !root.local) return {};
+  const LocalAttributes& local = *root.local;
+  return write_private(file,
+                       record_text({local.uid, local.gid, local.mode, root.fingerprint.inode, 0,
+                                    user_name(local.uid), printable(folder.settings.path)}));
+}
+
+Result<std::unique_ptr<FileSystem>> open_folder_directory(const Home& home,
+                                                          const HomeFolder& folder,
+                                                          const Consent& consent) {
+  auto fs = open_file_system(folder.settings.path);
+  if (!fs) return fs;
+  const auto check = [&]() -> Status {
+    const auto root = describe_root(**fs);
+    if (!root) return without_owners(root.error());
+    const auto known = read_directory_record(directory_file(home.path, folder.id));
+    if (!known && known.error().code == Error::Code::not_found) return {};
+    if (!known) return tl::unexpected(known.error());
+    return check_directory(**fs, *root, *known, folder, {home.cluster.cluster, folder.id}, consent);
+  };
+  if (const Status accepted = check(); !accepted) return tl::unexpected(accepted.error());
+  return fs;
+}
+
+}  // namespace syncline

@@ -1,0 +1,193 @@
+"""The rules on a folder's path and owner keep still in ordinary layouts and on ordinary days."""
+import subprocess
+
+import e2e_case
+import needs
+from sites import UPLOADS, SiteTest
+
+SITES = "install -d -o www-data -g www-data"
+DEPLOY = "install -d -o backup -g backup app app/shared app/releases app/releases/1"
+
+
+class Layouts(SiteTest):
+    def assert_keeps_syncing(self):
+        """Also after a restart, and after a cleanup job has removed the marker."""
+        self.assert_syncs()
+        self.restart(f"rm -r {self.two.folder}/.syncline")
+        self.assert_syncs()
+        self.assertNotIn("has stopped", self.two.log.read_text())
+
+    def test_wordpress(self):
+        self.begin()
+        self.assert_keeps_syncing()
+
+    def test_the_folder_is_in_srv_and_the_site_has_a_symlink_to_it(self):
+        self.begin(f"mkdir srv; {SITES} wp-content srv/uploads", "srv/uploads")
+        self.site("ln -s ../srv/uploads wp-content/uploads; echo x >wp-content/uploads/linked.jpg")
+        self.assert_keeps_syncing()
+        self.assertNotIn("the site can write to", self.two.cli("doctor").stdout)
+
+    def test_a_hosting_panel_behind_roots_link_for_home(self):
+        self.begin(f"mkdir -p data/home; ln -s data/home users; {SITES} -m 710 users/a; "
+                   f"{SITES} -m 750 users/a/public users/a/public/uploads", "users/a/public/uploads")
+        self.assert_keeps_syncing()
+
+    def test_a_shared_directory_below_a_deploy_user(self):
+        self.begin(f"{DEPLOY}; {SITES} app/shared/uploads", "app/shared/uploads", "mkdir -m 700 invoices")
+        self.assert_keeps_syncing()
+
+    def test_roots_link_in_roots_directory(self):
+        self.begin(f"mkdir srv data; {SITES} data/uploads; ln -s ../data/uploads srv/uploads", "srv/uploads")
+        self.assert_keeps_syncing()
+
+    def test_roots_folder_that_the_site_writes_through_its_group(self):
+        self.begin(f"{SITES} users; install -d -g www-data -m 2775 users/uploads", "users/uploads")
+        self.assert_keeps_syncing()
+
+    def test_roots_folder_that_the_site_writes_through_an_acl(self):
+        needs.program("setfacl")
+        self.begin(f"{SITES} users; mkdir -m 700 users/uploads; setfacl -m u:www-data:rwx users/uploads", "users/uploads")
+        self.assert_keeps_syncing()
+
+    def test_roots_folder_in_a_users_home(self):
+        self.begin(f"{SITES} users users/uploads", "users/uploads")
+        self.root("chown root: users/uploads; mkdir -m 700 users/uploads/private; echo x >users/uploads/private/a")
+        self.until((self.one.folder / "private/a").exists, "a private directory is synced in root's own folder")
+        self.restart("rm -r users/uploads/.syncline")
+        self.assert_syncs(self.root)
+
+    def test_a_node_without_root_follows_its_own_links(self):
+        self.root(f"chown www-data: . uploads; cp {self.farm.binaries}/syncline {self.farm.binaries}/synclined .")
+        self.site(f"mkdir disk; ln -s disk link; ./syncline init link --home home {' '.join(self.two._addresses())}")
+
+
+class RefusedLayouts(SiteTest):
+    def assert_needs_the_real_directory(self, layout, linked, real):
+        self.lay_out(layout, real)
+        self.assert_refused(self.two.cli("init", self.top / linked), 1, "symlink", "shared/uploads")
+        self.two.found()
+
+    def test_roots_current_link_in_a_deploy_users_directory(self):
+        self.assert_needs_the_real_directory(f"{DEPLOY}; {SITES} app/shared/uploads; ln -s shared app/current",
+                                             "app/current/uploads", "app/shared/uploads")
+
+    def test_roots_link_in_wp_content(self):
+        self.assert_needs_the_real_directory(f"{SITES} wp-content disk; ln -s ../disk wp-content/uploads",
+                                             "wp-content/uploads", "disk")
+
+    def test_roots_link_in_a_directory_that_a_group_can_write(self):
+        self.assert_needs_the_real_directory(f"install -d -g www-data -m 775 www; {SITES} disk; ln -s ../disk www/uploads",
+                                             "www/uploads", "disk")
+
+    def test_roots_link_that_chown_has_given_away(self):
+        self.begin(f"mkdir www; {SITES} disk; ln -s ../disk www/uploads", "www/uploads")
+        self.root("chown -R www-data: www")
+        self.wait_for_status("another user's symlink")
+        self.assertRegex(self.two.cli("doctor").stdout, "bad +path .*another user's")
+        self.two.stop()
+        self.configure_path(self.top / "disk")
+        self.two.start()
+        self.assert_syncs()
+
+
+class Events(SiteTest):
+    def mount(self, options, directory):
+        needs.mounts()
+        self.root(f"mount {options} {directory}")
+        self.addCleanup(subprocess.run, ["umount", "--lazy", self.top / directory], capture_output=True)
+
+    def test_a_late_mount(self):
+        self.begin()
+        self.restart(f"mv {UPLOADS} disk; mkdir {UPLOADS}")
+        self.wait_for_status("mount the folder's file system")
+        self.assert_refused(self.two.cli("folder", "resume"), 1, "mount")
+        self.mount("--bind disk", UPLOADS)
+        self.assert_syncs()
+
+    def test_a_new_disk(self):
+        self.begin()
+        self.restart(f"rm -r {UPLOADS}; mkdir {UPLOADS} {UPLOADS}/lost+found; chmod 700 {UPLOADS}/lost+found")
+        self.wait_for_status("--restored")
+        self.two.command("folder", "resume", "--restored")
+        self.until(lambda: self.two.folder.owner() == "www-data", "the folder gets its owner")
+        self.assert_syncs()
+
+    def test_a_restored_backup(self):
+        self.begin()
+        self.root(f"tar -cf backup.tar {UPLOADS}")
+        self.assert_syncs()
+        self.restart(f"mv {UPLOADS} broken; tar -xf backup.tar")
+        self.answer_who_is_right(self.two, "the cluster")
+        self.assert_syncs()
+
+    def test_a_larger_disk(self):
+        self.begin()
+        self.two.stop()
+        self.root(f"mkdir big; cp -a {UPLOADS} big")
+        self.configure_path(self.top / "big/uploads")
+        self.two.start()
+        self.assert_syncs()
+
+    def test_a_copied_machine(self):
+        self.begin()
+        self.restart("mkdir old; mv www home old; cp -a old/* .")
+        self.assert_syncs()
+
+    def test_a_deploy_that_copies_the_site(self):
+        self.begin()
+        self.two.command("folder", "pause")  # or the marker could advance during the copy
+        self.root("cp -a www next; mv www old; mv next www")
+        self.two.command("folder", "resume")
+        self.assert_syncs()
+
+    def test_overlayfs(self):
+        self.root("mkdir lower upper work merged")
+        self.mount("-t overlay -o lowerdir=lower,upperdir=upper,workdir=work overlay", "merged")
+        self.begin(f"mkdir -p merged; {SITES} merged/site merged/site/uploads", "merged/site/uploads")
+        self.two.stop()
+        self.root("umount merged")
+        self.mount("-t overlay -o lowerdir=lower,upperdir=upper,workdir=work overlay", "merged")
+        self.two.start()
+        self.assert_syncs()
+
+    def test_a_new_php_user_while_syncline_runs(self):
+        self.begin()
+        self.root("chown -R backup: www")
+        self.until(lambda: self.one.folder.owner() == "backup", "the new owner is replicated")
+        self.restart("cp -a www next; mv www old; mv next www")  # a copy counts by its owner alone
+        self.assert_syncs(self.root)
+
+    def test_a_new_php_user_while_syncline_is_stopped(self):
+        self.begin()
+        self.restart("chown -R backup: www")
+        self.assert_syncs(self.root)
+        self.assertNotIn("has stopped", self.two.log.read_text())
+
+    def test_a_backup_with_the_wrong_owner_needs_the_advised_chown(self):
+        self.begin()
+        self.restart(f"mv {UPLOADS} old; cp -r old {UPLOADS}")
+        said = self.wait_for_status("belongs to root, but the folder belongs to www-data")
+        self.root(said.split("run `")[1].split("`")[0])
+        self.two.command("folder", "resume", "--restored")
+        self.assert_syncs(self.root)
+
+    def test_a_copy_of_roots_folder_needs_a_command(self):
+        self.begin(f"{SITES} users; install -d -g www-data -m 2775 users/uploads", "users/uploads")
+        self.restart("mv users/uploads old; cp -a old users/uploads")
+        self.wait_for_status("another directory of root's", "`syncline folder resume uploads`")
+        self.two.command("folder", "resume", "uploads")
+        self.assert_syncs()
+        self.say("without the marker, the command must name the owner")
+        self.restart("mv users/uploads older; cp -a older users/uploads; rm -r users/uploads/.syncline")
+        self.wait_for_status("`syncline folder resume uploads --restored --owner root`")
+        self.two.command("folder", "resume", "uploads", "--restored", "--owner", "root")
+        self.assert_syncs()
+
+    def test_a_copy_of_roots_folder_that_only_root_can_have_put_there(self):
+        self.begin("install -d -g www-data -m 2775 uploads", "uploads")
+        self.restart("mv uploads old; cp -a old uploads")
+        self.assert_syncs()
+
+
+if __name__ == "__main__":
+    e2e_case.main()

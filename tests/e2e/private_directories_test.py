@@ -1,0 +1,98 @@
+"""A directory that only root may enter is not synced, because the site may have moved it there."""
+import e2e_case
+import needs
+from farm import tree
+from hostile_site_test import AT_FDCWD, RENAME_EXCHANGE, renameat2
+from sites import SiteTest
+
+LAYOUT = "install -d -o www-data -g www-data uploads storage storage/app"
+NAMED = "only root may enter this directory"
+
+
+class PrivateDirectories(SiteTest):
+    def reported(self, node):
+        return [(problem["kind"], problem["path"]) for problem in node.status()["problems"]]
+
+    def wait_reported(self, node, *paths):
+        self.until(lambda: self.reported(node) == [("private_directory", path) for path in paths],
+                   lambda: f"{node.name} reports {paths}: {self.reported(node)}")
+
+    def wait_excluded(self, node, path):
+        self.until(lambda: f"/{path} is not synced" in node.log.read_text(), f"{node.name} excludes {path}")
+
+    def assert_a_moved_directory_stays_private(self, layout):
+        self.begin(layout, "uploads")
+        self.root("mkdir -m 700 storage/app/backups; echo secret >storage/app/backups/dump.sql")
+        self.site("mv storage/app uploads; echo x >uploads/app/photo.jpg")
+        self.wait_reported(self.two, "app/backups")
+        self.two.command("wait", self.two.folder)
+        self.assertEqual(["photo.jpg"], [path.name for path in (self.one.folder / "app").iterdir()])
+        self.assertNotIn("dump.sql", self.two.command("status", "--json"))
+
+    def test_the_site_moves_one_into_its_folder(self):
+        self.assert_a_moved_directory_stays_private(LAYOUT)
+        self.wait_for_status("app/backups", NAMED)
+        self.say("it counts as ignored, but no command says that other servers have it")
+        self.wait_excluded(self.two, "app/backups")
+        self.two.command("verify")
+        for path in ("app/backups", "app/backups/dump.sql"):
+            self.assertNotEqual(0, self.two.cli("wait", self.two.folder / path).returncode, path)
+        self.assert_refused(self.two.cli("cluster", "leave"), 1, "app/backups")
+        self.restart()
+        self.wait_reported(self.two, "app/backups")
+        self.site("echo /app/backups/ >uploads/.synclineignore")
+        self.until(lambda: self.two.cli("status", "--check").returncode == 0, "the message ends")
+
+    def test_the_site_moves_one_into_a_folder_that_it_writes_through_its_group(self):
+        self.assert_a_moved_directory_stays_private(f"{LAYOUT}; chown root uploads; chmod 775 uploads")
+
+    def test_copies_that_exist_already_stay_and_stay_closed(self):
+        self.begin(LAYOUT, "uploads", "mkdir -p app/backups; echo secret >app/backups/dump.sql")
+        for node in (self.one, self.two):
+            node.stop()
+        for node in (self.one, self.two):
+            self.root("chown root: app/backups; chmod 700 app/backups", node.folder)
+            node.start()
+        for node in (self.one, self.two):
+            self.wait_excluded(node, "app/backups")
+        self.site("mkdir -p storage/new/backups; touch storage/new/later")
+        self.assertEqual(0, renameat2(AT_FDCWD, bytes(self.top / "storage/new"), AT_FDCWD, bytes(self.two.folder / "app"),
+                                      RENAME_EXCHANGE))
+        self.until((self.one.folder / "app/later").exists, "the site's directory is replicated")
+        self.wait_for_status("app/backups/dump.sql", "no reachable server")
+        self.assertEqual("secret\n", (self.one.folder / "app/backups/dump.sql").read_text())
+        for node in (self.one, self.two):
+            self.assertFalse(self.site_can_read(node.folder / "app/backups/dump.sql"), node.name)
+
+    def test_chown_chmod_and_an_acl_end_it(self):
+        needs.program("setfacl")
+        self.begin(LAYOUT, "uploads")
+        self.root("for d in a b c d; do mkdir -m 700 $d; echo x >$d/file; done; chmod 750 d", self.two.folder)
+        self.wait_reported(self.two, "a", "b", "c", "d")
+        self.root("chown www-data a", self.two.folder)
+        self.until((self.one.folder / "a/file").exists, "a directory that was private for a moment arrives")
+        self.wait_excluded(self.two, "d")
+        self.assertEqual({"a/file"}, {path for path in tree.contents(self.one.folder) if "file" in path})
+        self.root("chmod 755 b; setfacl -m u:www-data:rx c; chgrp www-data d", self.two.folder)
+        self.wait_equal()
+        self.wait_reported(self.two)
+
+    def test_root_fills_the_folder_with_cp_and_tar(self):
+        """Both keep each directory private until it is full."""
+        self.begin(LAYOUT, "uploads")
+        self.site("cd storage; for d in $(seq 20); do mkdir -p app/$d/deep; touch app/$d/deep/a app/$d/b; done")
+        self.root("cp -a storage/app uploads/copied; tar -C storage -cf - app | tar -C uploads -xf -")
+        self.two.command("wait", self.two.folder, "--timeout", f"{self.deadline(30):.0f}s")
+        self.assertEqual(tree.contents(self.two.folder), tree.contents(self.one.folder))
+        self.assertEqual([], self.reported(self.two))
+
+    def test_the_sites_private_directory_goes_to_root_and_is_opened(self):
+        """On the other server, the directory is private to root between the two changes."""
+        self.begin(LAYOUT, "uploads", "mkdir -m 700 invoices; echo x >invoices/1.pdf")
+        self.restart("chown root: uploads/invoices; chmod 755 uploads/invoices")
+        self.until(lambda: (self.one.folder / "invoices").owner() == "root", "the new owner arrives")
+        self.wait_equal()
+
+
+if __name__ == "__main__":
+    e2e_case.main()
