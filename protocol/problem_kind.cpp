@@ -6,7 +6,7 @@ namespace syncline {
 
 constexpr ProblemTraits kProblemKinds[] = {
     {ProblemKind::cloned_server, "cloned_server", Severity::bad, false,
-     "Stop the clone, delete its state directory, and let it join again."},
+     "Stop the clone, and reset it as servers.md in the manual describes."},
     {ProblemKind::readable_key, "readable_key", Severity::bad, false,
      "Restrict the key file with chmod, and consider replacing the key."},
     {ProblemKind::flooded_trust, "flooded_trust", Severity::bad, false,

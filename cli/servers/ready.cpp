@@ -20,8 +20,8 @@ int check_ready(const Context& context) {
 
 // The command has done its work if the node must only catch up, but not if it needs another one.
 template <class Request>
-int put_into_service(const Context& context) {
-  const auto reply = ask(context.home, Request{});
+int put_into_service(const Context& context, const Request& request) {
+  const auto reply = ask(context.home, request);
   if (!reply) return failed(reply.error());
   tell(context, *reply, render_ready(*reply));
   return reply->state == NodeState::stopped || reply->state == NodeState::paused ? kFailed : kDone;
@@ -41,11 +41,16 @@ void add_ready_command(Command above) {
 void add_resume_command(Command above) {
   Command command =
       above.add("resume", "put this server back into service after `drain`").with_json();
-  command.runs(put_into_service<ResumeRequest>);
+  auto& request = command.values<ResumeRequest>();
+  command.flag("--not-a-clone", request.not_a_clone,
+               "this server was refused as a clone, but is the real one");
+  command.runs([&request](const Context& context) { return put_into_service(context, request); });
 }
 
 void add_bootstrap_command(Command above) {
-  const auto run = put_into_service<BootstrapRequest>;
+  const auto run = [](const Context& context) {
+    return put_into_service(context, BootstrapRequest{});
+  };
   const char* help =
       "start the cluster from this server's files, if no other server is fully synced";
   above.add("bootstrap", help).with_json().runs(run);

@@ -362,7 +362,7 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
       [&](const UiRequest&) { answer(http_->open_page()); },
       [&](const ReadyRequest&) { answer(availability_.ready()); },
       [&](const DrainRequest& r) { availability_.drain(r, answer); },
-      [&](const ResumeRequest&) { availability_.resume(answer); },
+      [&](const ResumeRequest& r) { availability_.resume(r, answer); },
       [&](const BootstrapRequest&) { availability_.bootstrap(answer); },
       [&](const LeaveRequest& r) { availability_.leave(r, answer); },
       [&](const MembersRequest&) { answer(members_.list()); },

@@ -4,6 +4,10 @@
 
 namespace syncline {
 
+// The session in the inits of a node that was refused as a clone. They ask for no link, and only
+// tell the peer that the clone is still running. The number of a real session is odd.
+inline constexpr std::uint64_t kRefusedCloneSession = 2;
+
 // Detects two nodes with one peer's keys, as on a copied machine. Undetected, they would replace
 // each other's link for ever.
 struct CloneDetector {
@@ -16,17 +20,35 @@ struct CloneDetector {
     if (now - seen >= kMemory) times = 0;
     seen = now;
     if (++times != kReplacements) return;
-    const bool as_before = old == kept;  // the same clone has come back
-    kept = as_before ? old : by;
-    other = as_before ? by : old;
+    if (old != kept) kept = by;  // otherwise the same clone has come back
   }
   bool detected(Clock::time_point now) const {
     return times >= kReplacements && now - seen < kMemory;
   }
 
+  // Records an init from another address, which is not answered, while the link `id` is up. Returns
+  // true if the peer has used that link since the previous such init. That proves a second node,
+  // because one node dials only after it has given up its link. A refusal lasts, so it needs proof.
+  bool proves_second_node(std::uint64_t id, Clock::time_point last_heard, Clock::time_point now) {
+    if (contested_link != id) {
+      contested_link = id;
+      contested_at = now;
+      return false;
+    }
+    if (last_heard <= contested_at) return false;
+    contested_link = 0;
+    return true;
+  }
+
+  // Returns whether a node at `other` has been refused, or has said so, a moment ago.
+  bool has_refused(Clock::time_point now) const { return refused && now - *refused < kMemory; }
+
   unsigned times = 0;
-  Endpoint kept, other;  // once detected: the node that keeps the link, and the refused node
-  Clock::time_point seen{}, logged{};
+  Endpoint kept, other;  // the node that keeps the link once detected(), and the refused node
+  Clock::time_point seen{}, logged{}, contested_at{};
+  std::optional<Clock::time_point> refused;
+  std::uint64_t contested_link = 0;
+  std::uint64_t notice_timestamp = 0;  // the newest in an init with kRefusedCloneSession
 };
 
 }  // namespace syncline

@@ -94,6 +94,7 @@ class LinkConnection final : private EnetWire {
   void renew(const HandshakeDone& done, bool initiator,
              Clock::time_point now);  // installs new keys
   void keep_alive();                  // sends an empty datagram
+  void ping();                        // sends a datagram that the peer answers at once
 
   bool push(Lane lane, const SharedParts& message, Clock::time_point now);
   std::size_t queued_bytes(Lane lane) const {
@@ -145,7 +146,6 @@ class LinkConnection final : private EnetWire {
   static bool is_probe(std::uint8_t first_byte);  // tells our own payloads from ENet's
   void watch_lanes();
   void probe_path();
-  void ping();
   std::size_t seal_probe(std::span<std::uint8_t> buffer, std::uint8_t kind, std::size_t probed,
                          std::size_t datagram_bytes);
   void receive_probe(BytesView content);

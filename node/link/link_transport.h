@@ -131,6 +131,7 @@ class LinkTransport final : public Transport, private LinkOwner {
   void take_answer(const DatagramSocket::Received& datagram);
   void dial_done(const Dial& call, const HandshakeDone& done, const Endpoint& from);
   void dial_refused(const Dial& call, const HandshakeInitiator::Refused& refused);
+  void withdraw_as_clone(const NodeId& refuser);
   void keep_cookie(const Dial& call, const Mac& cookie);
   void cancel_dials(Dialer& dialer);
   void report_dial(NodeId node, DialFailure how, const std::string& reason);

@@ -126,7 +126,7 @@ LinkStats LinkTransport::stats(const NodeId& peer) const {
   if (found == peers_.end()) return {};
   LinkStats out = found->second.past;
   const CloneDetector& clones = found->second.clones;
-  if (clones.detected(moment())) out.second_address = to_string(clones.other);
+  if (clones.has_refused(moment())) out.second_address = to_string(clones.other);
   if (const LinkConnection* link = link_to(peer)) {
     out.sent_bytes += link->sent_bytes();
     out.received_bytes += link->received_bytes();

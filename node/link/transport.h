@@ -62,6 +62,11 @@ class TransportHandler {
   virtual void link_down(const NodeId& peer, const std::string& reason) = 0;
   // Reports that an authenticated peer no longer lists this node as a member.
   virtual void disowned(const NodeId& /*peer*/) {}
+  // Reports that a member has proven that a second node with this node's keys is linked to it.
+  virtual void refused_as_clone(const NodeId& /*peer*/) {}
+  // While this returns true, the node has no link to any member, and answers no handshake. It only
+  // tells the members that it is still running.
+  virtual bool is_refused_clone() const { return false; }
   // Reports why dialing failed, in one line, once per reason. Dialing continues.
   virtual void dial_failed(const NodeId& /*peer*/, DialFailure, const std::string& /*reason*/) {}
   // Reports a refused handshake, such as one with a wrong token. At most one call a second.

@@ -57,6 +57,7 @@ void LinkTransport::dial_peer(const NodeId& node, Peer& peer) {
     options.responder = peer.config.public_key;
     options.cluster = options_.cluster;
     options.psk = options_.cluster_psk;
+    if (handler_.is_refused_clone()) options.session = kRefusedCloneSession;
     const Status sent = send_init(Dial::For::link, node, 0, options, *to, peer.dialer);
     if (!sent) problem = sent.error().message;
   }
@@ -155,7 +156,8 @@ void LinkTransport::dial_done(const Dial& call, const HandshakeDone& done, const
     return;
   }
   const auto found = peers_.find(call.node);
-  if (found == peers_.end()) return;
+  // Release 1.5 answers the init of a refused clone like any other.
+  if (found == peers_.end() || handler_.is_refused_clone()) return;
   Peer& peer = found->second;
   LinkConnection* link = connections_.live(peer.link);
   if (call.what == Dial::For::renewal && !done.fresh) {
@@ -189,8 +191,20 @@ void LinkTransport::dial_refused(const Dial& call, const HandshakeInitiator::Ref
     if (found->second.target.addresses.size() == 1) close_join(call.id, refused.reason);
     return;
   }
+  if (refused.is_proven && refused.code == HandshakeRefusal::second) withdraw_as_clone(call.node);
   report_dial(call.node, refused.is_proven ? DialFailure::rejected : DialFailure::refused,
               refused.reason);
+}
+
+// The clone itself remembers the refusal, because the members could recognize it only by its
+// address, and the original must remain free to change that. A former member's word does not count.
+void LinkTransport::withdraw_as_clone(const NodeId& refuser) {
+  const auto found = peers_.find(refuser);
+  if (found == peers_.end() || found->second.config.gone || handler_.is_refused_clone()) return;
+  handler_.refused_as_clone(refuser);
+  for (auto& [id, slot] : connections_) {
+    if (!slot.link->over()) slot.link->end(LinkEnd::finished, "refused as a clone", now_);
+  }
 }
 
 void LinkTransport::keep_cookie(const Dial& call, const Mac& cookie) {

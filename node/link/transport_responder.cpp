@@ -36,7 +36,7 @@ const char* describe(HandshakeRefusal why) {
 }  // namespace
 
 void LinkTransport::answer(const DatagramSocket::Received& datagram) {
-  if (datagram.bytes.size() != wire::init_bytes) return;
+  if (datagram.bytes.size() != wire::init_bytes || handler_.is_refused_clone()) return;
   const auto type = static_cast<DatagramType>(byte_at(datagram.bytes, wire::type_at));
   if (type != DatagramType::init && (type != DatagramType::join_init || !for_joins_)) return;
   Responder& own = type == DatagramType::init ? for_members_ : *for_joins_;
@@ -73,6 +73,12 @@ void LinkTransport::answer_member(HandshakeResponder& responder,
     return log_refusal(datagram, HandshakeRefusal::not_member);
   }
   Peer& peer = peers_.at(node->second);
+  if (responder.session() == kRefusedCloneSession) {
+    // It has a timestamp of its own, or a clone whose clock is ahead would lock the original out.
+    if (responder.timestamp() <= peer.clones.notice_timestamp) return;
+    peer.clones.notice_timestamp = responder.timestamp();
+    return refuse_clone(peer.clones, responder, datagram);
+  }
   if (responder.timestamp() <= peer.last_timestamp)
     return refuse(datagram, HandshakeRefusal::stale);
   peer.last_timestamp = responder.timestamp();
@@ -80,8 +86,12 @@ void LinkTransport::answer_member(HandshakeResponder& responder,
   LinkConnection* link = connections_.live(peer.link);
   const bool renewal = link && link->confirmed() && responder.session() == link->session();
   if (!renewal && link && peer.clones.detected(now_) && datagram.from != peer.clones.kept &&
-      datagram.from != link->remote())
-    return refuse_clone(peer.clones, responder, datagram);
+      datagram.from != link->remote()) {
+    peer.clones.seen = now_;
+    if (peer.clones.proves_second_node(peer.link, link->last_heard(), now_))
+      return refuse_clone(peer.clones, responder, datagram);
+    return link->ping();  // the answer is the proof for the next init
+  }
   if (!renewal && our_dial_wins(peer)) {
     if (++peer.ignored_inits == 1)
       peer.dialer.restart(now_, {});  // the peer may have been down when we dialed
@@ -125,7 +135,7 @@ bool LinkTransport::our_dial_wins(const Peer& peer) const {
 void LinkTransport::refuse_clone(CloneDetector& clones, const HandshakeResponder& responder,
                                  const DatagramSocket::Received& datagram) {
   reply(datagram.from, responder.proven_refusal(HandshakeRefusal::second));
-  clones.seen = now_;
+  clones.refused = now_;
   clones.other = datagram.from;
   if (now_ - clones.logged < kCloneLogInterval) return;
   clones.logged = now_;

@@ -287,6 +287,7 @@ struct VerifyRequest {
 };
 struct ResumeRequest {
   using Reply = ReadyReply;
+  bool not_a_clone = false;  // also ends a refusal of this node as the clone of another
   bool operator==(const ResumeRequest&) const = default;
 };
 // Makes the node fully synced with what its folders hold, unless it can fill from a fully synced

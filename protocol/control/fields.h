@@ -295,8 +295,12 @@ void fields(Io& io, T& v) {
 
 template <class Io, class T>
 requires json::Is<T, StatusRequest> || json::Is<T, ReadyRequest> || json::Is<T, MembersRequest> ||
-    json::Is<T, ResumeRequest> || json::Is<T, BootstrapRequest>
+    json::Is<T, BootstrapRequest>
 void fields(Io&, T&) {}
+template <class Io, json::Is<ResumeRequest> T>
+void fields(Io& io, T& v) {
+  io("not_a_clone", v.not_a_clone);
+}
 template <class Io, json::Is<InviteRequest> T>
 void fields(Io& io, T& v) {
   io("uses", v.uses, limits::invite_uses), io("ttl_ms", v.ttl_ms, limits::invite_ttl_ms);

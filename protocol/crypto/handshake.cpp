@@ -87,8 +87,8 @@ std::optional<std::string> describe(std::uint8_t code, std::uint8_t peer_version
     case HandshakeRefusal::stale:
       return "this server's clock is behind the time of its earlier handshakes; check the clock";
     case HandshakeRefusal::second:
-      return "a second server with this server's keys is connected there; stop the clone, delete "
-             "its state directory, and let it join again";
+      return "a second server with this server's keys is connected there; stop the clone, and "
+             "reset it as servers.md in the manual describes";
   }
   return std::nullopt;
 }

@@ -129,8 +129,7 @@ class MixedUp(e2e_case.ClusterTest):
             text = text.replace(str(old), str(new))
         config.write_text(text)
 
-    def test_a_server_is_copied(self):
-        first, second = self.farm.nodes
+    def start_copy_of(self, second):
         second.stop()
         copy = self.farm.new_node()
         for source, target in ((second.home, copy.home), (second.folder, copy.folder)):
@@ -139,6 +138,54 @@ class MixedUp(e2e_case.ClusterTest):
         second.start()
         self.farm.wait_linked()
         copy.start()
+        return copy
+
+    def wait_refused(self, copy):
+        e2e_case.wait_until(lambda: "--not-a-clone" in copy.http("/readyz")[1],
+                            lambda: f"the copy is refused; it says {copy.http('/readyz')}", self.deadline(30))
+
+    def test_a_refused_copy_stays_out_until_an_administrator_decides(self):
+        first, second = self.farm.nodes
+        (first.folder / "photo").write_text("real")
+        self.wait_equal()
+        copy = self.start_copy_of(second)
+        self.wait_refused(copy)
+        (copy.folder / "photo").unlink()
+        (copy.folder / "test").write_text("by a tester")
+
+        self.say("everything that could have remembered the refusal restarts, and the original stays down")
+        for node in (second, copy, first):
+            node.stop()
+        port = self.farm.new_node().port
+        self.change_config(copy, {copy.port: port})
+        copy.start()
+        self.assertEqual(1, copy.cli("resume").returncode)
+        first.start()
+        self.wait_problem(first, "web2's keys", f"127.0.0.1:{port} is refused")
+        self.assertEqual([False], [peer["linked"] for peer in first.status()["peers"]])
+        self.assertEqual(503, copy.http("/readyz")[0])
+
+        self.say("the original comes back at a new address, and needs no command")
+        port = self.farm.new_node().port
+        self.change_config(second, {second.port: port})
+        second.start()
+        second.wait_ready(self.deadline(30))
+        (second.folder / "upload").write_text("real")
+        second.command("wait", "upload", "--timeout", "30s")
+        self.assertEqual({"photo", "upload"}, set(e2e_case.tree.contents(first.folder)))
+
+        self.say("the administrator decides for the copy")
+        second.stop()
+        copy.command("resume", "--not-a-clone")
+        e2e_case.wait_until(lambda: set(e2e_case.tree.contents(first.folder)) == {"test", "upload"},
+                            "its changes are replicated", self.deadline(30))
+        copy.stop()
+        copy.start()
+        copy.wait_ready(self.deadline(30))
+
+    def test_a_server_is_copied(self):
+        first, second = self.farm.nodes
+        copy = self.start_copy_of(second)
         self.wait_problem(first, "web2's keys", f"127.0.0.1:{copy.port}")
         (first.folder / "large").write_bytes(os.urandom(30_000_000))
         first.command("wait", "large", "--timeout", "20s")

@@ -13,6 +13,7 @@ constexpr std::size_t kMaxOverflowBytes = 40 << 20;  // with requested data; abo
 constexpr std::size_t kMaxInboxBytes = 64 << 20, kMaxStalledBytes = 64 << 20;
 constexpr std::size_t kMaxReportedLatencies = 1024;
 constexpr std::size_t kDeliveryBatch = 8;  // small, since Replica::is_full() lags by one batch
+constexpr std::string_view kCloneRefuserKey = "refused as clone";
 
 Links::Links(const Home& home, Loop& loop, ReplicaDriver& driver, MemberDriver& members,
              Admissions& admissions)
@@ -24,6 +25,7 @@ Links::Links(const Home& home, Loop& loop, ReplicaDriver& driver, MemberDriver& 
       rate_alarm_(loop.alarm([this] { apply_rate(); })) {}
 
 Status Links::listen() {
+  clone_refuser_ = driver_.index().meta(kCloneRefuserKey);
   auto transport = Transport::create({home_.config.listen, home_.cluster.cluster, home_.cluster.psk,
                                       home_.identity.link, join_keys_},
                                      *this);
@@ -121,6 +123,30 @@ void Links::update_peers() {
 
 void Links::set_closed(bool closed) {
   if (std::exchange(is_closed_, closed) != closed) members_.mark_dirty();
+}
+
+void Links::refused_as_clone(const NodeId& peer) {
+  clone_refuser_ = members_.name_of(peer);
+  driver_.index().put_meta(kCloneRefuserKey, *clone_refuser_);
+  driver_.post(Tick{});  // commits
+  spdlog::warn(clone_refusal());
+}
+
+std::string Links::clone_refusal() const {
+  if (!clone_refuser_) return "";
+  return fmt::format(
+      "a second server with this server's keys was connected to {}, so this one is refused; stop "
+      "the clone, and reset it as servers.md in the manual describes; if this is the real server, "
+      "stop the other one and run: syncline resume --not-a-clone",
+      *clone_refuser_);
+}
+
+void Links::end_clone_refusal() {
+  if (!std::exchange(clone_refuser_, std::nullopt)) return;
+  driver_.index().drop_meta(kCloneRefuserKey);
+  spdlog::info("an administrator has decided that this server is not a clone");
+  transport_->set_peers({});  // forgets the back-off, and the inits whose refusals are on their way
+  update_peers();
 }
 
 static std::string address_key(const NodeId& peer) { return "address/" + to_hex(peer); }

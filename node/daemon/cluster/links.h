@@ -26,6 +26,10 @@ class Links final : private TransportHandler {
   void forget(const NodeId& peer);
   // While this is set, the node opens no link and answers none. Links that are up stay.
   void set_closed(bool closed);
+  // Returns what to tell the administrator if a member has refused this node as a clone, or "". The
+  // node then has no links, also after a restart, until end_clone_refusal() is called.
+  std::string clone_refusal() const;
+  void end_clone_refusal();
 
   // Returns where the member is dialed: its remembered address first, then the published ones.
   std::vector<std::string> addresses_of(const Member& member) const;
@@ -95,6 +99,8 @@ class Links final : private TransportHandler {
   void link_up(const NodeId& peer) override;
   void link_down(const NodeId& peer, const std::string& reason) override;
   void disowned(const NodeId& peer) override { members_.handle(Disowned{peer}); }
+  void refused_as_clone(const NodeId& peer) override;
+  bool is_refused_clone() const override { return clone_refuser_.has_value(); }
   void dial_failed(const NodeId& peer, DialFailure how, const std::string& reason) override;
   void caller_refused(const std::string& address, const std::string& reason) override;
   void received(const NodeId& peer, Lane lane, SharedBytes message) override;
@@ -120,6 +126,7 @@ class Links final : private TransportHandler {
   std::map<NodeId, Clock::time_point> changed_at_;
   std::uint64_t changes_ = 0;
   bool is_closed_ = false;
+  std::optional<std::string> clone_refuser_;  // the member's name
   std::map<NodeId, std::string> failures_;
   Report own_report_;
   std::map<NodeId, ReceivedReport> reports_;

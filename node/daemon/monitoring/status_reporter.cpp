@@ -329,8 +329,9 @@ std::vector<NodeProblem> StatusReporter::member_problems() const {
     if (m.state != MemberState::joined) continue;
     if (const std::string at = links_.transport().stats(m.node).second_address; !at.empty())
       out.push_back({ProblemKind::cloned_server,
-                     "two servers run with " + m.name + "'s keys, one of them at " + at +
-                         "; stop the clone, delete its state directory, and let it join again"});
+                     "two servers have " + m.name + "'s keys, and the one at " + at +
+                         " is refused; stop the clone, and see `syncline status` on the refused "
+                         "server"});
   }
   return out;
 }

@@ -37,7 +37,7 @@ static NodeState state_of(Readiness::State state) {
 }
 
 Availability::Availability(Loop& loop, ReplicaDriver& driver, MemberDriver& members,
-                           const Folders& folders, const Links& links)
+                           const Folders& folders, Links& links)
     : driver_(driver),
       members_(members),
       folders_(folders),
@@ -49,6 +49,7 @@ Availability::Availability(Loop& loop, ReplicaDriver& driver, MemberDriver& memb
 // Returns a problem that needs an administrator, or an empty string.
 std::string Availability::unhealthy() const {
   if (!driver_.problem().empty()) return driver_.problem();
+  if (std::string refusal = links_.clone_refusal(); !refusal.empty()) return refusal;
   if (members_.gives_way()) return members_.rivalry();
   for (const auto& f : folders_.all()) {
     if (!f->runner || f->runner->paused()) continue;
@@ -96,7 +97,8 @@ void Availability::drain(const DrainRequest& request, ControlAnswer answer) {
   driver_.post(Tick{});
 }
 
-void Availability::resume(ControlAnswer answer) {
+void Availability::resume(const ResumeRequest& request, ControlAnswer answer) {
+  if (request.not_a_clone) links_.end_clone_refusal();
   driver_.replica().resume(current_time());
   ready_since_.reset();
   resumes_.add(std::move(answer), kResumeTimeoutMs);

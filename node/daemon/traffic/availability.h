@@ -13,7 +13,7 @@ namespace syncline {
 class Availability {
  public:
   Availability(Loop& loop, ReplicaDriver& driver, MemberDriver& members, const Folders& folders,
-               const Links& links);
+               Links& links);
 
   ReadyReply ready() const;
   std::string agent_line();  // the reply to HAProxy's agent-check, without the newline
@@ -23,7 +23,7 @@ class Availability {
   bool has_balancer() const;
   // Each answers when its goal is reached, or at the timeout with the state so far.
   void drain(const DrainRequest& request, ControlAnswer answer);
-  void resume(ControlAnswer answer);
+  void resume(const ResumeRequest& request, ControlAnswer answer);
   void leave(const LeaveRequest& request, ControlAnswer answer);
   void bootstrap(ControlAnswer answer);
   // True once another member has all that this node could read.
@@ -40,7 +40,7 @@ class Availability {
   ReplicaDriver& driver_;
   MemberDriver& members_;
   const Folders& folders_;
-  const Links& links_;
+  Links& links_;
   PendingReplies drains_, resumes_, leaves_;
   Promise leave_promise_ = Promise::hand_over;    // of the latest LeaveRequest
   std::optional<Clock::time_point> ready_since_;  // as told to agents; reset by resume()

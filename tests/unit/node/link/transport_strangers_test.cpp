@@ -193,6 +193,24 @@ TEST_F(TransportTest, ANodeStaysLinkedWhenACopyOfItCalls) {
   nodes_.clear();
 }
 
+// A refusal as a clone lasts until an administrator ends it, so a single node must never get one.
+TEST_F(TransportTest, ANodeThatKeepsDyingAndMovingIsNoCopy) {
+  start({&a_});
+  a_.transport->set_peers({b_.as_peer({})});
+  std::deque<Node> lives;  // the earlier ones keep their ports, so no ICMP ends their links
+  for (unsigned i = 0; i < CloneDetector::kReplacements + 2; ++i) {
+    Node& node = lives.emplace_back(2);
+    nodes_ = {&a_};
+    start({&node});
+    node.transport->set_peers({a_.as_peer({a_.address()})});
+    for (int waited = 0; waited < 300 && !node.linked[a_.id()]; ++waited) skip(milliseconds(100));
+    ASSERT_TRUE(node.linked[a_.id()]) << i;
+    EXPECT_NE(node.dial_failure, DialFailure::rejected) << i;
+    EXPECT_EQ(a_.transport->stats(b_.id()).second_address, "") << i;
+  }
+  nodes_.clear();
+}
+
 TEST_F(TransportTest, AFloodOfCallsDoesNotKeepAMemberOut) {
   start({&a_, &b_});
   HandshakeInitiator::Options call;

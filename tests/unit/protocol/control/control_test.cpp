@@ -40,7 +40,7 @@ TEST(ControlRequest, every_request_survives_the_wire) {
   round_trip(VerifyRequest{true, 7, 8, "media"});
   round_trip(EvictRequest{"web3"});
   round_trip(AddressRequest{"web3", "[2001:db8::7]:7440"});
-  round_trip(ResumeRequest{});
+  round_trip(ResumeRequest{true});
   round_trip(BootstrapRequest{});
   round_trip(FolderAddRequest{"/srv/media", "media", "send-only", "strict"});
   round_trip(FolderRemoveRequest{"media"});
