@@ -157,7 +157,10 @@ Result<std::string> losses_of_join(const std::string& token, const Arguments& a)
   const std::string replacements = replacements_text(*preview);
   if (a.yes || replacements.empty()) return losses_line(*preview);
   fmt::print(stderr, "{}", replacements);
-  return fail(Error::Code::refused, "nothing was changed; to replace those files, add --yes");
+  return fail(Error::Code::refused,
+              preview->newer.files > 0
+                  ? "nothing was changed; to replace those files, add --yes"
+                  : "nothing was changed; to copy those files to all servers, add --yes");
 }
 
 // A repeated command succeeds, also while the node runs and after the token has expired.

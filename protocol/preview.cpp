@@ -7,6 +7,7 @@ namespace syncline {
 
 // Stands where a JoinRequest has its version, and a JoinReply its format. Neither is ever 0.
 constexpr std::uint32_t kPreviewTag = 0;
+constexpr std::uint64_t kForgottenBeforeTag = 1;  // an extension of the answer
 
 Bytes encode_preview_query(const PreviewQuery& query) {
   Writer w;
@@ -35,6 +36,13 @@ Bytes encode_preview_answer(const PreviewAnswer& answer) {
     w.u8(static_cast<std::uint8_t>(version.kind)), w.varint(version.size);
     w.signed_varint(version.mtime_ns), w.varint(version.written_ms);
   }
+  if (answer.forgotten_before_ms == 0) return w.take();
+  Writer time;
+  time.varint(answer.forgotten_before_ms);
+  Writer fields;
+  fields.varint(kForgottenBeforeTag);
+  fields.bytes(time.data());
+  write_extensions(w, fields.data());
   return w.take();
 }
 
@@ -49,7 +57,11 @@ Result<PreviewAnswer> decode_preview_answer(BytesView bytes) {
     version.mtime_ns = r.signed_varint(), version.written_ms = r.varint();
     if (version.kind > Kind::symlink) r.fail();
   }
-  read_trailing_extensions(r);
+  for (Reader fields(read_trailing_extensions(r)); fields.ok() && fields.left() > 0;) {
+    const std::uint64_t tag = fields.varint();
+    Reader field(fields.bytes(limits::extension_bytes));
+    if (tag == kForgottenBeforeTag) answer.forgotten_before_ms = field.varint();
+  }
   if (!r.done()) return fail(Error::Code::invalid, "malformed answer to a dry run");
   return answer;
 }

@@ -30,6 +30,8 @@ struct PreviewVersion {
 struct PreviewAnswer {
   std::uint64_t files = 0, bytes = 0;    // of the cluster's whole folder
   std::vector<PreviewVersion> versions;  // one for each path of the query
+  // The cluster may have forgotten deletions before this time (ms since the Unix epoch), or 0.
+  std::uint64_t forgotten_before_ms = 0;
   bool operator==(const PreviewAnswer&) const = default;
 };
 

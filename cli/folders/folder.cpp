@@ -71,7 +71,8 @@ Status confirm_first_sync(const Context& context, const Result<PreviewReply>& pr
   const std::string replacements = replacements_text(*preview);
   if (replacements.empty()) return {};
   announce(context, replacements);
-  return confirm("Replace them on all servers?");
+  return confirm(preview->newer.files > 0 ? "Replace them on all servers?"
+                                          : "Copy them to all servers?");
 }
 
 int run_folder_add(const Context& context, FolderAddRequest request, const LossOptions& options) {

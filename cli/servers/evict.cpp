@@ -22,7 +22,7 @@ int tell_evicted(const Context& context, const EvictReply& reply) {
     print(
         "It wrote the following files, which have not reached this server. If no other server has "
         "them, they\n"
-        "are missing until it joins again with its folder:\n");
+        "are missing until you copy them from its disk:\n");
   for (const std::string& path : reply.awaited) print("  " + printable(path) + "\n");
   if (reply.admitted.empty()) return kDone;
   print(

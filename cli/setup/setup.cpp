@@ -63,6 +63,8 @@ std::string render_preview(const PreviewReply& preview) {
       preview_lines(preview.equal, "would stay: identical here and in the cluster", 0) +
       preview_lines(preview.incoming, "would be copied from the cluster") +
       preview_lines(preview.added, "would be copied to all servers: only here") +
+      preview_lines(preview.maybe_deleted,
+                    "would be copied to all servers: only here, but perhaps deleted long ago") +
       preview_lines(preview.newer, "would replace the cluster's version: newer here") +
       preview_lines(preview.older, "would be replaced: older here") +
       preview_lines(preview.deleted, "would be removed: deleted in the cluster") +

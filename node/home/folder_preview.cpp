@@ -56,7 +56,8 @@ Result<std::vector<std::string>> FolderPreview::next_paths() {
 
 // Dates a local file as Publisher::written_ms() does for a new member. e2e.dry_run compares the
 // two.
-PreviewGroup& FolderPreview::outcome(const FileStat& here, const PreviewVersion& there) {
+PreviewGroup& FolderPreview::outcome(const FileStat& here, const PreviewVersion& there,
+                                     std::uint64_t forgotten_before_ms) {
   constexpr std::int64_t kMs = 1'000'000, kSecond = 1000 * kMs;  // tar keeps only whole seconds
   const Content content = content_of(here);
   if (content.kind == there.kind && content.size == there.size &&
@@ -67,8 +68,9 @@ PreviewGroup& FolderPreview::outcome(const FileStat& here, const PreviewVersion&
                                       ? std::min(content.mtime_ns, here.fingerprint.ctime_ns)
                                       : here.fingerprint.ctime_ns;
   const bool is_unknown = there.kind == Kind::deleted && there.written_ms == 0;
-  if (static_cast<std::uint64_t>(std::max(written_ns, kMs) / kMs) > there.written_ms)
-    return is_unknown ? result_.added : result_.newer;
+  const auto written_ms = static_cast<std::uint64_t>(std::max(written_ns, kMs) / kMs);
+  if (is_unknown) return written_ms < forgotten_before_ms ? result_.maybe_deleted : result_.added;
+  if (written_ms > there.written_ms) return result_.newer;
   if (mode_ == FolderMode::send_only) return result_.held;
   return there.kind == Kind::deleted ? result_.deleted : result_.older;
 }
@@ -80,7 +82,7 @@ void FolderPreview::compare(const PreviewAnswer& cluster) {
     // A directory matters only if the cluster has a file in its place.
     const bool has_leaf = there.kind == Kind::file || there.kind == Kind::symlink;
     if (batch_[i].stat.type == FileType::directory && !has_leaf) continue;
-    PreviewGroup& group = outcome(batch_[i].stat, there);
+    PreviewGroup& group = outcome(batch_[i].stat, there, cluster.forgotten_before_ms);
     ++group.files;
     group.bytes += content_of(batch_[i].stat).size;
     if (group.paths.size() < PreviewGroup::kMaxPaths) group.paths.push_back(batch_[i].path);

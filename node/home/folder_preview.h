@@ -33,7 +33,8 @@ class FolderPreview {
     FileStat stat;
   };
   Status visit(const std::string& path);
-  PreviewGroup& outcome(const FileStat& here, const PreviewVersion& there);
+  PreviewGroup& outcome(const FileStat& here, const PreviewVersion& there,
+                        std::uint64_t forgotten_before_ms);
 
   std::unique_ptr<FileSystem> files_;
   IgnoreRules rules_;

@@ -64,8 +64,8 @@ std::string request_objection(const JoinRequest& request, const Key32& link_key,
   if (known && (known->node != m.node || known->link_key != m.link_key))
     return fmt::format("a server with these keys is known already: {}", known->name);
   if (known && known->state != MemberState::joined)
-    return "this server has left or was evicted; to rejoin, delete its state directory and join "
-           "again";
+    return "this server has left or was evicted; to rejoin, stop Syncline, delete its state "
+           "directory, and join again with an empty folder";
   return {};
 }
 

@@ -16,7 +16,7 @@ std::string Members::rivalry() const {
   if (rivals_.empty() || is_gone()) return {};
   return fmt::format(
       "this server and {} have evicted each other, so there are now two clusters; run `syncline "
-      "bootstrap` on the side that you keep, and let the other side join it again",
+      "bootstrap` on the side that you keep, and reset the servers of the other side",
       name_of(*rivals_.begin()));
 }
 

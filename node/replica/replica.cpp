@@ -146,6 +146,11 @@ std::vector<std::string> Replica::awaited_from(const NodeId& writer, std::size_t
   return paths;
 }
 
+std::uint64_t Replica::deletions_forgotten_before_ms(Now now) const {
+  if (core_->ledger.gc_watermark.held().empty()) return 0;
+  return now.wall_ms - std::min(now.wall_ms, core::kTombstoneMs);
+}
+
 void Replica::refused_by(const NodeId& member, std::string why, bool mutual) {
   core_->gossip.on_refusal(member, std::move(why), mutual);
 }

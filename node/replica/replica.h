@@ -109,6 +109,10 @@ class Replica {
   // stays ready, because otherwise both would go out of service.
   void refused_by(const NodeId& member, std::string why, bool mutual);
 
+  // Returns the time (ms since the Unix epoch) before which a path may have been deleted although
+  // the index has no tombstone for it, or 0 if the cluster has not erased any tombstones yet.
+  std::uint64_t deletions_forgotten_before_ms(Now now) const;
+
   // Resolves a conflict in favor of the winner. Error::not_found: there is no such open conflict.
   Status drop_conflict(FolderId folder, const std::string& path, const Dot& loser, Now now);
   // Resolves a conflict by making the losing version the live version of `as`, or of `path` if `as`

@@ -393,6 +393,7 @@ template <class Io, json::Is<PreviewReply> T>
 void fields(Io& io, T& v) {
   io("equal", v.equal), io("added", v.added), io("newer", v.newer), io("older", v.older);
   io("deleted", v.deleted), io("held", v.held), io("incoming", v.incoming);
+  io("maybe_deleted", v.maybe_deleted);
 }
 template <class Io, json::Is<FolderRemoveRequest> T>
 void fields(Io& io, T& v) {

@@ -24,6 +24,8 @@ struct PreviewReply {
   PreviewGroup deleted;   // deleted in the cluster since: would be kept only as a conflict
   PreviewGroup held;      // differs, but the folder's mode would leave it
   PreviewGroup incoming;  // files that only the cluster has; without paths
+  // Like `added`, but so old that the cluster may have deleted it, and forgotten that since.
+  PreviewGroup maybe_deleted{};
   bool operator==(const PreviewReply&) const = default;
 };
 

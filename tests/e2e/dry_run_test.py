@@ -34,7 +34,8 @@ class DryRun(e2e_case.ClusterTest):
 
     def assert_foretold(self, preview):
         self.assertEqual({"equal": ["a/equal"], "added": ["a/added"], "newer": ["newer"],
-                          "older": ["older"], "deleted": ["deleted"], "held": [], "incoming": []},
+                          "older": ["older"], "deleted": ["deleted"], "held": [], "incoming": [],
+                          "maybe_deleted": []},
                          {outcome: group["paths"] for outcome, group in preview.items()})
         self.assertEqual((1, 7), (preview["incoming"]["files"], preview["incoming"]["bytes"]))
 

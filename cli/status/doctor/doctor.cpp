@@ -113,7 +113,7 @@ Diagnostics examine_running(const std::string& home, const RunDoctor& options,
              s.reason,
              {s.archive ? "to recover the files, see archive.md in the manual; do not delete the "
                           "state directory"
-                        : "to let it join again, see servers.md in the manual"}}};
+                        : "to let it join again, reset it as servers.md in the manual describes"}}};
   }
   Diagnostics found = check_node(s);
   append(found, check_links(s, members));

@@ -84,8 +84,7 @@ Bytes Admissions::answer_dry_run(const Caller& caller, const PreviewQuery& query
   reply.refusal = key_objection(caller.token_id, context());
   if (reply.refusal.empty()) reply.refusal = name_objection(query.node, members_.all());
   if (!reply.refusal.empty()) return encode_join_reply(reply);
-  return encode_preview_answer(
-      preview_versions(driver_.index(), home_.folders.front().id, query.paths));
+  return encode_preview_answer(preview_versions(driver_, home_.folders.front().id, query.paths));
 }
 
 Admissions::Answer Admissions::answer(const Caller& caller, BytesView message) {

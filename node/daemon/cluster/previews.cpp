@@ -4,10 +4,12 @@
 
 namespace syncline {
 
-PreviewAnswer preview_versions(const Index& index, FolderId folder,
+PreviewAnswer preview_versions(ReplicaDriver& driver, FolderId folder,
                                const std::vector<std::string>& paths) {
+  const Index& index = driver.index();
   const IndexCounts counts = index.counts(folder);
   PreviewAnswer answer{counts.files, counts.bytes, {}};
+  answer.forgotten_before_ms = driver.replica().deletions_forgotten_before_ms(current_time());
   for (const std::string& path : paths) {
     PreviewVersion& version = answer.versions.emplace_back();
     if (const PathEntry* entry = index.peek(folder, path); entry && entry->live) {
@@ -19,22 +21,22 @@ PreviewAnswer preview_versions(const Index& index, FolderId folder,
 }
 
 static void preview_batch(std::shared_ptr<FolderPreview> preview, FolderId folder,
-                          const Index& index, WorkScheduler& scheduler, ControlAnswer answer) {
+                          ReplicaDriver& driver, WorkScheduler& scheduler, ControlAnswer answer) {
   scheduler.run(
       "", Priority::bulk, [preview] { return preview->next_paths(); },
-      [=, &index, &scheduler](const Result<std::vector<std::string>>& paths) {
+      [=, &driver, &scheduler](const Result<std::vector<std::string>>& paths) {
         if (!paths) return answer(tl::unexpected(paths.error()));
-        preview->compare(preview_versions(index, folder, *paths));
+        preview->compare(preview_versions(driver, folder, *paths));
         if (preview->done()) return answer(preview->result());
-        preview_batch(preview, folder, index, scheduler, answer);
+        preview_batch(preview, folder, driver, scheduler, answer);
       });
 }
 
-void preview_folder(const HomeFolder& folder, const Index& index, WorkScheduler& scheduler,
+void preview_folder(const HomeFolder& folder, ReplicaDriver& driver, WorkScheduler& scheduler,
                     ControlAnswer answer) {
   auto preview = FolderPreview::open(folder.settings);
   if (!preview) return answer(tl::unexpected(preview.error()));
-  preview_batch(std::make_shared<FolderPreview>(*std::move(preview)), folder.id, index, scheduler,
+  preview_batch(std::make_shared<FolderPreview>(*std::move(preview)), folder.id, driver, scheduler,
                 std::move(answer));
 }
 

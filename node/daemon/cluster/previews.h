@@ -1,20 +1,20 @@
 #pragma once
+#include "node/daemon/drivers/replica_driver.h"
 #include "node/home/home.h"
 #include "node/loop/scheduler.h"
 #include "node/server/control_server.h"
 #include "protocol/preview.h"
-#include "storage/index/index.h"
 
 // The running node's share of `--dry-run`. Call these on the loop's thread.
 namespace syncline {
 
 // Looks up the live versions of canonical paths. The node need not sync the folder.
-PreviewAnswer preview_versions(const Index& index, FolderId folder,
+PreviewAnswer preview_versions(ReplicaDriver& driver, FolderId folder,
                                const std::vector<std::string>& paths);
 
-// Walks `folder` on a worker, and answers with a PreviewReply or an error. `index` must outlive
+// Walks `folder` on a worker, and answers with a PreviewReply or an error. `driver` must outlive
 // `scheduler`.
-void preview_folder(const HomeFolder& folder, const Index& index, WorkScheduler& scheduler,
+void preview_folder(const HomeFolder& folder, ReplicaDriver& driver, WorkScheduler& scheduler,
                     ControlAnswer answer);
 
 }  // namespace syncline

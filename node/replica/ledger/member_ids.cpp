@@ -38,10 +38,11 @@ const MemberIds::MemberList& MemberIds::member_list() const {
     ids.erase(gone->node);
     // Another member's departure only shortens the list. This node's own also needs a message.
     if (RULE(departed_member_is_not_counted, gone->node != env_.options.self)) continue;
-    departure = gone->state == MemberState::left
-                    ? "this server has left the cluster"
-                    : "this server was evicted from the cluster; to rejoin, delete its state "
-                      "directory and the folder's .syncline/, and join again";
+    departure =
+        gone->state == MemberState::left
+            ? "this server has left the cluster"
+            : "this server was evicted from the cluster; to rejoin, stop Syncline, delete its "
+              "state directory, and join again with an empty folder";
     if (env_.options.archive)
       departure = "this archive is out of the cluster, and keeps its history; see archive.md";
   }

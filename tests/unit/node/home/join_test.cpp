@@ -6,9 +6,12 @@
 #include <unistd.h>
 
 #include <filesystem>
+#include <fstream>
 
+#include "protocol/control/replacements.h"
 #include "protocol/limits.h"
 #include "protocol/messages.h"
+#include "protocol/preview.h"
 #include "tests/unit/node/membership/inviter.h"
 
 namespace syncline::join_cases {
@@ -127,6 +130,23 @@ class JoinTest : public ::testing::Test {
   std::string token_;
   std::optional<Member> admitted_;
 };
+
+TEST_F(JoinTest, asks_about_files_whose_deletion_the_cluster_may_have_forgotten) {
+  constexpr std::chrono::hours kDay{24};
+  for (const char* name : {"b/old.jpg", "b/new.jpg"}) std::ofstream(root_ / name) << name;
+  fs::last_write_time(root_ / "b/old.jpg", fs::file_time_type::clock::now() - 45 * kDay);
+  const auto preview = [&](std::uint64_t forgotten_before_ms) {
+    const auto answer = [&](const auto&, const auto&, BytesView query) -> std::optional<Bytes> {
+      const std::vector<PreviewVersion> unknown(decode_preview_query(query).value().paths.size());
+      return encode_preview_answer({0, 0, unknown, forgotten_before_ms});
+    };
+    return preview_join(token_, options(), factory(answer)).value();
+  };
+  EXPECT_EQ(replacements_text(preview(0)), "") << "a young cluster has forgotten nothing";
+  const PreviewReply late = preview(now().ms - 30 * 86'400'000ULL);
+  EXPECT_EQ(late.added.paths, std::vector<std::string>{"new.jpg"});
+  EXPECT_THAT(replacements_text(late), HasSubstr("more than 30 days ago:\n  old.jpg\nTo keep"));
+}
 
 TEST_F(JoinTest, a_newcomer_gets_a_home_of_the_same_cluster) {
   const auto joined = join_cluster(token_, options(), factory());

@@ -92,6 +92,21 @@ TEST_F(Tombstones, GoAfterThirtyDaysOfSeveralRuns) {
   EXPECT_EQ(farm_.shown(0, "d/gone"), "again");
 }
 
+TEST_F(Tombstones, ANodeKnowsWhichDeletionsItMayHaveForgotten) {
+  const auto forgotten_before_ms = [&] {
+    return farm_.machines[0].replica->deletions_forgotten_before_ms(farm_.now());
+  };
+  remove_directory();
+  const std::uint64_t deleted_ms = farm_.now().wall_ms;
+  pass_days(29);
+  EXPECT_EQ(forgotten_before_ms(), 0u);
+  pass_days(2);
+  restart(0);
+  ASSERT_EQ(tombstones(0), 0u);
+  EXPECT_GT(forgotten_before_ms(), deleted_ms);
+  EXPECT_LT(forgotten_before_ms(), deleted_ms + 2 * 24 * 3'600'000);
+}
+
 TEST_F(Tombstones, ResolvedConflictsGoWithThem) {
   make_conflict("open");
   make_conflict("resolved");
