@@ -92,8 +92,14 @@ void add_drain_command(Command above) {
   auto& request = command.values<DrainRequest>();
   command.duration("--timeout", request.timeout_ms, "1m", limits::wait_timeout_ms,
                    "how long to wait; the server keeps draining afterwards");
-  command.runs([&request](const Context& context) {
-    return tell_drained(context, ask(context.home, request));
+  auto& for_shutdown = command.values<bool>();
+  command.flag("--for-shutdown", for_shutdown,
+               "only hand the users over, and stay out of service until Syncline restarts");
+  command.runs([&request, &for_shutdown](const Context& context) {
+    if (!for_shutdown) return tell_drained(context, ask(context.home, request));
+    const auto done = ask(context.home, HandOverRequest{}, kAnswerMs + request.timeout_ms);
+    if (!done) return failed(done.error());
+    return tell(context, *done, "out of service until Syncline restarts\n");
   });
 }
 

@@ -363,6 +363,7 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
       [&](const ReadyRequest&) { answer(availability_.ready()); },
       [&](const DrainRequest& r) { availability_.drain(r, answer); },
       [&](const ResumeRequest& r) { availability_.resume(r, answer); },
+      [&](const HandOverRequest&) { handover_.before_shutdown(answer); },
       [&](const BootstrapRequest&) { availability_.bootstrap(answer); },
       [&](const LeaveRequest& r) { availability_.leave(r, answer); },
       [&](const MembersRequest&) { answer(members_.list()); },

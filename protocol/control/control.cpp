@@ -18,7 +18,8 @@ std::string_view request_name(const ControlRequest& request) {
       "resume",        "leave",          "evict",         "address", "verify",        "folder_add",
       "folder_remove", "folder_pause",   "folder_resume", "history", "rewind",        "purge",
       "approve",       "folder_preview", "events",        "ui",      "deleted",       "keys",
-      "key_issue",     "key_revoke",     "begin",         "explain", "folder_refill", "losses"};
+      "key_issue",     "key_revoke",     "begin",         "explain", "folder_refill", "losses",
+      "hand_over"};
   return words[request.index()];
 }
 

@@ -205,6 +205,12 @@ struct DrainRequest {
   std::uint64_t timeout_ms = 60'000;  // at most limits::wait_timeout_ms
   bool operator==(const DrainRequest&) const = default;
 };
+// Does what a stop signal begins with, but leaves the node running: it is not ready for the rest of
+// its run, and hands its users over. Fails with Error::timed_out after the node's `grace_s`.
+struct HandOverRequest {
+  using Reply = Done;
+  bool operator==(const HandOverRequest&) const = default;
+};
 // Drains the node, then leaves the cluster permanently. The reply's state is then `stopped`.
 // Fails with Error::refused if there is no other member.
 struct LeaveRequest {
@@ -357,7 +363,7 @@ using ControlRequest =
                  FolderPauseRequest, FolderResumeRequest, HistoryRequest, RewindRequest,
                  PurgeRequest, ApproveRequest, FolderPreviewRequest, EventsRequest, UiRequest,
                  DeletedRequest, KeysRequest, KeyIssueRequest, KeyRevokeRequest, BootstrapRequest,
-                 ExplainRequest, RefillRequest, LossesRequest>;
+                 ExplainRequest, RefillRequest, LossesRequest, HandOverRequest>;
 using ControlReply =
     std::variant<Done, ConfigReply, StatusReply, ReadyReply, MembersReply, InviteReply,
                  ConflictsReply, ConflictShowReply, RestoreReply, WaitReply, RevertReply,

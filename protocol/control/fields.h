@@ -295,7 +295,7 @@ void fields(Io& io, T& v) {
 
 template <class Io, class T>
 requires json::Is<T, StatusRequest> || json::Is<T, ReadyRequest> || json::Is<T, MembersRequest> ||
-    json::Is<T, BootstrapRequest>
+    json::Is<T, HandOverRequest> || json::Is<T, BootstrapRequest>
 void fields(Io&, T&) {}
 template <class Io, json::Is<ResumeRequest> T>
 void fields(Io& io, T& v) {

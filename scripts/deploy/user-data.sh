@@ -57,7 +57,8 @@ cat >/etc/systemd/system/synclined.service.d/farm.conf <<END
 [Unit]
 # The node makes its home at the first start.
 ConditionPathExists=
-# At shutdown the site stops first. Then the node hands over what the site has written.
+# At shutdown, synclined-handover.service first moves the users to other servers. Then the site
+# stops, and then the node hands over what the site has written.
 Before=${site[*]}
 
 [Service]

@@ -1,6 +1,6 @@
 # What `cmake --install` puts beside the binaries: systemd unit, buffer sizes, manual pages,
 # documents. Units and sysctl.d are looked for below /usr/lib and /usr/local/lib alike.
-install(FILES synclined.service DESTINATION lib/systemd/system)
+install(FILES synclined.service synclined-handover.service DESTINATION lib/systemd/system)
 # People try `systemctl status syncline`. Alias= in the unit would hold only while it is enabled.
 file(CREATE_LINK synclined.service ${CMAKE_CURRENT_BINARY_DIR}/syncline.service SYMBOLIC)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/syncline.service DESTINATION lib/systemd/system)

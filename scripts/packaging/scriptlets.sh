@@ -111,7 +111,7 @@ added_files() {
   fi
   # shellcheck disable=SC2086 # a list
   find $web_servers $units \( -name syncline -o -name 'syncline[.-]*' \
-    -o -name 'synclined.service*' \) -prune -print 2>/dev/null
+    -o -name 'synclined*.service*' \) -prune -print 2>/dev/null
 }
 
 # Reads paths, and prints a command that removes each.

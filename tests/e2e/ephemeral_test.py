@@ -79,6 +79,17 @@ class Ephemeral(e2e_case.ClusterTest):
         self.assertEqual(1, pod.stop(self.deadline(60)))
         self.assertIn("not handed over", pod.log.read_text())
 
+    def test_what_is_written_after_the_users_were_handed_over_is_not_lost(self):
+        archive = self.found()
+        pod = self.add_pod(archive)
+        pod.wait_ready(self.deadline(60))
+        pod.command("drain", "--for-shutdown")
+        self.assertFalse(pod.ready())
+        upload = os.urandom(8_000_000)
+        (pod.folder / "last").write_bytes(upload)
+        self.assertEqual(0, pod.stop(self.deadline(60)))
+        self.assertEqual(upload, (archive.folder / "last").read_bytes())
+
     def test_an_evicted_pod_cannot_hand_over(self):
         archive = self.found()
         pod = self.add_pod(archive)

@@ -242,6 +242,24 @@ class Stop(NoBarrierTest):
         (first.folder / "thumbnail.jpg").write_bytes(b"small")
         self.assert_handed_over(first, second)
 
+    def test_before_a_shutdown_it_hands_over_and_goes_on_syncing(self):
+        first, second = self.farm.nodes
+        self.set_health_port("open")
+        self.await_status(first, 200, "/readyz")
+        (first.folder / "early.jpg").write_bytes(b"early")
+        began = time.monotonic()
+        first.command("drain", "--for-shutdown")
+        self.assertGreater(time.monotonic() - began, BALANCER_SECONDS)
+        self.assertEqual(503, ask(first, "/readyz")[0])
+        self.assertEqual(b"early", (second.folder / "early.jpg").read_bytes())
+
+        self.say("the site writes on until it stops")
+        self.append(first, 8 << 20)
+        first.process.terminate()
+        self.assert_handed_over(first, second)
+        first.start()
+        first.wait_ready(self.deadline(30))
+
     def test_it_waits_for_a_file_that_was_closed_but_is_being_appended_to(self):
         first, second = self.farm.nodes
         self.append(first, 20 << 20)

@@ -34,6 +34,11 @@ void Handover::on_stop_signal(Loop::StopSignal signal) {
   if (!home_.config.ephemeral) {
     phase_ = Phase::taking_over;
     stays_until_ = Clock::now() + kAwaitHandOvers;
+    next_round_at_ = {};
+    if (is_stop_prepared_ && before_shutdown_.empty()) {  // the site may have written more since
+      driver_.replica().repeat_hand_over(current_time());
+      driver_.post(Tick{});
+    }
     prepare_stop();
     return take_over();
   }
@@ -52,7 +57,24 @@ void Handover::end_as_former_member() {
   end();
 }
 
+void Handover::before_shutdown(ControlAnswer answer) {
+  if (members_.is_gone()) return answer(Done{});
+  before_shutdown_.add(std::move(answer), std::uint64_t{home_.config.grace_s} * 1000);
+  prepare_stop();
+}
+
+void Handover::answer_before_shutdown() {
+  const bool is_done = is_confirmed();
+  before_shutdown_.answer(is_done, [&]() -> Result<ControlReply> {
+    if (is_done) return Done{};
+    return fail(Error::Code::timed_out,
+                "timed out: the other servers have not confirmed this server's latest files; "
+                "Syncline tries again when it stops");
+  });
+}
+
 void Handover::poll() {
+  if (!before_shutdown_.empty()) answer_before_shutdown();
   if (phase_ == Phase::handing_over) hand_over();
   if (phase_ == Phase::taking_over) take_over();
 }

@@ -15,6 +15,9 @@ class Handover {
   // After the first signal, SIGINT ends the node at once. A further SIGTERM changes nothing: an
   // init and a start script may both pass on the same one.
   void on_stop_signal(Loop::StopSignal signal);
+  // Moves the visitors while the site still runs, and answers when the other servers have their
+  // files. The node goes on syncing until its stop signal, but is never ready again.
+  void before_shutdown(ControlAnswer answer);
   bool has_had_signal() const { return phase_ != Phase::running; }
   void poll();  // call every turn
   // An error if the node has ended although no other member may have all its files.
@@ -23,6 +26,7 @@ class Handover {
  private:
   enum class Phase : std::uint8_t { running, handing_over, taking_over, over };
   void end_as_former_member();
+  void answer_before_shutdown();
   void hand_over();
   void take_over();
   void prepare_stop();
@@ -41,6 +45,7 @@ class Handover {
   Availability& availability_;
   Loop::Alarm& deadline_;
   Loop::Alarm& next_round_ = loop_.alarm([] {});  // only causes a turn
+  PendingReplies before_shutdown_{loop_, [] {}};  // likewise
   Clock::time_point next_round_at_{};
   bool round_missed_a_file_ = false;  // so the peers' confirmation does not cover it
   Phase phase_ = Phase::running;

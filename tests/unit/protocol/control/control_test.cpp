@@ -41,6 +41,7 @@ TEST(ControlRequest, every_request_survives_the_wire) {
   round_trip(EvictRequest{"web3"});
   round_trip(AddressRequest{"web3", "[2001:db8::7]:7440"});
   round_trip(ResumeRequest{true});
+  round_trip(HandOverRequest{});
   round_trip(BootstrapRequest{});
   round_trip(FolderAddRequest{"/srv/media", "media", "send-only", "strict"});
   round_trip(FolderRemoveRequest{"media"});
