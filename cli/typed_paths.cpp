@@ -44,6 +44,10 @@ Status TypedPaths::resolve(std::string& path) {
   return {};
 }
 
+Status TypedPaths::resolve_copy(std::string& path) {
+  return is_bare_name(path) ? Status{} : resolve(path);
+}
+
 Status TypedPaths::resolve_pattern(std::string& pattern) {
   const std::string typed = pattern;
   const bool is_any_name =

@@ -21,6 +21,9 @@ class TypedPaths {
   // Makes `path` absolute if it begins in a folder, or leads into one. Leaves any other path to the
   // node: see node/daemon/folders/command_paths.h. Fails if the node does not answer.
   Status resolve(std::string& path);
+  // The same for the argument of --as. Leaves a bare name to the node, which puts the copy beside
+  // the original.
+  Status resolve_copy(std::string& path);
   // The same for a path or a pattern. '*.jpg' matches at any depth below the current directory.
   Status resolve_pattern(std::string& pattern);
 

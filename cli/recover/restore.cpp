@@ -80,7 +80,7 @@ std::vector<Selection> select_all(const Context& context, const RestoreOptions& 
     request.path = path;
     auto selection =
         typed.resolve_pattern(request.path)
-            .and_then([&] { return typed.resolve(request.as); })
+            .and_then([&] { return typed.resolve_copy(request.as); })
             .and_then([&] { return select_argument(context, request, options.deletions); });
     if (selection)
       usable.insert(usable.end(), selection->begin(), selection->end());
@@ -170,8 +170,7 @@ void declare_restore(Command command) {
       .option("--version", request.version, "the ID of a version, as shown by `syncline history`")
       .excludes(at)
       .excludes(from);
-  command
-      .option("--as", request.as, "restore to this new path, and leave the current file in place")
+  command.option("--as", request.as, "restore beside the original under this name, or to this path")
       .value_name("PATH");
   command.flag("--dry-run", request.dry_run, kDryRunHelp);
   command.flag("--yes", options.yes,

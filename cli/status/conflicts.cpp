@@ -145,8 +145,11 @@ int restore_loser(const Context& context, const ConflictRestoreRequest& request)
   if (!shown) return failed(shown.error());
   const ConflictEntry& conflict = shown->conflict;
   const bool replaces =
-      request.as.empty() ||
-      is_path_of(conflict, request.as, ask(context.home, StatusRequest{}).value_or(StatusReply{}));
+      is_bare_name(request.as)
+          ? ('/' + conflict.path).ends_with('/' + request.as)
+          : request.as.empty() ||
+                is_path_of(conflict, request.as,
+                           ask(context.home, StatusRequest{}).value_or(StatusReply{}));
   if (!replaces || conflict.winner.kind == Kind::directory) return restore();
   // The user has named the one file, so there is nothing to confirm.
   return run_with_losses(context,
@@ -237,11 +240,13 @@ void add_conflicts_command(Command above) {
   add("diff", "show how the losing version differs from the current file", show_diff);
   auto& as = conflicts.values<std::string>();
   const auto restore = [&as](const Context& context, const std::string& id) {
-    if (const Status read = TypedPaths(context, "").resolve(as); !read) return failed(read.error());
+    if (const Status read = TypedPaths(context, "").resolve_copy(as); !read)
+      return failed(read.error());
     return restore_loser(context, {id, as});
   };
   add("restore", "replace the current file with the losing version, on all servers", restore)
-      .option("--as", as, "keep the current file, and restore to this new path instead")
+      .option("--as", as,
+              "keep the current file, and restore beside it under this name, or to this path")
       .value_name("PATH");
   auto& yes = conflicts.values<bool>();
   add_for_all("drop", "keep the current file; its losing versions expire with the history",

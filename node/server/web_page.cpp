@@ -15,7 +15,8 @@ constexpr std::chrono::seconds kPageTimeout{30};
 constexpr std::size_t kMaxTokens = 64, kMaxPageRequests = 16, kMaxShownBytes = 16 << 20;
 
 // A token allows only what the page does. `invite` or `folder_add` would give away the machine, and
-// restoring a picture "as" a script would give away the site.
+// restoring a picture "as" a script would give away the site. With `keep_both`, the node chooses
+// the name.
 bool page_may_ask(const ControlRequest& request) {
   if (const auto* restore = std::get_if<ConflictRestoreRequest>(&request))
     return restore->as.empty();

@@ -139,7 +139,10 @@ struct RestoreReply {
 struct ConflictRestoreRequest {
   using Reply = RestoreReply;
   std::string id;
-  std::string as;  // relative to the folder, or absolute inside it; empty: the conflict's own path
+  // A bare name for a path beside the conflict's, a path relative to the folder, or an absolute one
+  // inside it. Empty: the conflict's own path.
+  std::string as;
+  bool keep_both = false;  // in place of `as`: the node adds the conflict's ID to the file's name
   bool operator==(const ConflictRestoreRequest&) const = default;
 };
 struct ConflictDropRequest {

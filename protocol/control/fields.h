@@ -369,6 +369,7 @@ void fields(Io& io, T& v) { io("id", v.id, limits::name_bytes); }
 template <class Io, json::Is<ConflictRestoreRequest> T>
 void fields(Io& io, T& v) {
   io("id", v.id, limits::name_bytes), io("as", v.as, limits::control_path_bytes);
+  io("keep_both", v.keep_both);
 }
 template <class Io, json::Is<RevertRequest> T>
 void fields(Io& io, T& v) {

@@ -27,4 +27,10 @@ inline std::string with_slashes(std::string path) {
   return path;
 }
 
+// True for a typed path that names no directory: "a.jpg", but not "./a.jpg", "2026/a.jpg" or "..".
+inline bool is_bare_name(const std::string& typed) {
+  return !typed.empty() && typed != "." && typed != ".." &&
+         with_slashes(typed).find('/') == std::string::npos;
+}
+
 }  // namespace syncline

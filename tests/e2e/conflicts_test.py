@@ -69,6 +69,24 @@ class Conflicts(e2e_case.ClusterTest):
             self.assertEqual("by node 1\n", self.read(node, "page-1.html"))
             self.assertEqual("by node 3, later\n", self.read(node, "page.html"))
 
+    def test_a_bare_name_stays_beside_the_original(self):
+        first, second, _ = self.farm.nodes
+        (first.folder / "private").mkdir(0o700)
+        self.wait_equal(30)
+        for number, (directory, typed, expected) in enumerate((
+                ("/", "a.txt", "private/a.txt"), (second.folder, "b.txt", "private/b.txt"),
+                (second.folder, "./c.txt", "c.txt"))):
+            self.edit_apart("private/offer.txt", f"loses {number}", f"wins {number}")
+            (conflict,) = self.wait_conflicts(1)
+            self.assertEqual(f"restored {expected}\n",
+                             second.command("conflicts", "restore", conflict["id"], "--as", typed, cwd=directory))
+            self.wait_conflicts(0)
+            self.assertEqual(f"loses {number}", self.read(first, expected))
+        version = second.json("history", "private/offer.txt")["versions"][0]["id"]
+        second.command("restore", "private/offer.txt", "--version", version, "--as", "d.txt", cwd=second.folder)
+        self.wait_equal(30, also=(first.folder / "private/d.txt").exists)
+        self.assertEqual([".syncline", "c.txt", "private"], sorted(os.listdir(first.folder)))
+
     def test_restored_in_place(self):
         first, second, third = self.farm.nodes
         (first.folder / "a").write_text("old")

@@ -49,6 +49,16 @@ class Access(WatchingTest):
         self.restart(node)
         self.assertEqual(401, request(node, side, token)[0])
 
+    def test_keep_both_changes_no_extension_and_makes_no_name_too_long(self):
+        node = self.farm.nodes[0]
+        names = {"a.php.jpg": "a-{}.php.jpg", ".profile": ".profile-{}", "ä" * 125 + ".jpeg": "ä" * 118 + "-{}.jpeg"}
+        self.make_conflicts({name: (b"loser", b"winner") for name in names})
+        token = node.command("ui").strip().partition("#token=")[2]
+        for conflict in node.conflicts():
+            status, reply = request(node, "/ui/ask", token, {"request": "restore", "id": conflict["id"], "keep_both": True})
+            self.assertEqual(200, status, reply)
+            self.until((node.folder / names[conflict["path"]].format(conflict["id"])).exists, reply)
+
 
 class Page(WatchingTest):
     nodes = 3
@@ -132,6 +142,21 @@ class Page(WatchingTest):
             self.assertRegex(sent["request"]["url"], rf"^(data:|http://127.0.0.1:{first.http_port}/)")
         first.kill9()
         self.shows("#verdict", "does not answer")
+
+    def test_keep_both(self):
+        first = self.farm.nodes[0]
+        self.upload(first, "private/other.txt")
+        self.make_conflicts({"private/offer.txt": (b"of one user", b"of another")})
+        copy = f"private/offer-{first.conflicts()[0]['id']}.txt"
+        self.open(first.command("ui"))
+        self.shows("#conflicts", "offer.txt")
+        self.browser.choose("uploads/private/offer.txt")
+        self.confirm("Keep both")
+        self.shows("#toast", f"Restored as {copy}")
+        self.until_everywhere(copy, b"of one user")
+        self.until_everywhere("private/offer.txt", b"of another")
+        self.assertEqual([], first.conflicts())
+        self.assert_no_errors()
 
     def test_history_and_the_alarm(self):
         first, second, _ = self.farm.nodes

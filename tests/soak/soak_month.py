@@ -383,7 +383,7 @@ class Month:
         """
         server, album = self.farm.nodes[0], self.site.album()
         directory = os.path.dirname(album[0].path)
-        server.command("restore", directory, "--at", self._before_optimiser, "--as", "restored", timeout=self.farm.patience)
+        server.command("restore", directory, "--at", self._before_optimiser, "--as", "./restored", timeout=self.farm.patience)
         lost = [photo.path for photo in album
                 if not (copy := server.folder / "restored" / os.path.basename(photo.path)).exists() or copy.read_bytes() != photo.content()]
         assert not lost, f"the history has lost {len(lost)} of {len(album)} originals, the first: {lost[0]}"

@@ -84,14 +84,25 @@ Result<ControlReply> ConflictCommands::show(const ConflictShowRequest& request) 
   return reply;
 }
 
+// "offer.tar.gz" becomes "offer-ID.tar.gz". All extensions stay as they are, because web servers
+// decide by them whether to serve, run or refuse a file.
+static std::string name_of_kept_loser(const Record& loser) {
+  const std::string name = loser.path.substr(loser.path.rfind('/') + 1);
+  const std::size_t dot = std::min(name.find('.', 1), name.size());
+  const std::string tail = '-' + conflict_id(loser) + name.substr(dot);
+  std::size_t stem = std::min(dot, limits::name_bytes - std::min(tail.size(), limits::name_bytes));
+  while (stem > 0 && (name[stem] & 0xc0) == 0x80) --stem;  // cuts between two UTF-8 characters
+  return name.substr(0, stem) + tail;
+}
+
 Result<ControlReply> ConflictCommands::restore(const ConflictRestoreRequest& request) {
   const auto conflict = find(request.id);
   if (!conflict) return tl::unexpected(conflict.error());
   std::string as = conflict->loser.path;
   const FolderId id = conflict->loser.folder;
-  if (!request.as.empty()) {
-    const auto place =
-        CommandPaths(driver_, folders_).locate_entry(folders_.name_of(id), request.as);
+  const std::string asked = request.keep_both ? name_of_kept_loser(conflict->loser) : request.as;
+  if (!asked.empty()) {
+    const auto place = CommandPaths(driver_, folders_).locate_copy(folders_.name_of(id), as, asked);
     if (!place) return tl::unexpected(place.error());
     as = place->path;
   }

@@ -84,10 +84,8 @@ Result<HistoryOrder> HistoryCommands::order_of(const RewindRequest& request) con
     });
   }
   if (request.as.empty()) return order;
-  const auto target = paths_.locate(place->folder->home.name, request.as);
+  const auto target = paths_.locate_copy(place->folder->home.name, place->path, request.as);
   if (!target) return tl::unexpected(target.error());
-  if (target->path.empty())
-    return fail(Error::Code::invalid, "--as must name a new path inside the folder");
   order.as = target->path;
   return order;
 }

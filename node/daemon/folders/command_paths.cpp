@@ -77,6 +77,16 @@ Result<Folders::Location> CommandPaths::locate_entry(const std::string& name,
   return place;
 }
 
+Result<Folders::Location> CommandPaths::locate_copy(const std::string& name,
+                                                    const std::string& original,
+                                                    const std::string& as) const {
+  const std::string directory = original.substr(0, original.rfind('/') + 1);
+  const auto place = locate(name, is_bare_name(as) ? "./" + directory + as : as);
+  if (place && place->path.empty())
+    return fail(Error::Code::invalid, "--as must name a new path inside the folder");
+  return place;
+}
+
 std::string CommandPaths::scope_of(const std::string& name, const std::string& pattern) const {
   const auto place = locate(name, pattern);
   return place && is_known(*place) ? place->path : "";

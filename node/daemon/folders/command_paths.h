@@ -19,6 +19,10 @@ class CommandPaths {
   Result<Folders::Location> locate_literal(const std::string& name, const std::string& path) const;
   // Like locate(), but refuses a folder's root.
   Result<Folders::Location> locate_entry(const std::string& name, const std::string& path) const;
+  // Locates the argument of --as, for a copy of the path `original` in the folder `name`. A bare
+  // name stays in the original's directory, because that may be all that keeps the file private.
+  Result<Folders::Location> locate_copy(const std::string& name, const std::string& original,
+                                        const std::string& as) const;
   // Returns the known path at and below which all matches of the pattern are, or "".
   std::string scope_of(const std::string& name, const std::string& pattern) const;
   // Returns a pattern as in .synclineignore in the place of the path. A known path is taken
