@@ -225,6 +225,7 @@ void Daemon::turn() {
   if (!driver_.stalled()) links_.receive();
   for (process_events(); driver_.has_deferred(); process_events()) driver_.run_next_deferred();
   if (driver_.stalled()) return links_.keep_alive();
+  addresses_.poll();
   folders_.poll();
   settings_.poll();
   health_port_.apply(settings_.health_port());

@@ -8,6 +8,7 @@
 #include "node/home/folder_owner.h"
 #include "node/home/folder_preview.h"
 #include "node/home/join_wait.h"
+#include "node/link/datagram_address.h"
 #include "protocol/address.h"
 #include "protocol/limits.h"
 #include "protocol/messages.h"
@@ -94,7 +95,8 @@ Result<Bytes> ask(const Token& token, const Identity& identity, Bytes request, c
   auto transport = factory(options, newcomer);
   if (!transport) return tl::unexpected(transport.error());
   const ClusterKey key = key_of(token);
-  const JoinTarget target{token.join_key, key.id(), key.secret, token.addresses};
+  JoinTarget target{token.join_key, key.id(), key.secret, token.addresses};
+  put_public_last(target.addresses);
   auto outcome = newcomer.run(**transport, target, Clock::now() + times.total);
   if (outcome) return *std::move(outcome);
   return refused(fmt::format(

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <tuple>
 
 #include "protocol/limits.h"
 
@@ -18,6 +19,12 @@ bool Endpoint::is_loopback() const {
   if (is_v4()) return ip[12] == 127;
   return ip[15] == 1 &&
          std::all_of(ip.begin(), ip.end() - 1, [](std::uint8_t b) { return b == 0; });
+}
+
+bool Endpoint::is_private() const {
+  if (!is_v4()) return (ip[0] & 0xfe) == 0xfc;
+  return ip[12] == 10 || (ip[12] == 172 && (ip[13] & 0xf0) == 16) ||
+         (ip[12] == 192 && ip[13] == 168);
 }
 
 bool Endpoint::is_any() const {
@@ -63,6 +70,15 @@ static std::optional<Endpoint> endpoint_of(const std::string& text) {
   return address ? numeric_endpoint(*address) : std::nullopt;
 }
 
+bool is_public_address(const std::string& text) {
+  const auto endpoint = endpoint_of(text);
+  return endpoint && !endpoint->is_private() && !endpoint->is_loopback();
+}
+
+void put_public_last(std::vector<std::string>& addresses) {
+  std::ranges::stable_sort(addresses, std::less(), is_public_address);
+}
+
 static std::size_t shared_bytes(const Endpoint& a, const Endpoint& b) {
   if (a.is_v4() != b.is_v4()) return 0;
   const auto same = std::ranges::mismatch(a.ip, b.ip).in1 - a.ip.begin();
@@ -76,8 +92,13 @@ void sort_by_nearness(std::vector<std::string>& addresses, const std::vector<std
   const auto nearness = [&](const std::string& text) {
     const Endpoint own = endpoint_of(text).value_or(Endpoint{});
     std::size_t most = 0;
-    for (const Endpoint& target : targets) most = std::max(most, shared_bytes(own, target));
-    return std::pair(most, own.is_v4());
+    bool shares_private_network = false;
+    for (const Endpoint& target : targets) {
+      const std::size_t shared = shared_bytes(own, target);
+      most = std::max(most, shared);
+      shares_private_network |= shared > 0 && own.is_private() && target.is_private();
+    }
+    return std::tuple(shares_private_network, most, own.is_v4());
   };
   std::ranges::stable_sort(addresses, std::greater(), nearness);
 }

@@ -21,7 +21,8 @@ struct Endpoint {
   auto operator<=>(const Endpoint&) const = default;
   bool is_v4() const;
   bool is_loopback() const;
-  bool is_any() const;  // 0.0.0.0 or ::
+  bool is_private() const;  // 10/8, 172.16/12, 192.168/16 or fc00::/7
+  bool is_any() const;      // 0.0.0.0 or ::
   // Returns the key for per-host rate limits: the IPv4 address or the IPv6 /64.
   Bytes rate_source() const;
   Bytes key() const;  // a unique encoding of the endpoint
@@ -38,8 +39,14 @@ Result<HostPort> parse_host_port(const std::string& text);
 
 // Returns nullopt if the host is a name rather than an IP address. Never blocks.
 std::optional<Endpoint> numeric_endpoint(const HostPort& address);
+// Returns whether HOST:PORT has an IP address that is neither private nor loopback. A name has
+// none.
+bool is_public_address(const std::string& text);
+// Moves the public ones of some HOST:PORT texts to the end. Otherwise the order stays.
+void put_public_last(std::vector<std::string>& addresses);
 // Sorts HOST:PORT texts by the leading bytes that their IP address shares with one of `others`,
-// most first. On a tie IPv4 comes before IPv6. Otherwise the order stays.
+// most first, but those in a private network with one of `others` come before all the rest. On a
+// tie IPv4 comes before IPv6. Otherwise the order stays.
 void sort_by_nearness(std::vector<std::string>& addresses, const std::vector<std::string>& others);
 // Returns at most limits::resolved_addresses from the system's resolver. May block for seconds.
 Result<std::vector<Endpoint>> resolve(const HostPort& address);

@@ -1,11 +1,14 @@
 """Servers with networks of their own, set up with the default addresses, get new ones."""
+import json
 import pathlib
+import re
 import subprocess
 import sys
 
 import e2e_case
 import needs
 from farm.web_server import program
+from watching import configure
 
 sys.path.insert(0, str(e2e_case.ROOT / "tests" / "bench"))
 import network  # noqa: E402  (the path is set above)
@@ -66,6 +69,43 @@ class Addresses(e2e_case.ClusterTest):
         self.ip(third.host, "addr add 10.77.0.13/24 dev eth0")
         self.wait_published(third, "10.77.0.13:7440", "172.17.0.1:7440")
         self.assert_syncs()
+
+    def give_two_networks(self, private):
+        """The public address comes first on each interface. `private` is a pattern for the other."""
+        for number, host in enumerate(self.network.hosts, 1):
+            self.move(host, f"198.51.100.{number}")
+            self.ip(host, "addr add 172.17.0.1/16 dev eth0")  # the same everywhere, as with Docker
+            self.ip(host, f"addr add {private.format(number)}/24 dev eth0")
+
+    def wait_balanced_at(self, pattern):
+        expected = [pattern.format(node.number) for node in self.farm.nodes]
+        for node in self.farm.nodes:
+            def balanced():
+                return re.findall(r"server web\d ([\d.]+):80 check inter", node.command("lb", "haproxy"))
+            e2e_case.wait_until(lambda: balanced() == expected, lambda: f"{node.name} names {balanced()}", self.deadline(20))
+
+    def test_the_private_network_is_preferred(self):
+        self.give_two_networks("10.77.0.{}")
+        first, *_ = self.form(3)
+        self.wait_balanced_at("10.77.0.{}")
+        self.assertIn("10.77.0.2:7440", [peer["address"] for peer in first.status()["peers"]])
+
+    def test_private_networks_that_are_not_connected_are_not_used(self):
+        self.give_two_networks("10.77.{}.1")
+        self.form(2)
+        self.assert_syncs()
+        self.wait_balanced_at("198.51.100.{}")
+
+    def test_doctor_objects_to_listening_on_loopback(self):
+        def objections(node):
+            return [f["text"] for f in json.loads(node.cli("doctor", "--json").stdout) if "loopback" in f["text"]]
+
+        _, second = self.form(2)
+        self.assertEqual([], objections(second))
+        second.stop()
+        configure(second, listen="localhost:7440")
+        second.start()
+        self.assertRegex("".join(objections(second)), r"listens on (127.0.0.1|\[::1]):7440")
 
     def test_a_node_remembers_where_it_heard_a_peer(self):
         first, second = self.form(2)

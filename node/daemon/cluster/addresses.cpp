@@ -29,6 +29,12 @@ void Addresses::start(std::string http) {
   scheduler_.set_timer(timer_, scheduler_.now() + kAddressCheck);
 }
 
+// A new link shows which network the members share, and `syncline lb` may follow a join at once.
+void Addresses::poll() {
+  if (std::exchange(link_changes_, links_.changes()) != links_.changes())
+    scheduler_.set_timer(timer_, scheduler_.now());
+}
+
 // Returns the likeliest address of each peer.
 std::vector<std::string> Addresses::peer_addresses() const {
   std::vector<std::string> all;

@@ -12,6 +12,7 @@ class Addresses {
 
   // Writes this node's member record. `http` is the HOST:PORT bound. Call after Links::listen().
   void start(std::string http);
+  void poll();  // call every turn
   // Carries out `syncline cluster address`.
   Result<ControlReply> tell(const AddressRequest& request);
 
@@ -26,6 +27,7 @@ class Addresses {
   const WorkScheduler::Timer timer_;
   Config config_;  // with the address that is actually bound
   std::string http_;
+  std::uint64_t link_changes_ = 0;  // Links::changes() at the last poll()
 };
 
 }  // namespace syncline

@@ -3,6 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include "node/daemon/drivers/replica_driver.h"
+#include "node/link/datagram_address.h"
 #include "node/loop/local_time.h"
 
 namespace syncline {
@@ -110,6 +111,7 @@ void Links::update_peers() {
     if (m.node == home_.identity.node || !members_.keeps_links()) continue;
     if (is_closed_ && !up_.contains(m.node)) continue;
     std::vector<std::string> addresses = addresses_of(m);
+    put_public_last(addresses);  // the first address that answers gets the link
     if (m.state == MemberState::left) addresses.clear();
     if (m.state == MemberState::evicted)
       std::erase_if(addresses, [&](const std::string& a) { return in_use.contains(a); });
@@ -174,8 +176,24 @@ void Links::remember_address(const NodeId& peer, const std::string& address) {
   driver_.post(Tick{});
 }
 
+// A peer that comes up in the middle of a round of dials is reached at its public address by
+// chance. That must not displace a private address which has worked and which the peer still has,
+// because the order of this node's own addresses, and so the balancer's configuration, follow from
+// it.
+void Links::heard_at(const NodeId& peer, const std::string& address) {
+  if (const Member* member = members_.find(peer); member && is_public_address(address)) {
+    const auto before = driver_.index().meta(address_key(peer));
+    const auto is_published = [&](const auto& a) {
+      return std::ranges::count(member->addresses, a) > 0;
+    };
+    if (before && !is_public_address(*before) && is_published(*before) && is_published(address))
+      return;
+  }
+  remember_address(peer, address);
+}
+
 void Links::remember_addresses() {
-  for (const auto& [peer, link] : up_) remember_address(peer, transport_->stats(peer).address);
+  for (const auto& [peer, link] : up_) heard_at(peer, transport_->stats(peer).address);
 }
 
 void Links::found_at(const NodeId& peer, const std::string& address) {
@@ -276,7 +294,7 @@ void Links::link_up(const NodeId& peer) {
   reports_.erase(peer);
   const std::string address = transport_->stats(peer).address;
   spdlog::info("connected to {} ({})", members_.name_of(peer), address);
-  remember_address(peer, address);
+  heard_at(peer, address);
   // Ahead of the Hello: the peer knows every revocation before it can ask for a record or a file.
   if (const std::vector<Bytes>& proof = members_.trust().proof(); !proof.empty())
     transport_->send(peer, Lane::control, encode_proof(proof));

@@ -110,6 +110,7 @@ class Links final : private TransportHandler {
   void join_opened(JoinLinkId, const Key32&, const TokenId&, const std::string& address) override;
   void join_received(JoinLinkId link, BytesView message) override;
   void join_closed(JoinLinkId link, const std::string& reason) override;
+  void heard_at(const NodeId& peer, const std::string& address);
   void post(Incoming& incoming);
   void take_report(const NodeId& peer, BytesView message);
   void take_answerers_proof(const JoinAttempt& attempt, BytesView message);

@@ -37,6 +37,22 @@ TEST(OwnAddresses, ThoseInAPeersNetworkComeFirst) {
   EXPECT_EQ(sorted({"web2:1"}), (Texts{"172.17.0.1:1", "10.0.0.1:1", "10.0.7.1:1", "[fd77::1]:1"}));
 }
 
+TEST(OwnAddresses, ASharedPrivateNetworkComesBeforeANearerPublicOne) {
+  std::vector<std::string> own{"192.0.2.1:1", "172.17.0.1:1", "10.0.1.1:1"};
+  sort_by_nearness(own, {"192.0.2.2:1"});
+  EXPECT_EQ(own.front(), "192.0.2.1:1") << "no peer is known to be in a private network";
+  sort_by_nearness(own, {"192.0.2.2:1", "10.0.2.3:1"});
+  EXPECT_EQ(own.front(), "10.0.1.1:1");
+}
+
+TEST(PeerAddresses, PublicOnesComeLast) {
+  std::vector<std::string> all{"172.32.0.1:1", "[2001:db8::1]:1", "172.31.0.1:1", "web2:1",
+                               "[fd77::1]:1",  "127.0.0.1:1",     "192.168.0.1:1"};
+  put_public_last(all);
+  EXPECT_EQ(all, (std::vector<std::string>{"172.31.0.1:1", "web2:1", "[fd77::1]:1", "127.0.0.1:1",
+                                           "192.168.0.1:1", "172.32.0.1:1", "[2001:db8::1]:1"}));
+}
+
 TEST(DatagramSocket, APeerThatCannotBeReachedMakesTheOthersNoDearer) {
   auto socket = DatagramSocket::bind({"127.0.0.1", 0}, {});
   ASSERT_TRUE(socket);
