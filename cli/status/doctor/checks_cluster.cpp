@@ -85,6 +85,28 @@ Diagnostic lonely_diagnostic(const MembersReply& all, std::uint16_t own_port) {
            open_port_cure(own_port)}};
 }
 
+// Debian gives a machine's own name the address 127.0.1.1, so `listen = "web1:7440"` looks right in
+// config.toml, although no other machine can reach it.
+Diagnostics check_listen_address(const StatusReply& s) {
+  const auto is_elsewhere = [](const std::string& text) {
+    const auto address = parse_address(text);
+    return address && !address->is_loopback();
+  };
+  const bool expects_other_machines =
+      s.peers.empty() ? is_elsewhere(s.address)
+                      : std::ranges::any_of(s.peers, is_elsewhere, &PeerStatus::address);
+  const auto bound = parse_address(s.listen);
+  if (!bound || !bound->is_loopback() || !expects_other_machines) return {};
+  return {{Diagnostic::Grade::bad,
+           "UDP",
+           fmt::format(
+               "this server listens on {}, a loopback address, which other machines cannot reach",
+               s.listen),
+           {fmt::format("in config.toml, set listen = \"[::]:{}\", and run: syncline restart",
+                        bound->port),
+            "if `listen` has a host name, /etc/hosts may give that name a loopback address"}}};
+}
+
 }  // namespace
 
 Diagnostics check_node(const StatusReply& s) {
@@ -106,8 +128,8 @@ Diagnostics check_node(const StatusReply& s) {
 
 Diagnostics check_links(const StatusReply& s, const MembersReply& members) {
   const std::uint16_t own_port = parse_address(s.listen).value_or(Address{}).port;
-  if (s.peers.empty()) return {lonely_diagnostic(members, own_port)};
-  Diagnostics found;
+  Diagnostics found = check_listen_address(s);
+  if (s.peers.empty()) found.push_back(lonely_diagnostic(members, own_port));
   for (const PeerStatus& peer : s.peers)
     found.push_back(link_diagnostic(peer, word_for(peer, members), own_port));
   return found;
