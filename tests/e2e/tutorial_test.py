@@ -96,23 +96,26 @@ class Tutorial(e2e_case.ClusterTest):
             self.servers[name].run("systemctl start php-fpm; systemctl start nginx")
         self.servers["balancer"].run("systemctl start haproxy")
 
-    def assert_the_page_shows_the_generated_lines(self):
+    def assert_the_page_shows_the_generated_lines(self, uri):
         installed = self.servers["balancer"].run("cat /etc/haproxy/haproxy.cfg")
-        changes = self.servers["web1"].run("syncline lb haproxy --backend all --uri /uploads/")
+        changes = self.servers["web1"].run(f"syncline lb haproxy --backend all --uri {uri}")
         without_hints = re.sub(r"(?<=\S)  +#.*", "", lb_changes.result(changes, "backend"))
         self.assertIn(without_hints, installed.replace("\n\n", "\n"))
 
     def test_from_rsync_to_a_running_farm(self):
         starting_point, steps = PAGE.read_text().split("\n## 1. ")
+        steps, behind_a_login = steps.split("\n## If your application sends")
         try:
             self.follow(starting_point)
             self.start_the_old_farm()
             self.follow(steps)
+            self.assert_the_page_shows_the_generated_lines("/uploads/")
+            self.follow(behind_a_login)
         finally:  # e2e_case knows only the nodes that it has started itself
             logs = "".join(server.logs() for server in self.servers.values())
             self.farm.report = lambda: logs
         self.assertNotRegex(logs, "Sanitizer|runtime error")
-        self.assert_the_page_shows_the_generated_lines()
+        self.assert_the_page_shows_the_generated_lines("/download.php")
         listings = {self.servers[name].run("cd /srv/uploads; sha256sum *; stat -c '%U %a' *")
                     for name in WEB_SERVERS}
         self.assertEqual(1, len(listings), listings)
