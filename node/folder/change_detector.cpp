@@ -667,4 +667,24 @@ void ChangeDetector::report_scans() {
     context_.tell(now);
 }
 
+void ChangeDetector::check_invariants(InvariantReport& report) const {
+  const InvariantCheck expect(report, "ChangeDetector");
+  const bool is_open = options().slot->get() != nullptr;
+  expect(!paused() || !stopped().empty(), "a pause counts as a stop");
+  if (stopped().empty()) {
+    expect(is_open || forget_cursor_, "a folder in service is open, or is about to be opened");
+  } else {
+    expect(condition_.scan_awaited, "after a stop, the replica waits for a scan");
+    expect(!condition_.absences_unverified, "only a folder in service awaits its marker");
+  }
+  if (is_paused()) expect(!watcher_ && !scanning(), "a paused folder is not watched or scanned");
+  expect(!watcher_ || is_open, "only an open folder is watched");
+  expect(!watcher_starting_ || watcher_, "only a watcher that exists is starting");
+  expect(flushes_.empty() || (watcher_ && drains_planned_ > 0), "a drain will answer each flush");
+  expect(scans_.empty() || scanning(), "a queued scan counts as scanning");
+  expect(scans_.empty() || !marker_.delays_scans(), "no scan runs until deletions have ceased");
+  expect(unscanned_.size() <= kUnscannedPathsMax, "unscanned_ is within its limit");
+  expect(reported_scans_.ordered_upto <= scan_ticket_, "only ordered scans are reported");
+}
+
 }  // namespace syncline

@@ -8,6 +8,7 @@
 #include "node/folder/read_runner.h"
 #include "node/folder/recovery/marker_keeper.h"
 #include "node/folder/scan_queue.h"
+#include "node/replica/api/invariants.h"
 
 namespace syncline {
 
@@ -113,6 +114,9 @@ class ChangeDetector {
   // Returns why the rules in effect are not those of the ignore file; empty if they are.
   const std::string& ignore_problem() const { return ignore_file_.problem(); }
   const Options& options() const { return context_.options; }
+
+  // For tests only; see invariants.h. Call it after start(), between two calls of other methods.
+  void check_invariants(InvariantReport& report) const;
 
  private:
   using Pause = FolderCondition::Pause;

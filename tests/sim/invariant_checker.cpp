@@ -25,6 +25,12 @@ void InvariantChecker::after_step(const Members& members) {
   judge(report);
 }
 
+void InvariantChecker::after_step(const ChangeDetector& detector) {
+  InvariantReport report;
+  detector.check_invariants(report);
+  judge(report);
+}
+
 void InvariantChecker::judge(const InvariantReport& report) {
   std::string lines;
   for (const BrokenInvariant& broken : report.broken) {

@@ -2,6 +2,7 @@
 #include <stdexcept>
 #include <string>
 
+#include "node/folder/change_detector.h"
 #include "node/membership/members.h"
 #include "node/replica/replica.h"
 #include "tests/sim/world.h"
@@ -25,6 +26,7 @@ class InvariantChecker {
 
   void after_step(const Replica& replica);
   void after_step(const Members& members);
+  void after_step(const ChangeDetector& detector);
 
  private:
   void judge(const InvariantReport& report);

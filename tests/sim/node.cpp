@@ -135,6 +135,7 @@ void Node::feed(const Event& event) {
   carry_out(std::move(effects));
   if (process_.get() != &p) return;  // an effect may have crashed the node
   if (p.detector && p.events.empty()) p.detector->on_events_taken();
+  if (p.detector) invariants_.after_step(*p.detector);
   plan_tick();
 }
 

@@ -369,6 +369,8 @@ constexpr Planted kPlanted[] = {
     {"find_stays_active", Fault::find_stays_active, "invariants of Finds", 100, with_requests},
     {"question_still_counts", Fault::question_still_counts, "invariants of Lookups", 100,
      with_requests},
+    {"watched_while_paused", Fault::watched_while_paused, "invariants of ChangeDetector", 100,
+     with_requests},
     {"link_key_not_listed", Fault::link_key_not_listed, "invariants of Roster", 100},
 };
 

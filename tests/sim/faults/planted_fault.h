@@ -107,6 +107,7 @@ enum class Fault : std::uint8_t {
   reader_not_renewed,     // an upload does not prolong its client's entry
   find_stays_active,      // a finished find stays its path's active one
   question_still_counts,  // an answered question still counts as waiting
+  watched_while_paused,   // a pause leaves the watcher running
   link_key_not_listed,    // a second member could get the same link key
 };
 
