@@ -81,11 +81,51 @@ ChangeDetector::ChangeDetector(FolderContext context, FolderPlatform& platform)
       forget_timer_(context_.scheduler.add_timer([this] { forget_slice(); })),
       configure_timer_(context_.scheduler.add_timer([this] { reconfigure(); })),
       reopen_delay_(kReopen) {
-  if (options().paused) condition_.pause = Pause::paused;
+  if (options().paused) condition_.state = LifeState::paused;
 }
 
 void ChangeDetector::set_timer(WorkScheduler::Timer timer, Clock::duration delay) {
   context_.scheduler.set_timer(timer, context_.scheduler.now() + delay);
+}
+
+// ---- the life cycle
+
+// Moves the folder to its next state, and tells the replica if that changes whether or why it is
+// out of service. `reason` is for the events that leave it out of service.
+void ChangeDetector::transition(LifeEvent event, const std::string& reason) {
+  const bool was_in_service = in_service();
+  condition_.state = state_after(condition_.state, event);
+  switch (condition_.state) {
+    case LifeState::opening:
+    case LifeState::watched:
+      if (was_in_service) return;
+      stop_reason_.clear();
+      context_.tell(FolderStopped{options().id, ""});
+      return set_timer(period_timer_, options().rescan);
+    case LifeState::resuming:
+      stop_reason_ = reason;
+      return context_.tell(FolderStopped{options().id, reason, true});
+    case LifeState::paused:
+      if (event != LifeEvent::pause) return;
+      [[fallthrough]];
+    case LifeState::stopped:
+      if (std::exchange(stop_reason_, reason) != reason) on_out_of_service();
+  }
+}
+
+void ChangeDetector::on_out_of_service() {
+  if (is_paused())
+    spdlog::info("{} is paused", options().path);
+  else
+    spdlog::warn("{} has stopped: {}", options().path, stop_reason_);
+  condition_.scan_awaited = true;
+  condition_.scanning = accept_deletions_ = false;
+  cancel_scans();
+  unscanned_.clear();  // the folder comes back with a full scan
+  marker_.cancel();
+  blind_scans_.on_scans_ended();
+  context_.tell(FolderStopped{options().id, stop_reason_, is_paused()});
+  set_timer(period_timer_, reopen_delay_);
 }
 
 // ---- opening, stopping, pausing
@@ -97,25 +137,22 @@ void ChangeDetector::start() {
 }
 
 void ChangeDetector::pause() {
-  condition_.pause = Pause::paused;
   stop_watching();
   reopen_delay_ = kReopen;
-  take_out_of_service(
-      fmt::format("by an administrator; to continue, run `{}`, and add --restored if you have "
-                  "restored a backup",
-                  resume_command()));
+  transition(LifeEvent::pause,
+             fmt::format("by an administrator; to continue, run `{}`, and add --restored if you "
+                         "have restored a backup",
+                         resume_command()));
   close();
 }
 
 void ChangeDetector::resume(bool accept_deletions) {
   accept_deletions_ = accept_deletions;
-  if (stopped().empty()) return rescan();
+  if (in_service()) return rescan();
   // The folder can be opened again from here on, but counts as paused until a scan has found what
   // changed during the pause.
   if (RULE(resume_ends_pause, paused())) {
-    condition_.pause = Pause::resuming;
-    condition_.stopped = "scanning the folder after its pause";
-    context_.tell(FolderStopped{options().id, stopped(), true});
+    transition(LifeEvent::resume, "scanning the folder after its pause");
     reopen_delay_ = kReopen;
   }
   try_open();
@@ -150,7 +187,7 @@ void ChangeDetector::set_options(const AttributeOptions& attributes, std::uint32
                                  std::chrono::seconds rescan) {
   Options& options = context_.options;
   options.missing_percent = missing_percent;
-  if (std::exchange(options.rescan, rescan) != rescan && open() && stopped().empty())
+  if (std::exchange(options.rescan, rescan) != rescan && open() && in_service())
     set_timer(period_timer_, rescan);
   if (std::exchange(options.attributes, attributes) != attributes) reconfigure();
 }
@@ -164,7 +201,7 @@ void ChangeDetector::reconfigure() {
   folder->folder->configure(options().attributes, options().strict);
   context_.tell(DiskOpened{options().id, folder->folder->traits()});
   spdlog::info("{}: the new attributes are in force", options().path);
-  if (stopped().empty()) scan({.path = "", .is_awaited = true});
+  if (in_service()) scan({.path = "", .is_awaited = true});
 }
 
 // Opens everything anew, because the path may name another directory by now.
@@ -187,7 +224,7 @@ void ChangeDetector::try_open() {
   if (origin == TreeOrigin::ahead) recover_outdated_index();
   // Do not replace the Folder object while its jobs are replacing files, because only that object
   // notices if an application still writes to a replaced file. on_period() tries again.
-  if (stopped().empty() || applies_running_ == 0) serve(*std::move(disk));
+  if (in_service() || applies_running_ == 0) serve(*std::move(disk));
 }
 
 // Handles a folder that is newer than the index. An index from a backup lacks the latest changes,
@@ -214,7 +251,7 @@ void ChangeDetector::serve(std::shared_ptr<FileSystem> disk) {
   condition_.scan_awaited = true;
   clean_store(context_, *opened->folder);
   stop_watching();
-  has_scanned_ = has_missed_files_ = false;
+  has_missed_files_ = false;
   start_watching(*opened);
   options().slot->put(opened);
   // This must come after put(). Only open folders are synced before the index, and the index must
@@ -247,7 +284,7 @@ void ChangeDetector::forget_slice() {
     forget_cursor_.reset();
     if (is_paused()) return;
     // A stop for missing files is over, because the index no longer expects any files.
-    if (!stopped().empty()) back_in_service();
+    transition(LifeEvent::tree_forgotten);
     try_open();
   });
 }
@@ -256,35 +293,9 @@ void ChangeDetector::forget_slice() {
 // only a scan can tell whether the reason is gone, so the attempts are less frequent.
 void ChangeDetector::stop(const std::string& reason, bool needs_full_scan) {
   if (is_paused()) return;
-  if (const auto folder = open(); folder && stopped().empty())
-    marker_.restores.on_stop(*folder->fs);
+  if (const auto folder = open(); folder && in_service()) marker_.restores.on_stop(*folder->fs);
   reopen_delay_ = needs_full_scan ? kReopenWithScan : kReopen;
-  condition_.pause = Pause::no;
-  take_out_of_service(reason);
-}
-
-void ChangeDetector::take_out_of_service(const std::string& reason) {
-  if (stopped() == reason) return;
-  if (is_paused())
-    spdlog::info("{} is paused", options().path);
-  else
-    spdlog::warn("{} has stopped: {}", options().path, reason);
-  condition_.stopped = reason;
-  condition_.scan_awaited = true;
-  condition_.scanning = accept_deletions_ = false;
-  cancel_scans();
-  unscanned_.clear();  // the folder comes back with a full scan
-  marker_.cancel();
-  blind_scans_.on_scans_ended();
-  context_.tell(FolderStopped{options().id, reason, is_paused()});
-  set_timer(period_timer_, reopen_delay_);
-}
-
-void ChangeDetector::back_in_service() {
-  condition_.stopped.clear();
-  condition_.pause = Pause::no;
-  context_.tell(FolderStopped{options().id, ""});
-  set_timer(period_timer_, options().rescan);
+  transition(LifeEvent::fault, reason);
 }
 
 // Closes a paused folder, after its jobs have ended and their files are synced. The index's next
@@ -315,7 +326,7 @@ std::string ChangeDetector::resume_command() const {
 
 void ChangeDetector::on_period() {
   if (is_paused()) return close();
-  if (stopped().empty()) {
+  if (in_service()) {
     renew_generation();
     const bool expects_changes = scanning() || has_unwatched_paths();
     rescan();
@@ -324,7 +335,7 @@ void ChangeDetector::on_period() {
   } else if (!watcher_starting_ && scans_.empty()) {
     try_open();
   }
-  set_timer(period_timer_, stopped().empty() ? options().rescan : reopen_delay_);
+  set_timer(period_timer_, in_service() ? options().rescan : reopen_delay_);
 }
 
 // Handles a missing marker file. The whole folder may be being removed, so no deletion is published
@@ -332,12 +343,12 @@ void ChangeDetector::on_period() {
 void ChangeDetector::on_absence_unverified() {
   const auto folder = open();
   if (!folder) return;
-  if (stopped().empty()) {
+  if (in_service()) {
     on_path_checked(folder->fs->check_root());
   } else if (const Status marked = folder->folder->check_marker(); !marked) {
     stop(marked.error().message);
   }
-  if (!stopped().empty()) return;
+  if (!in_service()) return;
   if (!condition_.absences_unverified) cancel_scans();
   marker_.on_absence();
   report_scans();
@@ -347,11 +358,11 @@ void ChangeDetector::on_absence_unverified() {
 // replaced file, or while a directory waits to be watched.
 void ChangeDetector::check_up() {
   const auto folder = open();
-  if (folder && !watcher_ && stopped().empty()) start_watching(*folder);
+  if (folder && !watcher_ && in_service()) start_watching(*folder);
   if (watcher_) watcher_->retry_unwatched();
   if (has_unwatched_paths()) blind_scans_.plan();
   if (!scanning()) events_.forget_old_removals();
-  if (!scanning() && stopped().empty()) {
+  if (!scanning() && in_service()) {
     for (const auto& [path, problem] : std::exchange(unscanned_, {})) request_scan(path);
   }
   const bool watcher_has_work = watcher_ && !watcher_->settled();
@@ -368,7 +379,7 @@ void ChangeDetector::check_up() {
         checking_ = false;
         for (const OrphanedWrite& write : found.orphaned_writes)
           context_.tell(OrphanedWriteFound{options().id, write});
-        if (open() != folder || !stopped().empty()) return;
+        if (open() != folder || !in_service()) return;
         on_path_checked(found.root);
         if (!found.root) return;
         if (!found.marker && !condition_.absences_unverified) on_absence_unverified();
@@ -382,12 +393,12 @@ void ChangeDetector::check_up() {
 
 void ChangeDetector::check_path() {
   const auto folder = open();
-  if (!folder || !stopped().empty() || std::exchange(checking_path_, true)) return;
+  if (!folder || !in_service() || std::exchange(checking_path_, true)) return;
   context_.scheduler.run(
       "", Priority::bulk, [folder] { return folder->fs->check_root(); },
       [this, folder](const Status& same) {
         checking_path_ = false;
-        if (open() == folder && stopped().empty()) on_path_checked(same);
+        if (open() == folder && in_service()) on_path_checked(same);
       });
 }
 
@@ -410,8 +421,8 @@ void ChangeDetector::check_up_soon() {
 
 void ChangeDetector::read(ReadPaths reads) {
   const auto folder = open();
-  has_missed_reads_ |= folder && !stopped().empty();
-  if (!folder || !stopped().empty()) return refuse_reads(reads, context_.tell);
+  has_missed_reads_ |= folder && !in_service();
+  if (!folder || !in_service()) return refuse_reads(reads, context_.tell);
   // Only a watcher that reports every write can tell that just the attributes have changed.
   const bool trusts_watcher = watcher_ && watcher_->reports_writes() && !has_unwatched_paths();
   for (ReadOrder& order : reads.orders)
@@ -521,7 +532,7 @@ bool ChangeDetector::has_unwatched_paths() const {
 }
 
 bool ChangeDetector::scan_unwatched() {
-  if (!has_unwatched_paths() || !stopped().empty()) return false;
+  if (!has_unwatched_paths() || !in_service()) return false;
   const auto paths =
       watcher_ ? watcher_->unwatched(kUnwatchedScansMax) : std::vector<std::string>{};
   for (const std::string& path : paths) request_scan(path);
@@ -551,10 +562,10 @@ void ChangeDetector::queue_scan(const std::string& subtree, const std::string& m
   if (!std::exchange(condition_.scanning, true)) scan_progress_ = context_.scheduler.now();
   if (watcher_starting_ && subtree.empty()) return;  // on_event() scans once all is watched
   if (marker_.delays_scans()) return;                // the MarkerKeeper will ask for a full scan
-  if (stopped().empty()) read_what_scans_skip(subtree.empty());
+  if (in_service()) read_what_scans_skip(subtree.empty());
   const bool has_marker = !condition_.absences_unverified;
   scans_.add({folder, subtree, moved_from, accept_deletions_, has_marker,
-              has_marker && has_scanned_ && stopped().empty()});
+              has_marker && condition_.state == LifeState::watched});
 }
 
 void ChangeDetector::cancel_scans() {
@@ -579,11 +590,11 @@ void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
       RULE(unlisted_directory_stops_recovery,
            error != slice.problems.end() && context_.index.is_recovering(options().id)))
     return stop("after a power loss the whole folder must be scanned: " + error->reason);
-  has_scanned_ |= slice.state == State::done && is_full_scan;
+  const bool has_scanned_all = slice.state == State::done && is_full_scan;
   // A stopped or paused folder goes back into service once a full scan has found nothing wrong.
-  if (RULE(full_scan_resumes_folder,
-           slice.state == State::done && is_full_scan && !stopped().empty())) {
-    back_in_service();
+  const bool resumes = RULE(full_scan_resumes_folder, has_scanned_all && !in_service());
+  if (resumes || (has_scanned_all && in_service())) transition(LifeEvent::scanned);
+  if (resumes) {
     read_what_scans_skip(true);
     if (std::exchange(has_missed_reads_, false)) request_scan("");
   }
@@ -601,7 +612,7 @@ void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
   context_.tell(ScanFound{options().id, std::move(slice.reads), std::move(problems)});
   if (slice.state == State::refused) {
     const auto folder = open();
-    const bool lacks_marker = folder && stopped().empty() && !condition_.absences_unverified &&
+    const bool lacks_marker = folder && in_service() && !condition_.absences_unverified &&
                               !folder->folder->check_marker();
     if (lacks_marker) {
       on_absence_unverified();
@@ -618,8 +629,7 @@ void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
 void ChangeDetector::on_files_missing(const ScanSlice& slice) {
   // The watcher's events for these deletions may not have been read yet. So the first time, scan
   // again before stopping the folder.
-  if (stopped().empty() && !condition_.absences_unverified &&
-      !std::exchange(has_missed_files_, true))
+  if (in_service() && !condition_.absences_unverified && !std::exchange(has_missed_files_, true))
     return queue_scan("", "");
   // An index from a backup may simply not know that these files were deleted. No administrator is
   // needed: the folder is reopened as an outdated copy, and the other servers' versions decide.
@@ -653,7 +663,7 @@ void ChangeDetector::end_scans() {
   blind_scans_.on_scans_ended();
   if (has_unwatched_paths()) blind_scans_.plan();
   if (const Status marked = marker_.on_scans_ended(); !marked) return stop(marked.error().message);
-  if (!scanning() && stopped().empty() && std::exchange(condition_.scan_awaited, false))
+  if (!scanning() && in_service() && std::exchange(condition_.scan_awaited, false))
     context_.tell(ScanFinished{options().id});
 }
 
@@ -670,8 +680,8 @@ void ChangeDetector::report_scans() {
 void ChangeDetector::check_invariants(InvariantReport& report) const {
   const InvariantCheck expect(report, "ChangeDetector");
   const bool is_open = options().slot->get() != nullptr;
-  expect(!paused() || !stopped().empty(), "a pause counts as a stop");
-  if (stopped().empty()) {
+  expect(in_service() == stop_reason_.empty(), "a folder is out of service for a reason");
+  if (in_service()) {
     expect(is_open || forget_cursor_, "a folder in service is open, or is about to be opened");
   } else {
     expect(condition_.scan_awaited, "after a stop, the replica waits for a scan");

@@ -28,7 +28,7 @@ class FolderPlatform {
 // Watches and scans one folder, tells the replica what may have changed, and runs the *reads*
 // (examinations of single paths) that the replica then orders. It *stops* the folder (suspends its
 // replication) if the directory is gone, or if most files have disappeared while it was not
-// watching, and resumes when they are back.
+// watching, and resumes when they are back. life_cycle.h names its states.
 //
 // It is a deterministic state machine without threads or a clock. Its input is the calls below,
 // watcher events, timers and the results of tasks. Its output is events for the replica, and tasks
@@ -87,10 +87,10 @@ class ChangeDetector {
   // Returns the folder for a job that starts now; null if it is paused or could not be opened.
   std::shared_ptr<OpenFolder> open() const { return is_paused() ? nullptr : options().slot->get(); }
   // Returns true from pause() until the scan after resume() has ended.
-  bool paused() const { return condition_.pause != Pause::no; }
+  bool paused() const { return is_paused() || condition_.state == LifeState::resuming; }
   bool closed() const { return is_paused() && !options().slot->get(); }
   // Returns why the folder is not synced; empty if it is.
-  const std::string& stopped() const { return condition_.stopped; }
+  const std::string& stopped() const { return stop_reason_; }
   bool scanning() const { return condition_.scanning; }
   // Returns for how long the running scan has made no progress; zero if no scan is running. Time in
   // which the scan waits for its reads does not count, because PathTable::stalls() covers those.
@@ -119,10 +119,12 @@ class ChangeDetector {
   void check_invariants(InvariantReport& report) const;
 
  private:
-  using Pause = FolderCondition::Pause;
-  bool is_paused() const { return condition_.pause == Pause::paused; }
+  bool is_paused() const { return condition_.state == LifeState::paused; }
+  bool in_service() const { return is_in_service(condition_.state); }
   void set_timer(WorkScheduler::Timer timer, Clock::duration delay);
 
+  void transition(LifeEvent event, const std::string& reason = "");
+  void on_out_of_service();
   void try_open();
   void serve(std::shared_ptr<FileSystem> disk);
   void reconfigure();
@@ -130,8 +132,6 @@ class ChangeDetector {
   void forget_tree();
   void forget_slice();
   void stop(const std::string& reason, bool needs_full_scan = false);
-  void take_out_of_service(const std::string& reason);
-  void back_in_service();
   void close();
   std::string resume_command() const;
   void on_period();
@@ -160,6 +160,7 @@ class ChangeDetector {
   FolderContext context_;
   FolderPlatform& platform_;
   FolderCondition condition_;
+  std::string stop_reason_;  // for people; see stopped()
   Exclusions exclusions_;
   PrivateDirectories private_directories_;
   IgnoreFollower ignore_file_;
@@ -170,7 +171,6 @@ class ChangeDetector {
   BlindScans blind_scans_;
   bool accept_deletions_ = false;  // the argument of resume(); reset when the scans end
   bool index_is_behind_ = false;   // the folder is newer than the index; reset when the scans end
-  bool has_scanned_ = false;       // a full scan has ended since the folder was opened
   bool has_missed_files_ = false;  // since it was opened, a scan has found too many files missing
 
   bool has_missed_reads_ = false;  // a read was refused while the folder was stopped

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "node/folder/folder_slots.h"
+#include "node/folder/life_cycle.h"
 #include "node/folder/unverified_subtrees.h"
 #include "node/loop/scheduler.h"
 #include "node/replica/api/events.h"
@@ -65,9 +66,7 @@ struct FolderContext {
 
 // Whether a folder is in service. The ChangeDetector writes it, and its parts read it.
 struct FolderCondition {
-  enum class Pause : std::uint8_t { no, paused, resuming };
-  Pause pause = Pause::no;
-  std::string stopped;  // why nothing is synced; empty while the folder is in service
+  LifeState state = LifeState::opening;
   // The marker file has disappeared from the open folder. The whole folder may be being removed, so
   // only a full scan may report deletions.
   bool absences_unverified = false;

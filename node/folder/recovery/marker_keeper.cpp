@@ -46,7 +46,7 @@ Status MarkerKeeper::open(FileSystem& fs) {
 
 void MarkerKeeper::renew() {
   const auto folder = context_.options.slot->get();
-  if (folder && condition_.stopped.empty() && !condition_.absences_unverified &&
+  if (folder && is_in_service(condition_.state) && !condition_.absences_unverified &&
       folder->folder->check_marker())
     (void)overwrite(*folder->fs);  // after an error, the next periodic check tries again
 }
