@@ -118,10 +118,10 @@ void ChangeDetector::on_out_of_service() {
     spdlog::info("{} is paused", options().path);
   else
     spdlog::warn("{} has stopped: {}", options().path, stop_reason_);
-  condition_.scan_awaited = true;
-  condition_.scanning = accept_deletions_ = false;
+  agenda_.is_awaited = true;
+  round_ = {};
   cancel_scans();
-  unscanned_.clear();  // the folder comes back with a full scan
+  agenda_.unscanned.clear();  // the folder comes back with a full scan
   marker_.cancel();
   blind_scans_.on_scans_ended();
   context_.tell(FolderStopped{options().id, stop_reason_, is_paused()});
@@ -147,7 +147,7 @@ void ChangeDetector::pause() {
 }
 
 void ChangeDetector::resume(bool accept_deletions) {
-  accept_deletions_ = accept_deletions;
+  round_.accepts_deletions = accept_deletions;
   if (in_service()) return rescan();
   // The folder can be opened again from here on, but counts as paused until a scan has found what
   // changed during the pause.
@@ -230,7 +230,7 @@ void ChangeDetector::try_open() {
 // Handles a folder that is newer than the index. An index from a backup lacks the latest changes,
 // just as after a power loss, so the same recovery is used.
 void ChangeDetector::recover_outdated_index() {
-  index_is_behind_ = true;
+  agenda_.index_is_behind = true;
   context_.index.put_meta(index_behind_key(options().id), "1");
   if (context_.index.is_recovering(options().id)) return;
   spdlog::warn("{} is newer than the index: where files differ, the other servers' versions win",
@@ -248,10 +248,10 @@ void ChangeDetector::serve(std::shared_ptr<FileSystem> disk) {
   private_directories_.open(*opened->fs);
   if (const Status rules = ignore_file_.open(*opened->fs); !rules)
     return stop(rules.error().message);
-  condition_.scan_awaited = true;
+  agenda_.is_awaited = true;
   clean_store(context_, *opened->folder);
   stop_watching();
-  has_missed_files_ = false;
+  agenda_.has_missed_files = false;
   start_watching(*opened);
   options().slot->put(opened);
   // This must come after put(). Only open folders are synced before the index, and the index must
@@ -363,7 +363,7 @@ void ChangeDetector::check_up() {
   if (has_unwatched_paths()) blind_scans_.plan();
   if (!scanning()) events_.forget_old_removals();
   if (!scanning() && in_service()) {
-    for (const auto& [path, problem] : std::exchange(unscanned_, {})) request_scan(path);
+    for (const auto& [path, problem] : std::exchange(agenda_.unscanned, {})) request_scan(path);
   }
   const bool watcher_has_work = watcher_ && !watcher_->settled();
   if (watcher_has_work) drain_watcher();
@@ -386,7 +386,7 @@ void ChangeDetector::check_up() {
         if (found.marker) marker_.on_seen(*found.marker);
         private_directories_.check_up();
         if (!exclusions_.remove_mounts(found.unmounted)) return;
-        condition_.scan_awaited = true;
+        agenda_.is_awaited = true;
         rescan();
       });
 }
@@ -421,7 +421,7 @@ void ChangeDetector::check_up_soon() {
 
 void ChangeDetector::read(ReadPaths reads) {
   const auto folder = open();
-  has_missed_reads_ |= folder && !in_service();
+  agenda_.has_missed_reads |= folder && !in_service();
   if (!folder || !in_service()) return refuse_reads(reads, context_.tell);
   // Only a watcher that reports every write can tell that just the attributes have changed.
   const bool trusts_watcher = watcher_ && watcher_->reports_writes() && !has_unwatched_paths();
@@ -431,8 +431,8 @@ void ChangeDetector::read(ReadPaths reads) {
 }
 
 void ChangeDetector::scan(const ScanSubtree& order) {
-  condition_.scan_awaited |= order.is_awaited;
-  scan_ticket_ = std::max(scan_ticket_, order.ticket);
+  agenda_.is_awaited |= order.is_awaited;
+  agenda_.ticket = std::max(agenda_.ticket, order.ticket);
   request_scan(order.path, order.moved_from);
 }
 
@@ -486,7 +486,7 @@ std::size_t ChangeDetector::drain_watcher() {
   };
   const bool has_more = watcher_->drain(take, options().queues.events_at_once);
   if (has_more) {
-    if (watcher_starting_) scan_progress_ = context_.scheduler.now();
+    if (watcher_starting_) round_.progress = context_.scheduler.now();
     ++drains_planned_;
     context_.scheduler.next_turn([this] {
       --drains_planned_;
@@ -524,7 +524,7 @@ std::string ChangeDetector::watch_problem() const {
 // ---- scans
 
 Clock::duration ChangeDetector::scan_idle_time() const {
-  return scanning() ? context_.scheduler.now() - scan_progress_ : Clock::duration::zero();
+  return scanning() ? context_.scheduler.now() - round_.progress : Clock::duration::zero();
 }
 
 bool ChangeDetector::has_unwatched_paths() const {
@@ -559,12 +559,12 @@ void ChangeDetector::request_scan(const std::string& subtree, const std::string&
 void ChangeDetector::queue_scan(const std::string& subtree, const std::string& moved_from) {
   const auto folder = open();
   if (!folder) return;
-  if (!std::exchange(condition_.scanning, true)) scan_progress_ = context_.scheduler.now();
+  if (!std::exchange(round_.is_running, true)) round_.progress = context_.scheduler.now();
   if (watcher_starting_ && subtree.empty()) return;  // on_event() scans once all is watched
   if (marker_.delays_scans()) return;                // the MarkerKeeper will ask for a full scan
   if (in_service()) read_what_scans_skip(subtree.empty());
   const bool has_marker = !condition_.absences_unverified;
-  scans_.add({folder, subtree, moved_from, accept_deletions_, has_marker,
+  scans_.add({folder, subtree, moved_from, round_.accepts_deletions, has_marker,
               has_marker && condition_.state == LifeState::watched});
 }
 
@@ -583,7 +583,7 @@ void ChangeDetector::read_what_scans_skip(bool is_full_scan) {
 
 void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
   using State = ScanSlice::State;
-  scan_progress_ = context_.scheduler.now();
+  round_.progress = context_.scheduler.now();
   // A disk error hides a directory from the scan after a power loss. The recovery must not end,
   // because a later scan would take damaged files in that directory for new edits.
   if (const auto error = std::ranges::find_if(slice.problems, &ScanProblem::is_disk_error);
@@ -596,17 +596,17 @@ void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
   if (resumes || (has_scanned_all && in_service())) transition(LifeEvent::scanned);
   if (resumes) {
     read_what_scans_skip(true);
-    if (std::exchange(has_missed_reads_, false)) request_scan("");
+    if (std::exchange(agenda_.has_missed_reads, false)) request_scan("");
   }
-  condition_.scan_awaited |= exclusions_.add_mounts(slice.elsewhere);
+  agenda_.is_awaited |= exclusions_.add_mounts(slice.elsewhere);
   for (const std::string& path : slice.closed) private_directories_.on_skipped(path);
   for (ReadRequest& read : slice.reads) read.scan_generation = condition_.scan_generation;
   std::vector<Observation> problems;
   for (ScanProblem& problem : slice.problems) {
     // A later read of a directory succeeds without finding the files in it.
     if (RULE(failed_scan_is_repeated, problem.is_disk_error) &&
-        unscanned_.size() < kUnscannedPathsMax)
-      unscanned_[problem.path] = problem;
+        agenda_.unscanned.size() < kUnscannedPathsMax)
+      agenda_.unscanned[problem.path] = problem;
     problems.push_back(reads_.on_problem(std::move(problem)));
   }
   context_.tell(ScanFound{options().id, std::move(slice.reads), std::move(problems)});
@@ -629,11 +629,12 @@ void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
 void ChangeDetector::on_files_missing(const ScanSlice& slice) {
   // The watcher's events for these deletions may not have been read yet. So the first time, scan
   // again before stopping the folder.
-  if (in_service() && !condition_.absences_unverified && !std::exchange(has_missed_files_, true))
+  if (in_service() && !condition_.absences_unverified &&
+      !std::exchange(agenda_.has_missed_files, true))
     return queue_scan("", "");
   // An index from a backup may simply not know that these files were deleted. No administrator is
   // needed: the folder is reopened as an outdated copy, and the other servers' versions decide.
-  if (RULE(restored_index_asks_nobody, std::exchange(index_is_behind_, false))) {
+  if (RULE(restored_index_asks_nobody, std::exchange(agenda_.index_is_behind, false))) {
     set_tree_mark(context_.index, options().id, TreeMark::old);
     return stop("the index is older than the folder; comparing with the other servers");
   }
@@ -648,7 +649,7 @@ void ChangeDetector::on_events_taken() {
   // Every request for a scan has the root read, so a few reads prove no progress of a running scan.
   const std::size_t awaited_reads = scans_.empty() ? 1 : options().queues.scan_backlog;
   if (scanning() && options().scan_backlog() >= awaited_reads)
-    scan_progress_ = context_.scheduler.now();
+    round_.progress = context_.scheduler.now();
   scans_.advance();
   if (scanning() && !watcher_starting_ && scans_.empty() && !marker_.delays_scans() &&
       options().scan_backlog() == 0)
@@ -657,20 +658,22 @@ void ChangeDetector::on_events_taken() {
 }
 
 void ChangeDetector::end_scans() {
-  condition_.scanning = accept_deletions_ = index_is_behind_ = false;
+  round_ = {};
+  agenda_.index_is_behind = false;
   condition_.unverified.clear();
   reads_.missed.end_scan(options());
   blind_scans_.on_scans_ended();
   if (has_unwatched_paths()) blind_scans_.plan();
   if (const Status marked = marker_.on_scans_ended(); !marked) return stop(marked.error().message);
-  if (!scanning() && in_service() && std::exchange(condition_.scan_awaited, false))
+  if (!scanning() && in_service() && std::exchange(agenda_.is_awaited, false))
     context_.tell(ScanFinished{options().id});
 }
 
 // Tells the replica whether scans are running. While the marker is missing they count as running,
 // because the deletions that are held back still wait for a scan.
 void ChangeDetector::report_scans() {
-  const ScansChanged now{options().id, scanning() || condition_.absences_unverified, scan_ticket_};
+  const ScansChanged now{options().id, scanning() || condition_.absences_unverified,
+                         agenda_.ticket};
   const ScansChanged before = std::exchange(reported_scans_, now);
   if (now.are_running != before.are_running ||
       (!now.are_running && now.ordered_upto != before.ordered_upto))
@@ -684,7 +687,7 @@ void ChangeDetector::check_invariants(InvariantReport& report) const {
   if (in_service()) {
     expect(is_open || forget_cursor_, "a folder in service is open, or is about to be opened");
   } else {
-    expect(condition_.scan_awaited, "after a stop, the replica waits for a scan");
+    expect(agenda_.is_awaited, "after a stop, the replica waits for a scan");
     expect(!condition_.absences_unverified, "only a folder in service awaits its marker");
   }
   if (is_paused()) expect(!watcher_ && !scanning(), "a paused folder is not watched or scanned");
@@ -693,8 +696,9 @@ void ChangeDetector::check_invariants(InvariantReport& report) const {
   expect(flushes_.empty() || (watcher_ && drains_planned_ > 0), "a drain will answer each flush");
   expect(scans_.empty() || scanning(), "a queued scan counts as scanning");
   expect(scans_.empty() || !marker_.delays_scans(), "no scan runs until deletions have ceased");
-  expect(unscanned_.size() <= kUnscannedPathsMax, "unscanned_ is within its limit");
-  expect(reported_scans_.ordered_upto <= scan_ticket_, "only ordered scans are reported");
+  expect(agenda_.unscanned.size() <= kUnscannedPathsMax,
+         "the unscanned paths are within their limit");
+  expect(reported_scans_.ordered_upto <= agenda_.ticket, "only ordered scans are reported");
 }
 
 }  // namespace syncline

@@ -8,6 +8,7 @@
 #include "node/folder/read_runner.h"
 #include "node/folder/recovery/marker_keeper.h"
 #include "node/folder/scan_queue.h"
+#include "node/folder/scan_round.h"
 #include "node/replica/api/invariants.h"
 
 namespace syncline {
@@ -91,13 +92,13 @@ class ChangeDetector {
   bool closed() const { return is_paused() && !options().slot->get(); }
   // Returns why the folder is not synced; empty if it is.
   const std::string& stopped() const { return stop_reason_; }
-  bool scanning() const { return condition_.scanning; }
+  bool scanning() const { return round_.is_running; }
   // Returns for how long the running scan has made no progress; zero if no scan is running. Time in
   // which the scan waits for its reads does not count, because PathTable::stalls() covers those.
   Clock::duration scan_idle_time() const;
   // Returns the paths that a disk error has hidden from a scan. They are scanned again every few
   // seconds, and leave the list for the time of that scan.
-  const std::map<std::string, ScanProblem>& unscanned() const { return unscanned_; }
+  const std::map<std::string, ScanProblem>& unscanned() const { return agenda_.unscanned; }
   // Returns how many changes only a periodic scan has found; see MissedChanges.
   std::uint64_t missed_changes() const { return reads_.missed.total(); }
   // Returns the number of rules in the ignore file.
@@ -169,15 +170,9 @@ class ChangeDetector {
   ReadRunner reads_;
   ScanQueue scans_;
   BlindScans blind_scans_;
-  bool accept_deletions_ = false;  // the argument of resume(); reset when the scans end
-  bool index_is_behind_ = false;   // the folder is newer than the index; reset when the scans end
-  bool has_missed_files_ = false;  // since it was opened, a scan has found too many files missing
-
-  bool has_missed_reads_ = false;  // a read was refused while the folder was stopped
-  std::uint64_t scan_ticket_ = 0;  // the highest ScanSubtree::ticket so far
+  ScanRound round_;
+  ScanAgenda agenda_;
   ScansChanged reported_scans_;
-  std::map<std::string, ScanProblem> unscanned_;
-  Clock::time_point scan_progress_{};  // see scan_idle_time()
   std::size_t applies_running_ = 0;
 
   Watcher* watcher_ = nullptr;

@@ -73,8 +73,6 @@ struct FolderCondition {
   // Is incremented whenever the scans are cancelled. Each read that a scan requests carries this
   // number, so that the reads of cancelled scans can be recognised.
   std::uint64_t scan_generation = 1;
-  bool scanning = false;     // a scan is queued or running, or its reads have not ended
-  bool scan_awaited = true;  // the replica waits for a ScanFinished
   // Where the watcher may have missed writes; cleared after the scans.
   UnverifiedSubtrees unverified;
 };
