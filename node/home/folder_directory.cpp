@@ -101,9 +101,10 @@ Status check_directory(FileSystem& fs, const RootDirectory& directory, const Dir
       has_same_owner(known, found)
           ? check_roots_directory(fs, directory, known, folder, identity, consent)
           : fail(Error::Code::refused,
-                 fmt::format("{} belongs to {}, but the folder belongs to {}, so a hacked site may "
-                             "have put another directory there; put the folder back, or, if you "
-                             "have checked that this directory holds its files, run `{}`",
+                 fmt::format("{} belongs to {}, but the folder belongs to {}; either its disk is "
+                             "not mounted, or a hacked site may have put another directory there; "
+                             "mount the disk or put the folder back, or, if you have checked that "
+                             "this directory holds the folder's files, run `{}`",
                              located_text(folder.settings.path, directory), found.user, known.user,
                              command_in(directory.location,
                                         fmt::format("chown -h {} .", shell_word(known.user)))));

@@ -23,6 +23,7 @@ def is_within(old, new):
     return old == new
 
 
+@e2e_case.own_folders  # the samples were taken from folders of root's
 class Frozen(e2e_case.ClusterTest):
     nodes = 0
 

@@ -39,6 +39,7 @@ class HistoryTest(e2e_case.ClusterTest):
     def test_one_file_comes_back_and_is_purged(self):
         one, two, three = self.farm.nodes
         (one.folder / "private").mkdir(0o700)
+        e2e_case.cluster.give_to_site(one.folder / "private")  # one of root's would not be synced
         self.write(one, {"private/a.txt": "first", "b.jpg": "image"})
         then = mark()
         self.write(two, {"private/a.txt": "second"})
@@ -183,6 +184,8 @@ class HistoryTest(e2e_case.ClusterTest):
     def test_modes_of_directories_come_back_but_not_those_of_a_new_members_copy(self):
         needs.root()  # see "The permissions of a directory arrive late" in tests/sim/KNOWN.md
         one = self.farm.nodes[0]
+        (one.folder / "d").mkdir()
+        e2e_case.cluster.give_to_site(one.folder / "d")  # with mode 700, one of root's would not be synced
         self.write(one, {"d/a": "a"})
         then = mark()
         self.write(one, {"b": "b", "d/b": "b"})  # new versions of both directories

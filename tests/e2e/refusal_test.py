@@ -51,6 +51,8 @@ class Refusal(e2e_case.ClusterTest):
         first.folder.mkdir()  # the empty mount point
         (first.folder / "mark").write_text("x")
         self.wait_stopped(first)
+        self.assert_refused(first.cli("folder", "resume"), 1, "mount")
+        e2e_case.cluster.give_to_site(first.folder)
         self.assert_refused(first.cli("folder", "resume"), 1, "does not recognize", "mount")
         self.assertEqual(["mark"], os.listdir(first.folder), "the mount point is left alone")
 
@@ -70,6 +72,7 @@ class Refusal(e2e_case.ClusterTest):
         os.rename(first.folder, aside)
         self.wait_stopped(first)
         copy = shutil.copytree(aside, first.folder.with_name("copy"))
+        e2e_case.cluster.give_to_site(copy)
         os.utime(copy / ".syncline/folder", (9, 9))  # else it depends on when the node has last stamped it
         copy.rename(first.folder)
         self.answer_who_is_right(first, "the cluster")
@@ -147,7 +150,7 @@ class Refusal(e2e_case.ClusterTest):
     def test_everything_removed_with_the_marker(self):
         first = self.farm.nodes[0]
         kept = first.folder.with_name("kept")
-        shutil.copytree(first.folder, kept)
+        e2e_case.cluster.give_to_site(shutil.copytree(first.folder, kept))
         # Like `rm -rf FOLDER/* FOLDER/.*`, with the marker going before the pictures.
         for entry in os.scandir(first.folder):
             if entry.name == tree.OWN_DIRECTORY:
