@@ -45,8 +45,8 @@ int run_purge(const Context& context, const PurgeRequest& request, bool yes) {
   }
   const auto reply = ask(context.home, request);
   if (!reply) return failed(reply.error());
-  const int told = tell(context, *reply, order_line(*reply));
-  if (reply->absent.empty()) return told;
+  if (reply->absent.empty()) return tell(context, *reply, "erased on all servers\n");
+  tell(context, *reply, order_line(*reply));
   return failed({Error::Code::refused,
                  fmt::format("not erased yet on {}; start the servers that are down, or evict them",
                              fmt::join(reply->absent, ", "))});

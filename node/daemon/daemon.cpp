@@ -103,7 +103,8 @@ class Daemon final : private ControlHandler {
   Handover handover_{home_, loop_, driver_, members_, folders_, availability_};
   SiteHandovers site_handovers_{loop_, driver_, members_, folders_};
   ConflictCommands conflicts_{driver_, members_, folders_};
-  HistoryCommands history_{driver_, members_, folders_};
+  Erasures erasures_{loop_, scheduler_, driver_, members_, folders_, links_};
+  HistoryCommands history_{driver_, members_, folders_, erasures_};
   DeletedFiles deleted_{driver_, members_, folders_};
   Alarms alarms_{driver_, members_, folders_, events_};
   Verifier verifier_{home_, loop_, scheduler_, driver_, members_, folders_, links_};

@@ -185,11 +185,17 @@ void Replica::take_history_lines(std::uint64_t id) {
   }
 }
 
-Status Replica::purge_history(FolderId folder, const std::string& path, Now now) {
+Result<Hlc> Replica::purge_history(FolderId folder, const std::string& path, Now now) {
   core::FolderHistory* history = at(now).histories.find(folder);
   if (const core::ClockGuard& clock = core_->gossip.clock; clock.is_disputed())
     return fail(Error::Code::refused, clock.disagreement());
   return history ? history->purges.order(path) : no_such_folder();
+}
+
+Remainder Replica::purge_remainder(const ErasureQuery& purge) const {
+  const core::FolderHistory* history = core_->histories.find(purge.folder);
+  return history ? history->purges.remainder(purge.path, purge.ordered)
+                 : Remainder{Remainder::What::stopped};
 }
 
 Status Replica::approve(FolderId folder, const NodeId& writer, Now now) {

@@ -10,6 +10,7 @@
 #include "node/replica/api/invariants.h"
 #include "node/replica/api/options.h"
 #include "node/replica/api/views.h"
+#include "protocol/control/erasure.h"
 #include "protocol/error.h"
 
 namespace syncline {
@@ -134,8 +135,11 @@ class Replica {
   // has paused because those lists were full continues at the next Tick.
   void take_history_lines(std::uint64_t id);
   // Erases the past versions and conflicts at and below `path` ("": everywhere) on all members,
-  // except on archives other than this node.
-  Status purge_history(FolderId folder, const std::string& path, Now now);
+  // except on archives other than this node. Returns the time of the order.
+  Result<Hlc> purge_history(FolderId folder, const std::string& path, Now now);
+  // Returns what this node may still have of the contents that the purge of that time covers.
+  // Recovery copies and retired files are unknown to the replica, so the caller must look for them.
+  Remainder purge_remainder(const ErasureQuery& purge) const;
   // Approves a mass change, in which the server `writer` has deleted or rewritten many files. This
   // ends the writer's alarm on all members, which then apply the changes that they have held back.
   // Fails with Error::busy while this node is restoring files, because the approval would release

@@ -6,6 +6,7 @@
 
 #include "node/daemon/run.h"
 #include "node/link/transport.h"
+#include "protocol/control/erasure.h"
 #include "protocol/control/explain.h"
 #include "protocol/control/report.h"
 #include "protocol/statement.h"
@@ -28,7 +29,8 @@ class NextReleaseTransport final : public Transport {
       write_extensions(w, next_release::fields_of({}));
       return real_->send(peer, lane, w.take());
     }
-    if (is_proof(bytes) || is_explain_message(bytes)) return real_->send(peer, lane, parts);
+    if (is_proof(bytes) || is_explain_message(bytes) || is_erasure_message(bytes))
+      return real_->send(peer, lane, parts);
     Message message = decode(bytes).value();
     auto* entries = std::get_if<Entries>(&message);
     if (entries && entries->actor == own_signer->actor())

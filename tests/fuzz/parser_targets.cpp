@@ -6,6 +6,7 @@
 #include "protocol/address.h"
 #include "protocol/codec.h"
 #include "protocol/control/control.h"
+#include "protocol/control/erasure.h"
 #include "protocol/control/report.h"
 #include "protocol/ignore.h"
 #include "protocol/token.h"
@@ -23,6 +24,11 @@ bool run_control(BytesView input) {
   if (const auto message = decode_explain_message(input)) {
     require(decode_explain_message(encode_explain_message(*message)) == message,
             "an explanation survives the wire");
+    return true;
+  }
+  if (const auto message = decode_erasure_message(input)) {
+    require(decode_erasure_message(encode_erasure_message(*message)) == message,
+            "a message about a purge survives the wire");
     return true;
   }
   return decode_request(input) || parse_wait(input) || decode_reply<StatusReply>(input) ||
@@ -43,6 +49,8 @@ Seeds control_seeds() {
               {"stopped", "why", "1.0", {1, 2}, 3, {4, 5, 6}, 7, {{"f", "p", "x", {8}}}, {{9, 1}}}),
           encode_explain_message(ExplainQuery{1, 1, "d/f"}),
           encode_explain_message(ExplainAnswer{1, {PathReason::transfer, "5 % done", {2}}}),
+          encode_erasure_message(ErasureQuery{1, "d/f", {2}}),
+          encode_erasure_message(ErasureAnswer{{2}, {Remainder::What::unapplied, "d/f"}}),
           encode_reply(ControlReply(status)),
           encode_reply(ControlReply(conflicts))};
 }

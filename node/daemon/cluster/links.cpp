@@ -77,6 +77,11 @@ bool Links::send_explain_message(const NodeId& peer, const ExplainMessage& messa
          transport_->send(peer, Lane::control, encode_explain_message(message));
 }
 
+bool Links::send_erasure_message(const NodeId& peer, const ErasureMessage& message) {
+  return up_.contains(peer) &&
+         transport_->send(peer, Lane::control, encode_erasure_message(message));
+}
+
 WallTime Links::changed_on(const NodeId& peer) const {
   const auto ago_ms = (Clock::now() - changed_at(peer)) / std::chrono::milliseconds(1);
   return {current_time().wall_ms - static_cast<std::uint64_t>(ago_ms)};
@@ -231,6 +236,10 @@ void Links::received(const NodeId& peer, Lane lane, SharedBytes message) {
   if (is_proof(message)) return members_.handle(Heard{Bytes(BytesView(message))});
   if (is_explain_message(message)) {
     if (const auto decoded = decode_explain_message(message)) on_explain_message(peer, *decoded);
+    return;
+  }
+  if (is_erasure_message(message)) {
+    if (const auto decoded = decode_erasure_message(message)) on_erasure_message(peer, *decoded);
     return;
   }
   if (driver_.stalled()) bytes_while_stalled_ += message.size() + sizeof(Event);

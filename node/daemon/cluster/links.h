@@ -2,6 +2,7 @@
 #include "node/daemon/cluster/admissions.h"
 #include "node/link/transport.h"
 #include "node/loop/loop.h"
+#include "protocol/control/erasure.h"
 #include "protocol/control/explain.h"
 #include "protocol/control/report.h"
 
@@ -71,6 +72,9 @@ class Links final : private TransportHandler {
   bool send_explain_message(const NodeId& peer, const ExplainMessage& message);
   // Called within receive(). Must be set before that.
   std::function<void(const NodeId& peer, const ExplainMessage& message)> on_explain_message;
+  // The same two for the messages about purges.
+  bool send_erasure_message(const NodeId& peer, const ErasureMessage& message);
+  std::function<void(const NodeId& peer, const ErasureMessage& message)> on_erasure_message;
 
  private:
   struct PendingJoin {

@@ -146,19 +146,6 @@ void HistoryCommands::confirm(ControlAnswer answer) {
   driver_.defer([answer, reply] { answer(reply); });
 }
 
-// The versions are not gone while an archive has them.
-void HistoryCommands::confirm_purge(const std::string& place, ControlAnswer answer) {
-  const auto archives = members_.other_archives();
-  if (archives.empty()) return confirm(std::move(answer));
-  const auto unfinished =
-      fail(Error::Code::refused,
-           fmt::format("the purge was sent, but the archive {} still has these versions; run this "
-                       "on the archive: syncline history purge {}",
-                       fmt::join(archives, " and the archive "), shell_word(place)));
-  driver_.post(Tick{});
-  driver_.defer([answer, unfinished] { answer(unfinished); });
-}
-
 void HistoryCommands::purge(const PurgeRequest& request, ControlAnswer answer) {
   const auto place = paths_.locate(request.folder, request.path);
   if (!place) return answer(tl::unexpected(place.error()));
@@ -170,9 +157,9 @@ void HistoryCommands::purge(const PurgeRequest& request, ControlAnswer answer) {
                          fmt::format("this server knows no {} in the folder {}; see `syncline "
                                      "deleted`, or run this on a server that knows it",
                                      shell_word(path), folders_.name_of(id))));
-    const Status ordered = driver_.replica().purge_history(id, path, current_time());
+    const auto ordered = driver_.replica().purge_history(id, path, current_time());
     if (ordered) {
-      confirm_purge(folder->home.name + (path.empty() ? "" : '/' + path), answer);
+      erasures_.confirm({id, path, *ordered}, answer);
     } else {
       answer(tl::unexpected(ordered.error()));
     }

@@ -1,4 +1,5 @@
 #pragma once
+#include "node/daemon/commands/erasures.h"
 #include "node/daemon/drivers/member_driver.h"
 #include "node/daemon/folders/command_paths.h"
 
@@ -7,8 +8,9 @@ namespace syncline {
 // Carries out `syncline history`, `restore`, `undelete`, `rewind`, `approve` and `reject`.
 class HistoryCommands {
  public:
-  HistoryCommands(ReplicaDriver& driver, const Members& members, const Folders& folders)
-      : driver_(driver), members_(members), folders_(folders) {}
+  HistoryCommands(ReplicaDriver& driver, const Members& members, const Folders& folders,
+                  Erasures& erasures)
+      : driver_(driver), members_(members), folders_(folders), erasures_(erasures) {}
 
   void list(const HistoryRequest& request, ControlAnswer answer);
   void rewind(const RewindRequest& request, ControlAnswer answer);
@@ -35,13 +37,13 @@ class HistoryCommands {
   void send_progress(const Client& client, const HistoryView& view);
   void drain_abandoned_runs();
   void confirm(ControlAnswer answer);
-  void confirm_purge(const std::string& place, ControlAnswer answer);
   HistoryReply versions_of(const HistoryOrder& order, const HistoryView& view) const;
   RewindReply progress_of(const Client& client, const HistoryView& view) const;
 
   ReplicaDriver& driver_;
   const Members& members_;
   const Folders& folders_;
+  Erasures& erasures_;
   const CommandPaths paths_{driver_, folders_};
   std::vector<Client> clients_;
   std::map<std::uint64_t, Clock::time_point>

@@ -229,6 +229,13 @@ std::string LostStore::problem() const {
       resume);
 }
 
+std::string LostStore::last_place(const Index& index, FolderId id) {
+  const Bytes saved = index.meta(store_key(id)).value_or("");
+  Reader in(saved);
+  (void)in.varint();
+  return std::string(in.bytes(limits::control_path_bytes));
+}
+
 void LostStore::give_up() {
   if (!copy_ && !missing_.empty()) save(current_time().wall_ms);
 }

@@ -24,6 +24,8 @@ class LostStore {
   std::string problem() const;
   // Ends the problem for good, unless a copy is running. The caller commits the index.
   void give_up();
+  // Returns where the folder's store was last seen, or "" if this node has never had the folder.
+  static std::string last_place(const Index& index, FolderId id);
 
  private:
   struct Copy;

@@ -53,6 +53,10 @@ void SetAside::discard(FileSystem& fs) const {
   remove_copies(fs, directory_.substr(0, directory_.rfind('/')));
 }
 
+bool SetAside::has(FileSystem& fs, const std::string& path) const {
+  return fs.stat(path.empty() ? directory_ : directory_ + '/' + path).has_value();
+}
+
 std::string SetAside::location(const FileSystem& fs, const std::string& root) const {
   const std::string path = folder_names::located(fs.store_path(), directory_);
   return is_absolute_path(path) ? path : root + '/' + path;

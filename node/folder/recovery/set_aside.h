@@ -20,6 +20,8 @@ class SetAside {
   Status copy(FileSystem& fs, const std::string& from, const std::string& as) const;
   // Removes the directory as far as possible. Only for copies whose originals are still in place.
   void discard(FileSystem& fs) const;
+  // True if the directory has something at `path`; "" stands for anything.
+  bool has(FileSystem& fs, const std::string& path) const;
   // Returns the directory's absolute path. `root` is that of the folder.
   std::string location(const FileSystem& fs, const std::string& root) const;
 

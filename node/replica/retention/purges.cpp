@@ -40,7 +40,7 @@ std::optional<Purges::Purge> Purges::read(const std::string& name) const {
 // A purge of a file covers the versions by when they were written, because a member that was down
 // may never learn when they were replaced. A purge of an existing directory cannot do that, because
 // it would also cover the files that are still current, and keep them out of the history later.
-Status Purges::order(const std::string& path) {
+Result<Hlc> Purges::order(const std::string& path) {
   const PathEntry entry = folder_.get(path.empty() ? kRootPath : path);
   const Hlc now = folder_.ledger.clock.tick();
   Hlc written_before = read(name_of(path)).value_or(Purge{}).written_before;
@@ -52,10 +52,43 @@ Status Purges::order(const std::string& path) {
     return fail(Error::Code::invalid, "the path is too long; purge its directory");
   const std::string name = name_of(path);
   folder_.ledger.put_value(name, out.data());
-  if (!is_archive()) return {};
-  out.u64(folder_.ledger.get(kClusterFolder, name).live->hlc.value);
+  const Hlc ordered = folder_.ledger.get(kClusterFolder, name).live->hlc;
+  if (!is_archive()) return ordered;
+  out.u64(ordered.value);
   folder_.env.save(kOwnPurges + name, out.data());
   enqueue(name);
+  return ordered;
+}
+
+// Returns a path at or below `path` whose file on the disk is a version that the purge covers,
+// because the change that has replaced it is not applied here. Returns "" if there is none.
+std::string Purges::unapplied_path(const std::string& path, Hlc ordered) const {
+  const auto has_old_file = [&](const std::string& each) {
+    const PathEntry entry = folder_.get(each);
+    return disk_kind(entry) == Kind::file && entry.live && entry.behind() &&
+           (has_tombstone(entry) || entry.live->hlc < ordered);
+  };
+  if (!path.empty() && has_old_file(path)) return path;
+  for (const auto& page : {folder_.index.pending(folder_.id, path, kPageEntries),
+                           folder_.index.held(folder_.id, path, kPageEntries)}) {
+    for (const std::string& each : page)
+      if (is_below(each, path) && has_old_file(each)) return each;
+    // The paths beyond a full page have not been examined.
+    if (page.size() == kPageEntries && is_below(page.back(), path)) return page.back();
+  }
+  return {};
+}
+
+Remainder Purges::remainder(const std::string& path, Hlc ordered) const {
+  using What = Remainder::What;
+  if (folder_.stopped()) return {folder_.paused ? What::paused : What::stopped};
+  const std::string name = name_of(path);
+  const auto purge = read(name);
+  if (!purge || purge->ordered < ordered) return {What::unfinished};
+  if (!erased_.empty()) return {What::undeleted};
+  if (folder_.env.load(name) != value_of(name) || !folder_.scanned) return {What::unfinished};
+  const std::string unapplied = unapplied_path(path, ordered);
+  if (!unapplied.empty()) return {What::unapplied, folder_.env.shown(folder_.id, unapplied)};
   return {};
 }
 
@@ -101,7 +134,9 @@ bool Purges::erase_page(Purge purge) {
     if (!purge.covers(row)) continue;
     contents_.history.erase(row);
     contents_.kept.unpin(row.record.content.hash);
+    erased_.add(row.record.content);
   }
+  erased_.save();
   cursor_ = rows.size() == kPageEntries ? history_position(rows.back().record) : Bytes();
   if (cursor_.empty()) drop_losers([&](const PastVersion& loser) { return purge.covers(loser); });
   return !cursor_.empty();
@@ -112,7 +147,9 @@ void Purges::drop_losers(const std::function<bool(const PastVersion&)>& is_purge
     if (!is_purged({.record = conflict.loser, .until_ms = conflict.detected.ms()})) continue;
     if (!conflict.resolved) folder_.ledger.conflicts.resolve(conflict);
     contents_.kept.unpin(conflict.loser.content.hash);
+    erased_.add(conflict.loser.content);
   }
+  erased_.save();
 }
 
 void Purges::release_losers() {
@@ -120,11 +157,12 @@ void Purges::release_losers() {
 }
 
 void Purges::tick(const Peers& peers) {
-  if (!repeats_ && next_tick_ms() == kNever) return;
+  erased_.tick();
+  if (!repeats_ && !has_work()) return;
   const bool caught_up = !peers.any(
       [&](const Peer& peer) { return !peer.greeted || !peers.has_caught_up_with(peer); });
   if (caught_up && queue_.empty() && std::exchange(repeats_, false)) search_after_.emplace();
-  if (next_tick_ms() == kNever) return;
+  if (!has_work()) return;
   if (queue_.empty()) return find_unfinished();
   const std::string& name = queue_.front();
   if (const auto purge = read(name); purge && name == name_of(purge->path)) {
@@ -137,8 +175,11 @@ void Purges::tick(const Peers& peers) {
   queue_.pop_front();
 }
 
-std::uint64_t Purges::next_tick_ms() const {
-  return (search_after_ || !queue_.empty()) && !contents_.history.needs_flush() ? 0 : kNever;
+bool Purges::has_work() const {
+  return (search_after_ || !queue_.empty()) && !contents_.history.needs_flush() &&
+         !erased_.is_full();
 }
+
+std::uint64_t Purges::next_tick_ms() const { return has_work() ? 0 : erased_.next_tick_ms(); }
 
 }  // namespace syncline::core

@@ -1,7 +1,8 @@
 #pragma once
 #include <deque>
 
-#include "node/replica/contents/contents.h"
+#include "node/replica/retention/erased_contents.h"
+#include "protocol/control/erasure.h"
 
 namespace syncline::core {
 
@@ -18,7 +19,9 @@ class Purges {
 
   // Orders a purge of `path` and everything below it; "" is the whole folder. See
   // Replica::purge_history().
-  Status order(const std::string& path);
+  Result<Hlc> order(const std::string& path);
+  // See Replica::purge_remainder().
+  Remainder remainder(const std::string& path, Hlc ordered) const;
   // True if the version must not enter the history.
   bool covers(const PastVersion& version) const;
   // Call when a value of the cluster's internal folder has changed.
@@ -47,6 +50,8 @@ class Purges {
   Bytes value_of(const std::string& name) const;
   std::optional<Purge> read(const std::string& name) const;
   void enqueue(const std::string& name);
+  std::string unapplied_path(const std::string& path, Hlc ordered) const;
+  bool has_work() const;
   void find_unfinished();
   bool erase_page(Purge purge);
   void drop_losers(const std::function<bool(const PastVersion&)>& is_purged);
@@ -54,6 +59,7 @@ class Purges {
   FolderScope& folder_;
   Contents& contents_;
   const std::string directory_;  // where this folder's purges are in the cluster's folder
+  ErasedContents erased_{folder_, contents_};
   bool any_ = false;
   // True if a purge ran before this node had caught up, and so must run again afterwards.
   bool repeats_ = false;

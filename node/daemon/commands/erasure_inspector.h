@@ -1,0 +1,30 @@
+#pragma once
+#include <functional>
+
+#include "node/daemon/folders/folders.h"
+
+namespace syncline {
+
+// Finds out what this server may still have of the contents that a purge covers. It asks the
+// replica, and then looks in the places of the store that the index does not know. Changes nothing.
+// Loop thread.
+class ErasureInspector {
+ public:
+  using Done = std::function<void(Remainder)>;
+
+  ErasureInspector(WorkScheduler& scheduler, ReplicaDriver& driver, const Folders& folders)
+      : scheduler_(scheduler), driver_(driver), folders_(folders) {}
+
+  // Calls `done` exactly once, at once or when a worker has asked the disk.
+  void inspect(const ErasureQuery& purge, Done done);
+
+ private:
+  void inspect_former_store(FolderId folder, Done done);
+
+  WorkScheduler& scheduler_;
+  ReplicaDriver& driver_;
+  const Folders& folders_;
+  std::size_t running_ = 0;  // tasks on workers
+};
+
+}  // namespace syncline

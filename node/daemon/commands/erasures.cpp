@@ -1,0 +1,141 @@
+#include "node/daemon/commands/erasures.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+namespace syncline {
+namespace {
+
+// Long enough for the loser of a conflict, which is deleted with a delay.
+constexpr std::chrono::seconds kErasureTimeout{20};
+constexpr std::chrono::milliseconds kErasureQueryPause{100};
+
+// False if the answer is final, or only an administrator can change it.
+bool may_be_erased_soon(const std::optional<Remainder>& remainder) {
+  using What = Remainder::What;
+  return !remainder || remainder->what == What::unfinished || remainder->what == What::undeleted ||
+         remainder->what == What::unapplied;
+}
+
+// The advice is this node's own, so that a peer cannot choose a command.
+std::string remainder_text(const Remainder& remainder) {
+  const std::string& path = remainder.path;
+  switch (remainder.what) {
+    case Remainder::What::nothing:
+      break;
+    case Remainder::What::unfinished:
+      return "it is still working on the purge";
+    case Remainder::What::undeleted:
+      return "it could not delete the contents from its disk so far";
+    case Remainder::What::unapplied:
+      return "its folder still has the old " + path;
+    case Remainder::What::paused:
+      return "the folder is paused";
+    case Remainder::What::stopped:
+      return "the folder has stopped";
+    case Remainder::What::removed_folder:
+      return "it has removed the folder; delete the folder's old directory, and the history "
+             "directory " +
+             path;
+    case Remainder::What::recovery_copy:
+      return "delete the recovery copy " + path;
+  }
+  return {};
+}
+
+}  // namespace
+
+Erasures::Erasures(Loop& loop, WorkScheduler& scheduler, ReplicaDriver& driver,
+                   const Members& members, const Folders& folders, Links& links)
+    : driver_(driver),
+      members_(members),
+      folders_(folders),
+      links_(links),
+      inspector_(scheduler, driver, folders),
+      alarm_(loop.alarm([this] { poll(); })) {
+  links_.on_erasure_message = std::bind_front(&Erasures::on_message, this);
+}
+
+void Erasures::confirm(ErasureQuery purge, ControlAnswer answer) {
+  Confirmation& open = confirmations_.emplace_back(
+      Confirmation{std::move(purge), std::move(answer), Clock::now() + kErasureTimeout});
+  open.remainders[members_.all().front().node];
+  // Another archive does not obey this purge, so it need not be asked.
+  for (const NodeId& peer : members_.peers())
+    if (!traits_of(*members_.find(peer)).archive) open.remainders[peer];
+  driver_.post(Tick{});  // commits the order
+  alarm_.set(Clock::now());
+}
+
+void Erasures::on_message(const NodeId& peer, const ErasureMessage& message) {
+  if (const auto* query = std::get_if<ErasureQuery>(&message)) {
+    inspector_.inspect(*query, [this, peer, ordered = query->ordered](Remainder remainder) {
+      (void)links_.send_erasure_message(peer, ErasureAnswer{ordered, std::move(remainder)});
+    });
+    return;
+  }
+  const auto& answer = std::get<ErasureAnswer>(message);
+  for (Confirmation& open : confirmations_) {
+    const auto known = open.remainders.find(peer);
+    if (open.purge.ordered == answer.ordered && known != open.remainders.end() &&
+        may_be_erased_soon(known->second))
+      known->second = answer.remainder;
+  }
+}
+
+// Returns whether some member is still awaited.
+bool Erasures::ask_again(Confirmation& open) {
+  const NodeId self = members_.all().front().node;
+  bool is_awaited = false;
+  open.absent.clear();
+  for (const auto& [member, remainder] : open.remainders) {
+    if (!may_be_erased_soon(remainder)) continue;
+    if (member == self) {
+      inspector_.inspect(open.purge, [this, self, ordered = open.purge.ordered](Remainder own) {
+        on_message(self, ErasureAnswer{ordered, std::move(own)});
+      });
+    } else if (!links_.send_erasure_message(member, open.purge)) {
+      open.absent.push_back(member);
+      continue;
+    }
+    is_awaited = true;
+  }
+  return is_awaited;
+}
+
+void Erasures::poll() {
+  confirmations_.remove_if([this](Confirmation& open) {
+    if (ask_again(open) && Clock::now() < open.deadline) return false;
+    open.answer(outcome_of(open));
+    return true;
+  });
+  if (!confirmations_.empty()) alarm_.set(Clock::now() + kErasureQueryPause);
+}
+
+Result<ControlReply> Erasures::outcome_of(const Confirmation& ended) const {
+  std::vector<std::string> gaps, parts;
+  for (const auto& [member, remainder] : ended.remainders) {
+    std::string why = remainder ? remainder_text(*remainder)
+                                : "it has not answered, which a release before 1.6 never does";
+    if (std::ranges::count(ended.absent, member) > 0) why = "it is down";
+    if (!why.empty()) gaps.push_back(fmt::format("{} ({})", members_.name_of(member), why));
+  }
+  const std::vector<std::string> archives = members_.other_archives();
+  if (archives.empty() && gaps.size() == ended.absent.size())
+    return OrderReply{members_.names_of(ended.absent)};
+  if (!gaps.empty())
+    parts.push_back(fmt::format("not erased yet on {}; fix that, and run this command again",
+                                fmt::join(gaps, ", ")));
+  if (!archives.empty()) {
+    const std::string& path = ended.purge.path;
+    const std::string place =
+        folders_.name_of(ended.purge.folder) + (path.empty() ? "" : '/' + path);
+    parts.push_back(
+        fmt::format("the purge was sent, but the archive {} still has these versions; run this "
+                    "on the archive: syncline history purge {}",
+                    fmt::join(archives, " and the archive "), shell_word(place)));
+  }
+  return fail(Error::Code::refused, fmt::format("{}", fmt::join(parts, "; ")));
+}
+
+}  // namespace syncline

@@ -1,0 +1,57 @@
+#include "protocol/control/erasure.h"
+
+#include "protocol/codec.h"
+#include "protocol/ignore.h"
+#include "protocol/limits.h"
+#include "protocol/record.h"
+
+namespace syncline {
+
+constexpr char kErasureQueryType = 67, kErasureAnswerType = 68;  // behind those of explain.cpp
+
+bool is_erasure_message(BytesView message) {
+  return message.starts_with(kErasureQueryType) || message.starts_with(kErasureAnswerType);
+}
+
+Bytes encode_erasure_message(const ErasureMessage& message) {
+  Writer w;
+  if (const auto* query = std::get_if<ErasureQuery>(&message)) {
+    w.u8(kErasureQueryType);
+    w.u32(query->folder);
+    w.bytes(query->path);
+    w.u64(query->ordered.value);
+    return w.take();
+  }
+  const auto& answer = std::get<ErasureAnswer>(message);
+  w.u8(kErasureAnswerType);
+  w.u64(answer.ordered.value);
+  w.u8(static_cast<std::uint8_t>(answer.remainder.what));
+  w.bytes(answer.remainder.path.substr(0, limits::control_path_bytes));
+  return w.take();
+}
+
+// A later release may know more places in which contents remain.
+static Remainder read_remainder(Reader& r) {
+  using What = Remainder::What;
+  const auto what = static_cast<What>(r.u8());
+  return {what <= What::recovery_copy ? what : What::undeleted,
+          std::string(r.bytes(limits::control_path_bytes))};
+}
+
+std::optional<ErasureMessage> decode_erasure_message(BytesView bytes) {
+  if (!is_erasure_message(bytes)) return std::nullopt;
+  Reader r(bytes);
+  ErasureMessage message;
+  if (r.u8() == kErasureQueryType) {
+    const ErasureQuery query{r.u32(), std::string(r.bytes(limits::path_bytes)), Hlc{r.u64()}};
+    if (!query.path.empty() && (!is_canonical_path(query.path) || is_own_path(query.path)))
+      return std::nullopt;
+    message = query;
+  } else {
+    message = ErasureAnswer{Hlc{r.u64()}, read_remainder(r)};
+  }
+  read_trailing_extensions(r);
+  return r.done() ? std::optional(std::move(message)) : std::nullopt;
+}
+
+}  // namespace syncline

@@ -1,0 +1,50 @@
+#pragma once
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <variant>
+
+#include "protocol/hlc.h"
+#include "protocol/ids.h"
+
+// The messages by which a node asks its peers whether they have carried out a purge (PROTOCOL.md,
+// "Erasures"). The functions are thread-safe.
+namespace syncline {
+
+// What one server may still have of the contents that a purge covers.
+struct Remainder {
+  enum class What : std::uint8_t {
+    nothing,
+    unfinished,      // it has not carried out the purge yet
+    undeleted,       // the index has forgotten the contents, but they are still on the disk
+    unapplied,       // the folder still has the old file at `path`, which is relative to it
+    paused,          // the folder is paused
+    stopped,         // the folder has stopped
+    removed_folder,  // it no longer syncs the folder, but still has the history directory `path`
+    recovery_copy,   // a command has set a copy aside at the absolute `path`
+  };
+  What what = What::nothing;
+  std::string path{};
+  bool operator==(const Remainder&) const = default;
+};
+
+struct ErasureQuery {
+  FolderId folder = 0;
+  std::string path;  // "" for the whole folder
+  Hlc ordered;       // the time of the purge, which also tells one purge from another
+  bool operator==(const ErasureQuery&) const = default;
+};
+struct ErasureAnswer {
+  Hlc ordered;  // as in the query
+  Remainder remainder;
+  bool operator==(const ErasureAnswer&) const = default;
+};
+using ErasureMessage = std::variant<ErasureQuery, ErasureAnswer>;
+
+bool is_erasure_message(BytesView message);
+// Cuts the path of an answer to its limit.
+Bytes encode_erasure_message(const ErasureMessage& message);
+// Returns nullopt if the message is malformed.
+std::optional<ErasureMessage> decode_erasure_message(BytesView message);
+
+}  // namespace syncline

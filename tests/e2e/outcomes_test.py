@@ -1,0 +1,114 @@
+"""`restore`, `conflicts restore` and `history purge` succeed only if all disks bear that out."""
+import os
+import shutil
+import subprocess
+
+import e2e_case
+import needs
+
+SECRET = b"the number of a passport"
+
+
+class Outcomes(e2e_case.ClusterTest):
+    nodes = 2
+
+    def setUp(self):
+        super().setUp()
+        self.one, self.two = self.farm.nodes
+
+    def until(self, condition, what):
+        e2e_case.wait_until(condition, what, self.deadline(60), interval=0.2)
+
+    def sync(self):
+        self.one.command("wait", self.one.folder, "--strict", "--timeout", "50s")
+
+    def write(self, path, content):
+        (self.one.folder / path).parent.mkdir(exist_ok=True)
+        (self.one.folder / path).write_bytes(content)
+        self.sync()
+
+    def delete(self, path):
+        (self.one.folder / path).unlink()
+        self.sync()
+
+    def freeze(self, directory):
+        """Makes the directory read-only even for root. Returns a function that undoes that."""
+        needs.root()
+        needs.program("chattr")
+        subprocess.run(["chattr", "+i", directory], check=True)
+        self.addCleanup(subprocess.run, ["chattr", "-i", directory])
+        return lambda: subprocess.run(["chattr", "-i", directory], check=True)
+
+
+class Purges(Outcomes):
+    def copies(self, *nodes):
+        found = []
+        for node in nodes:
+            for directory, _, names in (*os.walk(node.folder), *os.walk(node.store())):
+                for name in names:
+                    try:
+                        with open(os.path.join(directory, name), "rb") as file:
+                            found += [file.name] * (SECRET in file.read())
+                    except FileNotFoundError:
+                        pass
+        return found
+
+    def keep_in_the_history(self):
+        """Returns web2's copy."""
+        self.write("d/secret", SECRET)
+        self.delete("d/secret")
+        return e2e_case.wait_until(lambda: [path for path in self.copies(self.two) if "/history/" in path],
+                                   "it is in the history", self.deadline(30))[0]
+
+    def purge(self):
+        return self.one.cli("history", "purge", self.one.folder / "d/secret", "--yes")
+
+    def assert_purged(self):
+        done = self.purge()
+        self.assertEqual((0, "erased on all servers\n"), (done.returncode, done.stdout), done.stderr)
+        self.assertEqual([], self.copies(self.one, self.two))
+
+    def test_a_file_that_has_just_been_deleted_is_gone_when_the_command_ends(self):
+        self.write("d/secret", SECRET)
+        (self.one.folder / "d/secret").unlink()
+        self.assert_purged()
+
+    def test_a_removal_that_fails_is_reported_and_repeated_even_after_a_restart(self):
+        thaw = self.freeze(os.path.dirname(self.keep_in_the_history()))
+        self.assert_refused(self.purge(), 1, "not erased yet on web2 (it could not delete")
+        self.two.stop()
+        self.two.start()
+        self.farm.wait_linked(self.deadline(30))
+        self.assertTrue(self.copies(self.two))
+        thaw()
+        self.until(lambda: not self.copies(self.two), "the node has tried again")
+        self.assert_purged()
+
+    def test_a_deletion_that_is_not_applied_is_reported(self):
+        self.write("d/secret", SECRET)
+        self.freeze(self.two.folder / "d")
+        (self.one.folder / "d/secret").unlink()
+        self.assert_refused(self.purge(), 1, "web2 (its folder still has the old d/secret")
+
+    def test_a_paused_folder_and_a_recovery_copy_are_reported(self):
+        self.keep_in_the_history()
+        self.two.command("folder", "pause")
+        self.assert_refused(self.purge(), 1, "web2 (the folder is paused")
+        (self.two.folder / "d/secret").write_bytes(SECRET)
+        self.two.command("folder", "refill", "--yes")
+        (aside,) = self.two.store().glob("refill-*")
+        self.assert_refused(self.purge(), 1, f"web2 (delete the recovery copy {aside}/files/d/secret")
+        shutil.rmtree(aside)
+        self.assert_purged()
+
+    def test_a_removed_folder_is_reported_until_its_history_is_deleted(self):
+        self.keep_in_the_history()
+        self.two.command("folder", "add", self.two.folder.with_name("media"))
+        self.two.command("folder", "remove", "uploads")
+        self.assert_refused(self.purge(), 1, "web2 (it has removed the folder", str(self.two.store()))
+        shutil.rmtree(self.two.store())
+        self.assert_purged()
+
+
+if __name__ == "__main__":
+    e2e_case.main()
