@@ -31,12 +31,18 @@ bool print(std::string_view text) {
 }
 
 int tell(const Context& context, const ControlReply& reply, std::string_view text) {
-  if (print(context.json ? json_text(reply) + "\n" : std::string(text))) return kDone;
-  return failed({Error::Code::io, "cannot write to standard output"});
+  return print(context.json ? json_text(reply) + "\n" : std::string(text)) ? kDone : kFailed;
 }
 
 Status confirm(const std::string& question) {
-  if (writes_to_terminal()) std::cout << question << " [y/N] ";
+  std::FILE* const terminal = stream_for_questions();
+  if (!terminal)
+    return fail(Error::Code::refused,
+                "nothing was changed, because there is no terminal to ask for a confirmation; to "
+                "go ahead, add --yes");
+  std::fflush(stdout);
+  std::fputs((question + " [y/N] ").c_str(), terminal);
+  std::fflush(terminal);
   std::string answer;
   std::getline(std::cin, answer);
   if (answer == "y" || answer == "Y" || answer == "yes") return {};

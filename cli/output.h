@@ -18,10 +18,11 @@ int usage_error(std::string_view what);
 // Returns kDone, or acts like failed().
 int exit_status(const Status& status);
 
-// Returns false if the reader has gone (`syncline status --watch | head`).
+// Returns false if the text could not be written. Only a command that would go on printing needs to
+// check that, because run_command_line() reports the failure and sets the exit status.
 bool print(std::string_view text);
 
-// Prints the reply for --json, else the text. Returns kDone.
+// Prints the reply for --json, else the text. Returns kDone, or kFailed if print() fails.
 int tell(const Context& context, const ControlReply& reply, std::string_view text);
 
 // Is all of a command that sends one request. `render` turns the reply into a text.
@@ -31,7 +32,8 @@ int ask_and_tell(const Context& context, const Request& request, Render render) 
   return reply ? tell(context, *reply, render(*reply)) : failed(reply.error());
 }
 
-// Reads an answer from standard input. Error::refused unless it is yes.
+// Asks the user at the terminal. Error::refused unless the answer is yes. Without a terminal it
+// fails at once and reads nothing, because standard input may be the rest of the calling script.
 Status confirm(const std::string& question);
 
 // Returns "HEAD: a, b\n", or "" without names.

@@ -1,4 +1,5 @@
 #pragma once
+#include <cstdio>
 #include <string>
 #include <vector>
 
@@ -13,6 +14,10 @@ bool writes_to_terminal();
 bool writes_to_file();
 // Whether standard output is a file whose mode lets every user read it. False on Windows.
 bool writes_to_public_file();
+
+// Returns the stream on which a user sees a question: standard output or standard error. Null if
+// neither is a terminal, or if standard input is none.
+std::FILE* stream_for_questions();
 
 // If standard input is a terminal, asks for one line without echo and makes that line the new
 // standard input. Error::io: the terminal could not be read.

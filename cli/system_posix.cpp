@@ -26,6 +26,12 @@ bool writes_to_file() {
   return ::fstat(STDOUT_FILENO, &output) == 0 && S_ISREG(output.st_mode);
 }
 
+std::FILE* stream_for_questions() {
+  if (::isatty(STDIN_FILENO) != 1) return nullptr;
+  if (writes_to_terminal()) return stdout;
+  return ::isatty(STDERR_FILENO) == 1 ? stderr : nullptr;
+}
+
 Status prompt_for_secret_input(const char* prompt) {
   if (::isatty(STDIN_FILENO) != 1) return {};
   const char* line = ::getpass(prompt);

@@ -14,9 +14,17 @@ namespace syncline {
 
 bool user_is_root() { return win32::is_administrator(); }
 
-bool writes_to_terminal() {
+static bool is_console_stream(DWORD stream) {
   DWORD mode = 0;
-  return ::GetConsoleMode(::GetStdHandle(STD_OUTPUT_HANDLE), &mode);
+  return ::GetConsoleMode(::GetStdHandle(stream), &mode);
+}
+
+bool writes_to_terminal() { return is_console_stream(STD_OUTPUT_HANDLE); }
+
+std::FILE* stream_for_questions() {
+  if (!is_console_stream(STD_INPUT_HANDLE)) return nullptr;
+  if (writes_to_terminal()) return stdout;
+  return is_console_stream(STD_ERROR_HANDLE) ? stderr : nullptr;
 }
 
 bool writes_to_public_file() { return false; }

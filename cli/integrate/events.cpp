@@ -52,8 +52,7 @@ Status show_events(const std::string& home, const ShowEvents& show, bool json) {
     for (const NodeEvent& event : reply->events)
       if (event.time >= show.not_before)
         std::puts((json ? json_text(event) : event_line(event)).c_str());
-    if (std::fflush(stdout) != 0 || std::ferror(stdout))
-      return fail(Error::Code::io, "cannot write to standard output");
+    if (std::fflush(stdout) != 0 || std::ferror(stdout)) return {};  // see run_command_line()
     if (!show.follow && reply->events.size() < limits::events_listed) return {};
     request = {.since = reply->cursor, .timeout_ms = show.follow ? kFollowTimeoutMs : 0};
   }

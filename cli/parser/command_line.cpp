@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdio>
 #include <cstdlib>
 #include <span>
 #include <sstream>
@@ -78,14 +79,9 @@ int run_parsed(Parser& parser, int usage_status) {
   return parser.runs.at(command)(parser.context);
 }
 
-}  // namespace
-
-int run_command_line(int argc, char** argv) {
+int parse_and_run(int argc, char** argv, int usage_status) {
   const std::span<char*> arguments(argv + std::min(argc, 1), argv + argc);
   const bool completing = argc > 1 && argv[1] == std::string_view("__complete");
-  // A monitoring system would take the usual status for CRITICAL.
-  const bool is_check = std::ranges::count(arguments, std::string_view("--check")) > 0;
-  const int usage_status = is_check ? kCheckUnknown : kUsageError;
   if (!completing && std::ranges::any_of(arguments, is_empty_argument)) {
     fmt::print(stderr,
                "syncline: an argument is empty; check whether a shell variable is not set\n");
@@ -108,6 +104,19 @@ int run_command_line(int argc, char** argv) {
   }
   wipe_secrets(parser, arguments);
   return run_parsed(parser, usage_status);
+}
+
+}  // namespace
+
+int run_command_line(int argc, char** argv) {
+  // A monitoring system would take the usual statuses for WARNING and CRITICAL.
+  const bool is_check = std::count(argv, argv + argc, std::string_view("--check")) > 0;
+  const int status = parse_and_run(argc, argv, is_check ? kCheckUnknown : kUsageError);
+  // The stream remembers every failed write, so no command can overlook one.
+  if (std::fflush(stdout) == 0 && !std::ferror(stdout)) return status;
+  std::fputs("syncline: cannot write to standard output\n", stderr);
+  if (is_check) return kCheckUnknown;
+  return status == kDone ? kFailed : status;
 }
 
 }  // namespace syncline

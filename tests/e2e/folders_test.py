@@ -4,6 +4,7 @@ import os
 import shutil
 
 import e2e_case
+import terminal
 from farm import tree
 from farm.cluster import give_to_site
 
@@ -146,7 +147,7 @@ class Folders(e2e_case.ClusterTest):
         self.assert_refused(asked, 1, "--yes")
         self.assertIn("media is paused", asked.stdout)
         self.assertEqual("paused", first.status()["state"])
-        left = first.command("cluster", "leave", input="y\n")
+        left = terminal.confirmed(self, first, "cluster", "leave")
         self.assertRegex(left, r"may exist only on this server: .*media is paused.*\nleft the cluster; the other files")
 
     def test_refusals(self):

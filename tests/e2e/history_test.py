@@ -4,12 +4,12 @@ import datetime
 import os
 import re
 import shutil
-import subprocess
 import sys
 
 import e2e_case
 import needs
 from e2e_case import tree, wait_until
+from terminal import Terminal, confirmed
 
 sys.path.insert(0, str(e2e_case.ROOT / "tests" / "bench"))
 import history_drills as drills  # noqa: E402  (the path is set above)
@@ -167,8 +167,8 @@ class HistoryTest(e2e_case.ClusterTest):
 
         # A time of today, in a zone where it is about noon.
         utc = datetime.datetime.fromisoformat(then)
-        one.command("rewind", "uploads/d", "--to", utc.strftime("12:%M:%S.%f"), input="y\n",
-                    env={**os.environ, "TZ": f"ZONE{utc.hour - 12}"})
+        confirmed(self, one, "rewind", "uploads/d", "--to", utc.strftime("12:%M:%S.%f"),
+                  env={**os.environ, "TZ": f"ZONE{utc.hour - 12}"})
         self.expect({**good, **bad})
         newcomer = self.farm.new_node()  # has no history of its own
         newcomer.join(one.invite())
@@ -382,17 +382,15 @@ class HistoryTest(e2e_case.ClusterTest):
         first, second = ({f"{d}{n}": f"{d}{n}".ljust(100) for n in range(12)} for d in "ab")
         self.write(three, {**first, **second})
         self.damage(one, first)
-        with subprocess.Popen([self.farm.binaries / "syncline", "reject", "--home", three.home],
-                              stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                              stderr=subprocess.PIPE, text=True) as asking:
-            self.assertIn("changes of web1 in uploads", asking.stdout.readline())
-            self.damage(two, second)
-            self.assert_refused(three.cli("approve"), 1, "--server web1", "--server web2")
-            self.assert_refused(three.cli("reject", "--yes"), 1, "--server")
-            three.command("approve", "--server", "web1")
-            self.until(lambda: [a["node"] for a in alarms(three)] == ["web2"], "one alarm stays")
-            self.assertIn("no mass change of web1", asking.communicate("y\n", self.deadline(30))[1])
-        done = three.cli("reject", "--server", "web2", input="y\n")
+        asking = Terminal(self, three, "reject")
+        self.assertIn("changes of web1 in uploads", asking.await_question())
+        self.damage(two, second)
+        self.assert_refused(three.cli("approve"), 1, "--server web1", "--server web2")
+        self.assert_refused(three.cli("reject", "--yes"), 1, "--server")
+        three.command("approve", "--server", "web1")
+        self.until(lambda: [a["node"] for a in alarms(three)] == ["web2"], "one alarm stays")
+        self.assertIn("no mass change of web1", asking.answer("y").stderr)
+        done = Terminal(self, three, "reject", "--server", "web2").answer("y")
         self.assert_refused(done, 1, "may not have been restored")
         self.assertRegex(done.stdout, r"(?s)INCOMPLETE.*still damaged: 1 .*barrier: another server")
         self.assertNotIn("cannot", done.stdout)

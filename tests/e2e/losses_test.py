@@ -7,6 +7,7 @@ import re
 import subprocess
 
 import e2e_case
+from terminal import confirmed
 import needs
 from farm import tree
 
@@ -254,7 +255,7 @@ class Commands(Losses):
         third.join(self.one.invite())
         third.start()
         self.until(lambda: len(self.one.conflicts()) == 2, "two conflicts")
-        self.assertIn("deleted for good", self.one.command("conflicts", "drop", "2024/1", input="y\n"))
+        self.assertIn("deleted for good", confirmed(self, self.one, "conflicts", "drop", "2024/1"))
         self.one.command("conflicts", "drop", "2024/2", "--yes")
         self.assertEqual([], self.one.conflicts())
 
