@@ -114,7 +114,8 @@ Status restore_one(const Context& context, const RewindRequest& request, Restore
   reply->unverified = 0;  // an ignored path that was asked for is a failure already
   reply->unverified_paths.clear();
   const bool has_time = !undeletes && request.to.ms != 0;
-  const Status checked = has_time ? report_unknown_past(context, request, *reply) : Status{};
+  Status checked = has_time ? report_unknown_past(context, request, *reply) : Status{};
+  if (checked && !request.dry_run) checked = report_missing_files(context, *reply);
   total.add(*reply);
   return checked;
 }

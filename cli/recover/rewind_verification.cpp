@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "cli/ask.h"
+#include "cli/recover/arrivals.h"
 #include "cli/recover/run_rewind.h"
 #include "protocol/limits.h"
 #include "protocol/subtree.h"
@@ -109,6 +110,7 @@ Status report_unverified_servers(const Context& context, RewindReply& reply) {
   report_problems(status->node, status->problems, status->totals.problems, reply);
   if (is_out) return {};  // an evicted archive has only its own folder to put back
   for (const PeerStatus& peer : status->peers) {
+    if (std::ranges::count(peer.declined, reply.folder) > 0) continue;
     if (!followers.has_followed(peer))
       add_unverified(reply, reply.folder,
                      fmt::format("{} has not applied the changes: {}", peer.name,
@@ -116,6 +118,19 @@ Status report_unverified_servers(const Context& context, RewindReply& reply) {
     report_problems(peer.name, peer.problems, peer.problem_count, reply);
   }
   return {};
+}
+
+Status report_missing_files(const Context& context, RewindReply& reply) {
+  if (reply.restored + reply.reverted > reply.changes.size())
+    return report_unverified_servers(context, reply);
+  std::vector<std::string> paths;
+  for (const RewindReply::Line& line : reply.changes)
+    if (!line.path.ends_with('/')) paths.push_back(line.path);
+  if (paths.empty() && reply.reverted + reply.directories > 0)
+    return report_unverified_servers(context, reply);
+  return await_arrivals(context, reply.folder, paths).map([&](const auto& missing) {
+    for (const RewindReply::Line& line : missing) add_unverified(reply, line.path, line.what);
+  });
 }
 
 }  // namespace syncline

@@ -13,4 +13,8 @@ Status report_unknown_past(const Context& context, const RewindRequest& request,
 // report.
 Status report_unverified_servers(const Context& context, RewindReply& reply);
 
+// The same for a restore. If the reply lists all its files, the servers are asked about just those,
+// so that trouble with other files does not count.
+Status report_missing_files(const Context& context, RewindReply& reply);
+
 }  // namespace syncline

@@ -8,6 +8,7 @@
 #include "cli/ask.h"
 #include "cli/commands.h"
 #include "cli/output.h"
+#include "cli/recover/arrivals.h"
 #include "cli/recover/losses.h"
 #include "cli/status/diff.h"
 #include "cli/table.h"
@@ -139,11 +140,26 @@ Result<ConflictIds> find_conflicts(const Context& context, const std::string& fo
       fmt::format("no open conflict has the path or ID {}; see: syncline conflicts", typed));
 }
 
+int restore_on_all_servers(const Context& context, const ConflictRestoreRequest& request,
+                           const std::string& folder) {
+  const auto reply = ask(context.home, request);
+  if (!reply) return failed(reply.error());
+  const auto missing = await_arrivals(context, folder, {reply->path});
+  if (!missing) return failed(missing.error());
+  if (missing->empty()) return tell(context, *reply, render_restored(*reply));
+  std::string reasons;
+  for (const RewindReply::Line& line : *missing) reasons += line.what + "; ";
+  return failed({Error::Code::refused,
+                 fmt::format("the conflict is closed, but {} is not restored yet {}it follows by "
+                             "itself once that is fixed; see: syncline status",
+                             reply->path, reasons)});
+}
+
 int restore_loser(const Context& context, const ConflictRestoreRequest& request) {
-  const auto restore = [&] { return ask_and_tell(context, request, render_restored); };
   const auto shown = ask(context.home, ConflictShowRequest{request.id});
   if (!shown) return failed(shown.error());
   const ConflictEntry& conflict = shown->conflict;
+  const auto restore = [&] { return restore_on_all_servers(context, request, conflict.folder); };
   const bool replaces =
       is_bare_name(request.as)
           ? ('/' + conflict.path).ends_with('/' + request.as)

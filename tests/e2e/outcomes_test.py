@@ -40,6 +40,48 @@ class Outcomes(e2e_case.ClusterTest):
         return lambda: subprocess.run(["chattr", "-i", directory], check=True)
 
 
+class Restores(Outcomes):
+    def assert_incomplete(self, path, why):
+        done = self.one.cli("restore", path)
+        self.assertEqual(1, done.returncode, done.stdout)
+        self.assertRegex(done.stdout, rf"(?s)INCOMPLETE.*{path}: on web2: {why}")
+        self.assertFalse((self.two.folder / path).exists())
+
+    def test_restore_names_the_server_that_lacks_the_file(self):
+        for path in ("good", "paused", "locked/file", "down"):
+            self.write(path, os.urandom(400_000))
+            (self.two.folder / path).unlink()  # so that web1 has the contents
+            self.sync()
+        thaw = self.freeze(self.two.folder / "locked")
+        self.assert_incomplete("locked/file", "cannot write the file")
+        self.say("trouble with another file does not count")
+        self.assertIn("done: 1 file restored", self.one.command("restore", "good"))
+        self.assertEqual((self.one.folder / "good").read_bytes(), (self.two.folder / "good").read_bytes())
+        thaw()
+        self.two.command("folder", "pause")
+        self.assert_incomplete("paused", "the folder is paused")
+        self.two.stop()
+        self.until(lambda: not self.one.status()["peers"][0]["linked"], "web2 is missed")
+        self.assert_incomplete("down", "is down")
+
+    def test_conflicts_restore_names_the_server_that_lacks_the_file(self):
+        self.two.command("folder", "pause")
+        for node in (self.two, self.one):
+            for path in ("a", "b"):
+                (node.folder / path).write_text(node.name)
+        self.one.command("wait", self.one.folder, "--nodes", "1")
+        self.two.command("folder", "resume", "--yes")
+        self.until(lambda: len(self.one.conflicts()) == len(self.two.conflicts()) == 2, "both have the conflicts")
+        self.sync()
+        self.until(lambda: all(self.one.json("conflicts", "show", path)["loser_file"] for path in "ab"), "the losers")
+        loser = self.one.json("conflicts", "show", "a")["conflict"]["loser"]["node"]
+        self.assertIn("restored a", self.one.command("conflicts", "restore", "a"))
+        self.assertEqual([loser, loser], [(node.folder / "a").read_text() for node in self.farm.nodes])
+        self.two.command("folder", "pause")
+        self.assert_refused(self.two.cli("conflicts", "restore", "b"), 1, "not in service")
+        self.assert_refused(self.one.cli("conflicts", "restore", "b"), 1, "not restored yet on web2: the folder is paused")
+
+
 class Purges(Outcomes):
     def copies(self, *nodes):
         found = []

@@ -106,6 +106,8 @@ Result<ControlReply> ConflictCommands::restore(const ConflictRestoreRequest& req
     if (!place) return tl::unexpected(place.error());
     as = place->path;
   }
+  if (!driver_.replica().folder_stopped(id).empty())
+    return fail(Error::Code::refused, "the folder is not in service here; see: syncline status");
   const auto folder = folders_.slots()->get(id);
   const Content& content = conflict->loser.content;
   if (content.kind == Kind::file && content.size > 0 &&
