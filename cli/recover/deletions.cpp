@@ -18,6 +18,12 @@ bool fits(const DeletedEntry& file, const DeletionFilter& filter) {
          (filter.server.empty() || file.server == filter.server);
 }
 
+bool lists_version(const DeletedByPath& files, const DeletedEntry& version) {
+  const auto file = files.find(version.path);
+  return file != files.end() && file->second.id == version.id;
+}
+
+// Returns the latest deletion of each path that fits.
 Result<DeletedByPath> list_deletions(const Context& context, const std::string& folder,
                                      const std::string& pattern, const DeletionFilter& filter,
                                      bool directories = false) {
@@ -33,12 +39,11 @@ Result<DeletedByPath> list_deletions(const Context& context, const std::string& 
   return files;
 }
 
-// Returns few files and directories that hold all of `wanted`, and no other path of `all`. One
+// Returns few files and directories that hold all of `wanted`, and none of `unwanted`. One
 // request for a directory is much quicker than one for each file. "" is the whole folder.
-std::set<std::string> covering_paths(const DeletedByPath& wanted, const DeletedByPath& all) {
+std::set<std::string> covering_paths(const DeletedByPath& wanted, const DeletedByPath& unwanted) {
   std::set<std::string> mixed, cover;
-  for (const auto& [path, file] : all) {
-    if (wanted.contains(path)) continue;
+  for (const auto& [path, file] : unwanted) {
     mixed.insert({"", path});
     for (std::size_t end = path.find('/'); end != path.npos; end = path.find('/', end + 1))
       mixed.insert(path.substr(0, end));
@@ -71,6 +76,7 @@ Result<std::vector<RewindRequest>> requests_for_empty_directories(
     const auto child = all->lower_bound(path + '/');
     if (!entry.directory || (child != all->end() && is_below(child->first, path))) continue;
     if (entry.time >= filter.from && is_covered(path)) continue;
+    if (!lists_version(*all, entry)) continue;  // its name was used again
     RewindRequest& each = requests.emplace_back(request);
     each.path = "./" + path;
     each.to = {entry.time.ms - 1};
@@ -78,18 +84,18 @@ Result<std::vector<RewindRequest>> requests_for_empty_directories(
   return requests;
 }
 
-// No pattern matches the ignore file, so it comes back by the ID of its version.
-std::optional<RewindRequest> request_for_rules(const Context& context, RewindRequest request,
-                                               const DeletedByPath& wanted) {
-  const auto rules = wanted.find(std::string(kIgnoreFile));
-  if (rules == wanted.end()) return std::nullopt;
-  request.path = "./" + rules->first;
+// Brings back exactly this version, unless its path is in use again.
+Status add_request_for_version(const Context& context, RewindRequest request,
+                               const DeletedEntry& file, std::vector<RewindRequest>& requests) {
+  request.path = "./" + file.path;
   const auto past = ask(context.home, HistoryRequest{request.folder, request.path});
-  if (!past || past->versions.empty() || past->versions.front().live) return std::nullopt;
+  if (!past) return tl::unexpected(past.error());
+  if (past->versions.empty() || past->versions.front().live) return {};
   request.action = RewindRequest::Action::restore;
-  request.version = rules->second.id;
+  request.version = file.id;
   request.to = {};
-  return request;
+  requests.push_back(std::move(request));
+  return {};
 }
 
 Result<std::vector<RewindRequest>> requests_for(const Context& context, RewindRequest request,
@@ -100,10 +106,24 @@ Result<std::vector<RewindRequest>> requests_for(const Context& context, RewindRe
   if (wanted->empty()) return requests;
   request.folder = wanted->begin()->second.folder;
   request.to = {filter.from.ms - 1};  // a request means what has gone after its time
-  const auto all = list_deletions(context, request.folder, "", {filter.from});
+  const auto all = list_deletions(context, request.folder, "", {filter.from}, true);
   if (!all) return tl::unexpected(all.error());
-  if (const auto rules = request_for_rules(context, request, *wanted)) requests.push_back(*rules);
-  const std::set<std::string> cover = covering_paths(*wanted, *all);
+  DeletedByPath latest, unwanted;
+  for (const auto& [path, file] : *all) {
+    if (lists_version(*wanted, file)) {
+      latest.emplace(path, file);
+    } else if (!file.directory || wanted->contains(path)) {
+      unwanted.emplace(path, file);
+    }
+  }
+  // A request for a path brings back what was deleted there last, which may be a later file of the
+  // same name. And no pattern matches the ignore file.
+  for (const auto& [path, file] : *wanted) {
+    if (latest.contains(path) && path != kIgnoreFile) continue;
+    if (const Status added = add_request_for_version(context, request, file, requests); !added)
+      return tl::unexpected(added.error());
+  }
+  const std::set<std::string> cover = covering_paths(latest, unwanted);
   for (const std::string& path : cover) requests.emplace_back(request).path = "./" + path;
   const auto directories = requests_for_empty_directories(context, request, filter, cover);
   if (!directories) return tl::unexpected(directories.error());

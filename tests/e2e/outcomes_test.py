@@ -81,6 +81,21 @@ class Restores(Outcomes):
         self.assert_refused(self.two.cli("conflicts", "restore", "b"), 1, "not in service")
         self.assert_refused(self.one.cli("conflicts", "restore", "b"), 1, "not restored yet on web2: the folder is paused")
 
+    def test_a_period_brings_back_its_own_files_and_no_later_ones(self):
+        def delete(path):
+            self.delete(path)
+            return self.one.json("history", path)["versions"][0]["replaced"]
+        for path in ("d/reused", "d/plain", "d/in use"):
+            self.write(path, b"first")
+        start, _, end = delete("d/reused"), delete("d/in use"), delete("d/plain")
+        for path in ("d/reused", "d/in use", "d/new"):
+            self.write(path, b"later")
+        delete("d/reused")
+        delete("d/new")
+        self.one.command("restore", "d", "--deleted-from", start, "--deleted-until", end)
+        self.assertEqual({"reused": "first", "plain": "first", "in use": "later"},
+                         {file.name: file.read_text() for file in (self.two.folder / "d").iterdir()})
+
 
 class Purges(Outcomes):
     def copies(self, *nodes):
