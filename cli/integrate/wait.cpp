@@ -12,7 +12,7 @@ namespace {
 struct WaitOptions {
   WaitRequest request;
   std::string nodes = "all";
-  bool strict = false;  // fail unless every member has confirmed
+  bool strict = false;  // fail unless every member that should have the files has confirmed
 };
 
 std::string render_confirmed(const WaitReply& wait) {
@@ -20,11 +20,20 @@ std::string render_confirmed(const WaitReply& wait) {
          name_line("NOT confirmed (down, behind, or not syncing these files)", wait.absent);
 }
 
-int tell_waited(const Context& context, const WaitReply& reply, bool strict) {
+// A wait without a path has checked only this server's disk, so it must not read like the other.
+std::string render_caught_up(const WaitReply& wait) {
+  auto others = wait.lacking;
+  others.insert(others.end(), wait.absent.begin(), wait.absent.end());
+  return name_line("this server has the files written on", wait.have) +
+         name_line("it may lack files of", others);
+}
+
+int tell_waited(const Context& context, const WaitReply& reply, const WaitOptions& options) {
   if (context.json) print(json_text(reply) + "\n");
   if (reply.done) {
-    if (!context.json) print(render_confirmed(reply));
-    if (!strict || (reply.absent.empty() && reply.lacking.empty())) return kDone;
+    if (!context.json)
+      print(options.request.path.empty() ? render_caught_up(reply) : render_confirmed(reply));
+    if (!options.strict || (reply.absent.empty() && reply.lacking.empty())) return kDone;
     auto names = reply.lacking;
     names.insert(names.end(), reply.absent.begin(), reply.absent.end());
     return failed({Error::Code::refused, fmt::format("not confirmed by {}; see: syncline status",
@@ -53,13 +62,15 @@ int tell_waited(const Context& context, const WaitReply& reply, bool strict) {
 }
 
 int run_wait(const Context& context, WaitOptions options) {
+  if (options.request.path.empty() && (options.request.durable || options.nodes != "all"))
+    return usage_error("--nodes and --durable need a PATH, such as the folder's directory");
   options.request.nodes = parse_wait_for(options.nodes).value_or(WaitFor{});
   options.request.typed = true;
   if (const Status read = TypedPaths(context, options.request.folder).resolve(options.request.path);
       !read)
     return failed(read.error());
   const auto reply = ask(context.home, options.request);
-  return reply ? tell_waited(context, *reply, options.strict) : failed(reply.error());
+  return reply ? tell_waited(context, *reply, options) : failed(reply.error());
 }
 
 std::string check_node_count(const std::string& text) {
@@ -89,7 +100,9 @@ void add_wait_command(Command above) {
                "also wait until the servers have flushed the file to disk");
   command.duration("--timeout", request.timeout_ms, "5s", limits::wait_timeout_ms,
                    "how long to wait");
-  command.option("--folder", request.folder, "the folder that PATH is in");
+  command.option(
+      "--folder", request.folder,
+      "the folder that PATH is in; without PATH, the only folder that this server waits for");
   command.runs([&options](const Context& context) { return run_wait(context, options); });
 }
 

@@ -96,7 +96,7 @@ class Daemon final : private ControlHandler {
   UnsetOwners owners_{scheduler_, driver_, folders_};
   PathInspector inspector_{scheduler_, driver_, members_, folders_, owners_};
   Explainer explainer_{home_, driver_, members_, folders_, links_, inspector_};
-  ClientRequests clients_{home_, loop_, driver_, members_, folders_, explainer_};
+  ClientRequests clients_{home_, loop_, driver_, members_, folders_, links_, explainer_};
   BarrierRequests barriers_{driver_};
   Availability availability_{loop_, driver_, members_, folders_, links_};
   HealthPort health_port_{home_, loop_, links_, availability_, *this};

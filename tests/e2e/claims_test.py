@@ -146,7 +146,7 @@ def wait_on(row, node, path):
         return set()
     done = node.cli("wait", row.media(node) / path, "--strict", "--json", *row.timeout(ALL))
     if done.returncode == 0:
-        return ALL
+        return ALL - {victim.name for victim in row.victims if row.obstacle is removed_folder}
     # Servers that have confirmed each other's files agree, but may all lack the upload.
     agreeing = named(done, "have")
     return agreeing if "web1" in agreeing else set()

@@ -153,6 +153,26 @@ class Wait(e2e_case.ClusterTest):
         self.assertEqual(0, first.cli("wait", "y", "--nodes", "3", "--strict").returncode)
         self.assertEqual("y", (third.folder / "y").read_text())
 
+    def test_no_server_is_said_to_confirm_a_file_that_it_lacks(self):
+        first = self.farm.nodes[0]
+        (first.folder / "release").mkdir()
+        for link, target in (("current", "release"), ("alias", "current"), ("away", "/etc"), ("loop", "loop")):
+            (first.folder / link).symlink_to(target)
+        (first.folder / "release/small").write_text("x")
+        self.assertIn("web3", first.command("wait", "alias/", "--strict", "--timeout", "50s"))
+        self.assertTrue(all((node.folder / "alias/small").exists() for node in self.farm.nodes))
+        self.assert_refused(first.cli("wait", "away/", "--timeout", "50s"), 1, "/etc, which is not synced")
+        self.assert_refused(first.cli("wait", "loop/", "--timeout", "50s"), 1, "too many levels")
+
+        first.command("config", "set", "upload", "16 KiB/s")
+        (first.folder / "release/large").write_bytes(os.urandom(8 << 20))
+        self.assert_refused(first.cli("wait", first.folder / "release", "--timeout", "1s"), 3, "web2")
+        self.assert_refused(first.cli("wait", f"{first.folder}/current/", "--timeout", "3s"), 3, "web2")
+        self.assertEqual(504, first.http("/v1/wait", {"path": "current/", "timeout_ms": 1000})[0])
+        self.assertRegex(first.command("wait", "--folder", "uploads", "--timeout", "50s"),
+                         "^this server has the files written on: web")
+        self.assert_refused(first.cli("wait", "--folder", "uploads", "--nodes", "2"), 2, "need a PATH")
+
     def test_http(self):
         first = self.farm.nodes[0]
         (first.folder / "z").write_text("z")

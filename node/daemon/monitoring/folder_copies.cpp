@@ -7,6 +7,15 @@ bool syncs_folder(const Links& links, const NodeId& peer, FolderId folder) {
   return report && std::ranges::count(report->folders, folder) > 0;
 }
 
+std::vector<NodeId> members_declining(FolderId folder, const Members& members, const Links& links) {
+  std::vector<NodeId> declining;
+  for (const NodeId& peer : members.peers()) {
+    const Report* report = links.report_of(peer);
+    if (report && std::ranges::count(report->declined, folder) > 0) declining.push_back(peer);
+  }
+  return declining;
+}
+
 std::vector<std::string> missing_folders(const Folders& folders, const Members& members,
                                          const Links& links) {
   const std::vector<FolderId> declined = folders.declined();

@@ -8,6 +8,9 @@ namespace syncline {
 // False also for a peer that has not reported yet.
 bool syncs_folder(const Links& links, const NodeId& peer, FolderId folder);
 
+// Returns the peers that are not meant to sync the folder.
+std::vector<NodeId> members_declining(FolderId folder, const Members& members, const Links& links);
+
 // Returns the names of the folders that another member syncs and this node does not, although no
 // administrator has chosen that (see Folders::declined()).
 std::vector<std::string> missing_folders(const Folders& folders, const Members& members,

@@ -4,10 +4,15 @@
 #include <fmt/ranges.h>
 #include <spdlog/spdlog.h>
 
+#include <filesystem>
+
 #include "node/daemon/folders/command_paths.h"
 #include "node/daemon/folders/unpublished.h"
+#include "node/daemon/monitoring/folder_copies.h"
+#include "node/replica/base/entries.h"
 #include "node/server/file_open.h"
 #include "protocol/limits.h"
+#include "protocol/text/native_path.h"
 #include "storage/folder/version_files.h"
 
 namespace syncline {
@@ -19,11 +24,13 @@ constexpr std::chrono::milliseconds kReasonTimeout{300};  // on top of a client'
 constexpr std::chrono::seconds kTimeoutLogPause{1};       // visitors can cause any number of lines
 
 ClientRequests::ClientRequests(const Home& home, Loop& loop, ReplicaDriver& driver,
-                               const Members& members, const Folders& folders, Explainer& explainer)
+                               const Members& members, const Folders& folders, const Links& links,
+                               Explainer& explainer)
     : home_(home),
       driver_(driver),
       members_(members),
       folders_(folders),
+      links_(links),
       explainer_(explainer),
       wait_alarm_(loop.alarm([this] { expire_waits(); })),
       retry_alarm_(loop.alarm([this] { read_again(); })) {}
@@ -64,6 +71,7 @@ void ClientRequests::wait(const WaitRequest& request, ControlAnswer answer) {
              : request.nodes.what == WaitFor::What::majority ? WaitGoal::Who::majority
                                                              : WaitGoal::Who::count;
   Waits waits{{*place, std::move(answer), deadline, goal, tickets_}};
+  waits.front().follows_symlinks = with_slashes(request.path).ends_with('/');
   if (place->second.empty()) return on_path_read(*place, std::move(waits), true);
   read_path(*place, std::move(waits));
 }
@@ -94,6 +102,7 @@ void ClientRequests::read_path(const Place& place, Waits waits) {
 void ClientRequests::on_path_read(const Place& place, Waits waits, bool conclusive) {
   for (PendingWait& wait : waits) {
     if (conclusive) {
+      wait.goal.declined = members_declining(place.first, members_, links_);
       const auto id =
           driver_.replica().start_wait(place.first, place.second, wait.goal, current_time());
       if (id) {
@@ -118,16 +127,66 @@ void ClientRequests::read_again() {
   for (auto& [place, waits] : std::exchange(behind_writer_, {})) read_path(place, std::move(waits));
 }
 
+// Does not look at the disk. So a target that leads through another symlink is not found.
+Result<ClientRequests::Place> ClientRequests::target_of(const Place& symlink,
+                                                        const std::string& target) const {
+  const LocalFolder& folder = *folders_.find(symlink.first);
+  const std::string path =
+      (std::filesystem::path(folder.path()) / parent_path(symlink.second) / target)
+          .lexically_normal()
+          .generic_string();
+  const auto place = CommandPaths(driver_, folders_).locate_literal("", path);
+  if (place) return Place{place->folder->id(), place->path};
+  return fail(Error::Code::refused,
+              fmt::format("{} is a symlink to {}, which is not synced; to wait only for the "
+                          "symlink, leave out the final slash",
+                          symlink.second, path));
+}
+
+// Returns true if the wait has confirmed a symlink, and goes on with its target or has failed.
+bool ClientRequests::follow_symlink(PendingWait& wait, const WaitView& view) {
+  constexpr std::size_t kMaxSymlinks = 8;
+  if (!wait.follows_symlinks || !view.done || view.is_subtree) return false;
+  const PathEntry entry =
+      driver_.index().get(wait.place.first, wait.place.second).value_or(PathEntry{});
+  if (core::disk_kind(entry) != Kind::symlink || !folders_.find(wait.place.first)) return false;
+  Result<Place> target = target_of(wait.place, entry.disk->state.content.target);
+  if (++wait.symlinks_followed > kMaxSymlinks)
+    target = fail(Error::Code::refused, wait.place.second + ": too many levels of symlinks");
+  if (!target) {
+    wait.answer(tl::unexpected(target.error()));
+    return true;
+  }
+  wait.without_symlinks.insert(view.absent.begin(), view.absent.end());
+  wait.without_symlinks.insert(view.lacking.begin(), view.lacking.end());
+  wait.place = *target;
+  wait.goal.whole_folder = target->second.empty();
+  // Deferred, because expire_waits() may be the caller, and is called by these two.
+  driver_.defer([this, wait] {
+    if (wait.goal.whole_folder) return on_path_read(wait.place, {wait}, true);
+    read_path(wait.place, {wait});
+  });
+  return true;
+}
+
+// A member that has the target, but not the symlink, cannot serve the path that was given.
+static void discount_members(const std::set<NodeId>& members, WaitView& view) {
+  for (const NodeId& member : members)
+    if (std::erase(view.have, member) > 0) view.lacking.push_back(member);
+}
+
 void ClientRequests::end_wait(std::uint64_t id) {
   const auto wait = waits_.extract(id);
   if (!wait) return;
-  const WaitView view = driver_.replica().wait_state(id);
+  WaitView view = driver_.replica().wait_state(id);
   driver_.replica().end_wait(id);
   const std::string& path = wait.mapped().place.second;
   if (view.is_missing)
     return wait.mapped().answer(
         fail(Error::Code::not_found, path + ": this server has no such path"));
   if (!view.refusal.empty()) return wait.mapped().answer(fail(Error::Code::refused, view.refusal));
+  if (follow_symlink(wait.mapped(), view)) return;
+  discount_members(wait.mapped().without_symlinks, view);
   const LocalFolder* folder = folders_.find(wait.mapped().place.first);
   if (view.done && view.is_subtree && folder && folder->runner) {
     const Status published = check_published(*folder, path, driver_, Promise::wait);

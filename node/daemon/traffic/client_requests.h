@@ -10,7 +10,7 @@ namespace syncline {
 class ClientRequests final : public FileSource {
  public:
   ClientRequests(const Home& home, Loop& loop, ReplicaDriver& driver, const Members& members,
-                 const Folders& folders, Explainer& explainer);
+                 const Folders& folders, const Links& links, Explainer& explainer);
 
   void wait(const WaitRequest& request, ControlAnswer answer);
   Result<std::unique_ptr<File>> open(const std::string& folder, std::string& path) override;
@@ -31,6 +31,10 @@ class ClientRequests final : public FileSource {
     Clock::time_point deadline;
     WaitGoal goal;
     std::shared_ptr<void> ticket;  // a copy of tickets_
+    // The path was given with a final slash, so a symlink there stands for its target, too.
+    bool follows_symlinks = false;
+    std::size_t symlinks_followed = 0;
+    std::set<NodeId> without_symlinks{};  // the members that have not confirmed one of them
   };
   struct PendingFind {
     Place place;
@@ -42,6 +46,8 @@ class ClientRequests final : public FileSource {
   void read_path(const Place& place, Waits waits);
   void on_path_read(const Place& place, Waits waits, bool conclusive);
   void read_again();
+  Result<Place> target_of(const Place& symlink, const std::string& target) const;
+  bool follow_symlink(PendingWait& wait, const WaitView& view);
   void expire_waits();
   void time_out(PendingWait wait, WaitReply reply);
   bool may_log();
@@ -51,6 +57,7 @@ class ClientRequests final : public FileSource {
   ReplicaDriver& driver_;
   const Members& members_;
   const Folders& folders_;
+  const Links& links_;
   Explainer& explainer_;
   Loop::Alarm& wait_alarm_;
   Loop::Alarm& retry_alarm_;

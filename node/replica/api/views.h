@@ -120,6 +120,8 @@ struct WaitGoal {
   bool catches_up = false;  // first asks the other members, which may have written a later version
   bool whole_folder = false;      // the empty path stands for the folder's root directory
   bool needs_other_copy = false;  // another member that stays must be among those that have it
+  // The members that are not meant to sync the folder. They are neither waited for nor listed.
+  std::vector<NodeId> declined{};
 };
 
 // The progress of Replica::start_wait().

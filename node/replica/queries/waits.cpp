@@ -80,7 +80,7 @@ void Waits::advance_without_path(Wait& wait) {
   wait.done = is_in_service && wait.catch_up->advance();
   wait.have.clear();
   wait.absent.clear();
-  for (const NodeId& member : everybody()) {
+  for (const NodeId& member : everybody(wait)) {
     const bool is_self = member == env_.options.self;
     if (is_self ? wait.done : wait.catch_up->has_complete_reply(member))
       wait.have.insert(member);
@@ -160,7 +160,7 @@ void Waits::count_own_copy(Wait& wait) {
 void Waits::count(Wait& wait) {
   const bool for_all = wait.goal.who == WaitGoal::Who::all;
   const Peers& peers = gossip_.peers;
-  const std::set<NodeId> members = everybody();
+  const std::set<NodeId> members = everybody(wait);
   // Many new files can take a peer out of service until it has them, and then are the very files
   // that a wait for their directory is about.
   const auto is_in_service = [&](const NodeId& member) {
@@ -183,8 +183,12 @@ void Waits::count(Wait& wait) {
   // partition the users are sent to the majority, so confirmations from a minority do not mean that
   // users can see the file.
   const auto are_enough = [&](const auto& counts) {
+    // A member without the folder cannot confirm, but still shows on which side the users are.
+    const auto is_on_our_side = [&](const NodeId& member) {
+      return members.contains(member) ? counts(member) : peers.greeted(member) != nullptr;
+    };
     return static_cast<std::size_t>(std::ranges::count_if(members, counts)) >= goal &&
-           !(for_all && members_.lacks_quorum(counts));
+           !(for_all && members_.lacks_quorum(is_on_our_side));
   };
   const auto has_it = [&](const NodeId& member) { return wait.have.contains(member); };
   // A peer that is catching up is not waited for, unless the quorum needs it.
@@ -213,8 +217,9 @@ void Waits::finish(Wait& wait) {
   env_.emit(WaitOver{wait.id});
 }
 
-std::set<NodeId> Waits::everybody() const {
+std::set<NodeId> Waits::everybody(const Wait& wait) const {
   std::set<NodeId> all(members_.ids().begin(), members_.ids().end());
+  for (const NodeId& member : wait.goal.declined) all.erase(member);
   all.insert(env_.options.self);
   return all;
 }
@@ -273,7 +278,7 @@ WaitView Waits::view(std::uint64_t id) const {
   view.is_checked_here = wait.subtree && wait.subtree->has_checked;
   view.differs_here = wait.never.contains(env_.options.self);
   view.refusal = wait.refusal;
-  for (const NodeId& member : everybody()) {
+  for (const NodeId& member : everybody(wait)) {
     if (wait.probe.path.empty() && !wait.subtree && members_.is_archive(member)) continue;
     const bool is_awaited = !wait.over && wait.catch_up && wait.catch_up->awaits(member);
     if (!is_awaited && wait.have.contains(member))

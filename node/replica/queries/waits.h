@@ -71,7 +71,7 @@ class Waits {
     }
   };
   std::string find_refusal(const FolderScope& folder, const std::string& path) const;
-  std::set<NodeId> everybody() const;
+  std::set<NodeId> everybody(const Wait& wait) const;
   bool needs_second_copy() const;
   Status check_start(const PathKey& key, const WaitGoal& goal) const;
   void advance(Wait& wait);
