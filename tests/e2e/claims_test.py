@@ -185,6 +185,11 @@ def wait_for_everything_on_web2(row):
     return {"web2"} if row.reader.cli("wait", "--strict", *row.timeout(ONE)).returncode == 0 else set()
 
 
+def explain(row):
+    servers = json.loads(row.writer.cli("explain", row.media(row.writer) / UPLOAD, "--json").stdout)["servers"]
+    return {server["server"] for server in servers if server["reason"] == "synced"}
+
+
 def verify(row):
     """Runs on all servers at once, because each run may wait for changes in flight."""
     def claim(node):
@@ -270,6 +275,7 @@ def folder_remove(row):
 COLUMNS = {
     "wait": [wait_for_the_file, wait_for_the_directory, wait_for_the_root, wait_over_http,
              wait_for_the_directory_on_web2, wait_for_the_root_on_web3, wait_for_everything_on_web2],
+    "explain": [explain],
     "verify": [verify],
     "status": [status, copies_in_the_metrics],
     "drain": [hand_over, drain],
@@ -278,14 +284,22 @@ COLUMNS = {
 }
 # The columns that must succeed whenever one other server has the upload.
 NEED_ONE_COPY = {hand_over, drain, folder_remove}
-# The commands and groups whose success says nothing about where an upload is. (`rewind` verifies
-# its result, which break_in_test.py holds against the disks.)
+# The commands whose claim is about a change that they make themselves, and not about an upload.
+# These tests hold them against the disks.
+CHECKED_ELSEWHERE = {
+    "restore": "outcomes_test.py", "conflicts restore": "outcomes_test.py", "history purge": "outcomes_test.py",
+    "rewind": "break_in_test.py", "reject": "history_test.py", "folder refill": "break_in_test.py"}
+# The commands that only list something, or say that an order is given or that work has begun. A
+# group does not stand for its commands, so that each new one must be judged.
 WITHOUT_A_CLAIM = {
-    "init", "run", "restart", "cluster invite", "cluster join", "cluster members", "cluster address",
-    "cluster evict", "key", "ready", "config", "ui", "events", "monitoring", "conflicts", "history",
-    "restore", "deleted", "rewind", "approve", "reject", "explain", "doctor", "folder list",
-    "folder add", "folder pause", "folder resume", "folder refill", "folder revert", "resume",
-    "bootstrap", "lb", "import"}
+    "init", "run", "restart", "cluster", "cluster invite", "cluster join", "cluster members",
+    "cluster address", "cluster evict", "key", "key new", "key issue", "key list", "key revoke", "ready",
+    "config", "config list", "config get", "config set", "config unset", "ui", "events", "monitoring",
+    "monitoring scrape", "monitoring alerts", "monitoring dashboard", "conflicts", "conflicts list",
+    "conflicts show", "conflicts diff", "conflicts drop", "history", "deleted", "approve", "doctor",
+    "folder", "folder list", "folder add", "folder pause", "folder resume", "folder revert", "resume",
+    "bootstrap", "lb", "lb nginx", "lb haproxy", "lb apache", "lb caddy", "lb traefik", "lb iis", "lb check",
+    "import"}
 
 
 def wrong_cells(obstacle, victims):
@@ -318,9 +332,8 @@ class Claims(unittest.TestCase):
 
     def test_every_command_has_a_column_or_makes_no_claim(self):
         commands = re.findall(r"(?m)^\[syncline (.*)\]$", (e2e_case.ROOT / "cli/help.txt").read_text())
-        known = COLUMNS.keys() | WITHOUT_A_CLAIM | {"cluster", "folder"}
-        self.assertEqual([], [name for name in commands
-                              if name not in known and name.split()[0] not in WITHOUT_A_CLAIM])
+        known = COLUMNS.keys() | CHECKED_ELSEWHERE.keys() | WITHOUT_A_CLAIM
+        self.assertEqual([], [name for name in commands if name not in known])
 
 
 if __name__ == "__main__":
