@@ -45,7 +45,7 @@ TokenId ClusterKey::id() const {
 
 Token new_cluster_key(const std::string& folder_name) {
   Token token;
-  Token::Secrets& secrets = token.secrets.emplace();
+  Token::Secrets& secrets = token.secrets.emplace(Token::Secrets{});
   randombytes_buf(token.cluster.bytes.data(), ClusterId::size);
   for (Key32* secret : {&token.seed, &secrets.hash_key, &secrets.psk})
     randombytes_buf(secret->bytes.data(), Key32::size);

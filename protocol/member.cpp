@@ -107,10 +107,11 @@ std::string departure_path(const NodeId& node) { return "gone/" + to_hex(node); 
 
 std::string folder_path(FolderId folder) { return fmt::format("folders/{:08x}", folder); }
 
-FolderId folder_id_of(std::string_view name) {
+FolderId folder_id_of(std::string_view name, std::uint32_t generation) {
   std::array<std::uint8_t, 16> digest{};
   static_assert(sizeof digest >= crypto_generichash_BYTES_MIN);
-  const std::string text = fmt::format("syncline folder {}", name);
+  std::string text = fmt::format("syncline folder {}", name);
+  if (generation > 0) text += fmt::format("/{}", generation);  // no name has a slash
   crypto_generichash(digest.data(), digest.size(),
                      reinterpret_cast<const std::uint8_t*>(text.data()), text.size(), nullptr, 0);
   FolderId id = 0;
@@ -227,9 +228,26 @@ Result<Departure> decode_departure(BytesView bytes) {
   return d;
 }
 
+constexpr std::uint64_t kFolderGenerationTag = 1;
+
+static std::uint32_t read_folder_generation(BytesView extensions) {
+  Reader fields(extensions);
+  if (fields.varint() != kFolderGenerationTag) return 0;
+  Reader field(fields.bytes(limits::extension_bytes));
+  const std::uint32_t generation = field.u32();
+  return field.done() ? generation : 0;
+}
+
 Bytes encode_folder(const ClusterFolder& folder) {
   Writer w;
   w.u8(kFormat), w.u32(folder.id), w.bytes(folder.name), write(w, folder.owner);
+  if (folder.generation > 0) {
+    Writer field, fields;
+    field.u32(folder.generation);
+    fields.varint(kFolderGenerationTag);
+    fields.bytes(field.data());
+    write_extensions(w, fields.data());
+  }
   return w.take();
 }
 
@@ -239,8 +257,9 @@ Result<ClusterFolder> decode_folder(BytesView bytes) {
   ClusterFolder folder;
   folder.id = r.u32(), folder.name = r.bytes(limits::name_bytes);
   folder.owner = read_folder_owner(r);
-  read_trailing_extensions(r);
-  if (!r.done() || !valid_folder_name(folder.name) || folder.id != folder_id_of(folder.name))
+  folder.generation = read_folder_generation(read_trailing_extensions(r));
+  if (!r.done() || !valid_folder_name(folder.name) ||
+      (folder.id != kFirstFolder && folder.id != folder_id_of(folder.name, folder.generation)))
     return tl::unexpected(malformed("folder").error());
   return folder;
 }

@@ -45,11 +45,13 @@ struct FolderOwner {
   bool operator==(const FolderOwner&) const = default;
 };
 
-// A folder that was added after the cluster was founded.
+// A folder that was added after the cluster was founded, or kFirstFolder once a member has removed
+// it.
 struct ClusterFolder {
   FolderId id = 0;
-  std::string name;     // valid_folder_name()
-  FolderOwner owner{};  // on the member that added the folder first
+  std::string name;              // valid_folder_name()
+  FolderOwner owner{};           // on the member that added the folder first
+  std::uint32_t generation = 0;  // how many retired folders have had this name before
   bool operator==(const ClusterFolder&) const = default;
 };
 
@@ -69,8 +71,8 @@ std::string departure_path(const NodeId& node);  // "gone/<hex>"
 std::string folder_path(FolderId folder);        // "folders/<hex>"
 
 // Derives the id from the name, so that members that add the same name concurrently add the same
-// folder. Never returns kClusterFolder or kFirstFolder.
-FolderId folder_id_of(std::string_view name);
+// folder. Each `generation` of a name has another id. Never returns kClusterFolder or kFirstFolder.
+FolderId folder_id_of(std::string_view name, std::uint32_t generation = 0);
 // True for one path component in UTF-8 without control characters.
 bool valid_folder_name(std::string_view name);
 

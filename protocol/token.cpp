@@ -36,7 +36,8 @@ std::string_view trimmed(std::string_view text) {
 
 bool is_well_formed(const Token& token) {
   if (!token.is_invitation())
-    return token.addresses.empty() && token.secrets && valid_folder_name(token.secrets->folder);
+    return token.addresses.empty() && token.secrets && valid_folder_name(token.secrets->folder) &&
+           token.secrets->folder_id != kClusterFolder;
   const auto can_be_dialed = [](const std::string& text) {
     const auto address = parse_address(text);
     return address && address->port != 0;
@@ -55,9 +56,12 @@ Token read_token_fields(Reader& r) {
       token.addresses.emplace_back(r.bytes(limits::address_bytes));
     return token;
   }
-  Token::Secrets& secrets = token.secrets.emplace();
+  Token::Secrets& secrets = token.secrets.emplace(Token::Secrets{});
   secrets.hash_key = r.id<Key32>(), secrets.psk = r.id<Key32>();
   secrets.folder = r.bytes(limits::name_bytes);
+  if (r.left() == 0) return token;
+  secrets.folder_id = r.u32();
+  if (secrets.folder_id == kFirstFolder) r.fail();  // a key has only one text
   return token;
 }
 
@@ -70,6 +74,7 @@ std::string token_text(const Token& token) {
       w.u64(token.expires.ms);
   if (token.secrets) {
     w.id(token.secrets->hash_key), w.id(token.secrets->psk), w.bytes(token.secrets->folder);
+    if (token.secrets->folder_id != kFirstFolder) w.u32(token.secrets->folder_id);
   } else {
     w.varint(token.addresses.size());
     for (const auto& a : token.addresses) w.bytes(a);

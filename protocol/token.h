@@ -20,7 +20,8 @@ using TokenId = std::array<std::uint8_t, 8>;
 struct Token {
   struct Secrets {
     Key32 hash_key, psk;
-    std::string folder;  // the name of the first folder; valid_folder_name()
+    std::string folder;                 // the name of the first folder; valid_folder_name()
+    FolderId folder_id = kFirstFolder;  // another one if the issuer has removed that folder
     bool operator==(const Secrets&) const = default;
   };
   ClusterId cluster;

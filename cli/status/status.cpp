@@ -74,7 +74,8 @@ std::string server_table(const std::vector<PeerStatus>& servers, const NodeId& s
 bool is_among(const std::vector<ProblemStatus>& problems, std::string_view state,
               std::string_view reason) {
   return std::ranges::any_of(problems, [&](const ProblemStatus& p) {
-    return state_text(state, p.problem) == state_text(state, reason);
+    return state_text(state, p.problem)
+        .starts_with(state_text(state, reason));  // advice may follow
   });
 }
 

@@ -9,6 +9,7 @@
 #include "node/daemon/commands/conflict_commands.h"
 #include "node/daemon/commands/deleted_files.h"
 #include "node/daemon/commands/explainer.h"
+#include "node/daemon/commands/folder_generations.h"
 #include "node/daemon/commands/folder_removals.h"
 #include "node/daemon/commands/history_commands.h"
 #include "node/daemon/commands/losses.h"
@@ -85,7 +86,7 @@ class Daemon final : private ControlHandler {
   Hook hook_{Hook::Lane::files, home_.config.hook, loop_, driver_, folders_, events_};
   Hook alarm_hook_{Hook::Lane::alarms, home_.config.hook, loop_, driver_, folders_, events_};
   Activity activity_{driver_};
-  Admissions admissions_{home_, driver_, members_};
+  Admissions admissions_{home_, driver_, members_, [this] { return folders_.all().front()->home; }};
   Links links_{home_, loop_, driver_, members_, admissions_};
   LoopScheduler scheduler_{loop_, executor_};
   Addresses addresses_{home_, scheduler_, members_, links_};
@@ -358,6 +359,9 @@ StatusReply Daemon::status(bool thorough) {
 }
 
 void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
+  const auto generation = [this](const std::string& name) {
+    return choose_generation(name, driver_, members_, folders_, links_);
+  };
   const Handlers handlers{
       [&](const StatusRequest&) { answer(status(true)); },
       [&](const EventsRequest& r) { events_.follow(r, answer); },
@@ -388,9 +392,11 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
       [&](const ExplainRequest& r) { explainer_.handle(r, answer); },
       [&](const VerifyRequest& r) { verifier_.verify(r, answer); },
       [&](const ConfigRequest& r) { settings_.handle(r, answer); },
-      [&](const FolderAddRequest& r) { answer(folders_.add(r, [this] { settings_.update(); })); },
+      [&](const FolderAddRequest& r) {
+        answer(folders_.add(r, generation, [this] { settings_.update(); }));
+      },
       [&](const FolderPreviewRequest& r) {
-        const auto folder = folders_.validate(r.add);
+        const auto folder = folders_.validate(r.add, generation);
         if (!folder) return answer(tl::unexpected(folder.error()));
         preview_folder(*folder, driver_, scheduler_, answer);
       },

@@ -218,7 +218,9 @@ Result<Home> load_home(const std::string& path) {
   if (!keys) return tl::unexpected(keys.error());
   home.founder = read("founder") == to_hex(keys->node) + "\n";
   auto settings = parse_config(*config, path + "/config.toml").and_then([&](Config written) {
-    return with_environment(std::move(written), secrets->folders.front().name);
+    // The variables must not bring a removed folder back, or redirect another one.
+    const std::string& name = secrets->folders.front().name;
+    return with_environment(std::move(written), first_folder_name(path, name) == name ? name : "");
   });
   if (!settings) return tl::unexpected(settings.error());
   auto list = parse_members(*members, path + "/members", secrets->cluster);

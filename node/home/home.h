@@ -14,7 +14,7 @@
 // - members: the verified members, so that a node that lost its index still knows its peers.
 // - keys: the keys of the cluster and their revocations, for the same reason.
 // - trust: the statements that enforce revocations and evictions, likewise. Only if there are any.
-// - folders.json: the folders that are paused or being removed (home_folders.h).
+// - folders.json: the ids of the folders, and which are paused or being removed (home_folders.h).
 // - directory-ID: the owner and the identity of each folder's directory (folder_directory.h).
 // - founder: this node's id, if `init` has made it. Its folder is then fully synced from the start.
 // - http-token: the bearer token for HTTP.
@@ -47,8 +47,9 @@ struct Home {
   Config config;
   Identity identity;
   ClusterSecrets cluster;
-  std::vector<HomeFolder> folders;  // begins with the folder given to `init` or `join`
-  std::vector<Member> members;      // includes this node; each has passed verify()
+  // Begins with the folder given to `init` or `join`, unless that has been removed.
+  std::vector<HomeFolder> folders;
+  std::vector<Member> members;  // includes this node; each has passed verify()
   std::vector<ClusterKey> keys;
   std::vector<Bytes> statements;  // not verified
   bool founder = false;           // made by `init`

@@ -19,7 +19,8 @@ using Json = nlohmann::json;
 std::string states_file(const std::string& home) { return home + "/folders.json"; }
 std::string config_file(const std::string& home) { return home + "/config.toml"; }
 
-// The file is {"paused": [NAME...], "removing": [NAME...]}.
+// The file is {"paused": [NAME...], "removing": [NAME...], "first": NAME, "ids": {NAME: ID...}}.
+// Releases before 1.6 wrote only the first two fields.
 Status load_folder_states(const std::string& file, std::vector<HomeFolder>& folders) {
   const auto text = read_private(file, limits::home_file_bytes);
   if (!text && text.error().code == Error::Code::not_found) return {};
@@ -33,6 +34,9 @@ Status load_folder_states(const std::string& file, std::vector<HomeFolder>& fold
     };
     folder.paused = lists(states["paused"]);
     folder.removing = lists(states["removing"]);
+    Json& ids = states["ids"];
+    if (ids.is_object() && ids[folder.name].is_number_unsigned())
+      folder.id = ids[folder.name].get<FolderId>();
   }
   return {};
 }
@@ -61,20 +65,27 @@ std::string lasting_path(const std::string& path) {
   return (walked.has_filename() ? walked : walked.parent_path()).generic_string();
 }
 
-Result<std::vector<HomeFolder>> load_folders(const std::string& home, const JoinFolder& first,
+std::string first_folder_name(const std::string& home, const std::string& original) {
+  const auto text = read_private(states_file(home), limits::home_file_bytes);
+  Json states = Json::parse(text.value_or(""), nullptr, false);
+  return states.is_object() && states["first"].is_string() ? states["first"].get<std::string>()
+                                                           : original;
+}
+
+Result<std::vector<HomeFolder>> load_folders(const std::string& home, const JoinFolder& original,
                                              const Config& config) {
+  const std::string first = first_folder_name(home, original.name);
   std::vector<HomeFolder> folders;
   for (auto [name, settings] : config.folders) {
     if (settings.path.empty()) continue;
     settings.path = lasting_path(settings.path);
-    if (name == first.name)
-      folders.insert(folders.begin(), {first.id, name, settings});
-    else
-      folders.push_back({folder_id_of(name), name, settings});
+    const FolderId id = name == original.name ? original.id : folder_id_of(name);
+    folders.insert(name == first ? folders.begin() : folders.end(), {id, name, settings});
   }
-  if (folders.empty() || folders.front().id != first.id)
+  // A removed folder keeps its section.
+  if (folders.empty() || !config.folders.contains(first))
     return fail(Error::Code::invalid, fmt::format("{}:1: [folders.\"{}\"] with \"path\" is missing",
-                                                  config_file(home), first.name));
+                                                  config_file(home), first));
   if (const Status loaded = load_folder_states(states_file(home), folders); !loaded)
     return tl::unexpected(loaded.error());
   return folders;
@@ -83,6 +94,8 @@ Result<std::vector<HomeFolder>> load_folders(const std::string& home, const Join
 Status save_folder_states(const std::string& home, const std::vector<HomeFolder>& folders) {
   Json states{{"paused", Json::array()}, {"removing", Json::array()}};
   for (const HomeFolder& folder : folders) {
+    if (!folder.removing) states.emplace("first", folder.name);  // keeps an earlier one
+    states["ids"][folder.name] = folder.id;
     if (folder.paused) states["paused"].push_back(folder.name);
     if (folder.removing) states["removing"].push_back(folder.name);
   }

@@ -4,8 +4,8 @@
 
 #include "node/home/home.h"
 
-// A node syncs the folders that have a path in config.toml. HOME/folders.json lists those that are
-// paused or being removed.
+// A node syncs the folders that have a path in config.toml. HOME/folders.json has their ids, and
+// says which is the first, and which are paused or being removed.
 namespace syncline {
 
 // Returns the form of `path` by which the node opens a folder: absolute, and without "..". Symlinks
@@ -14,12 +14,16 @@ namespace syncline {
 // mounted yet.
 std::string lasting_path(const std::string& path);
 
-// Returns the node's folders, beginning with `first`, which the cluster was founded with. Each has
-// its lasting_path(). Fails with Error::invalid, naming the file.
-Result<std::vector<HomeFolder>> load_folders(const std::string& home, const JoinFolder& first,
+// Returns the name of the node's first folder: the one that commands and new servers use unless
+// another is named. It is `original` until that folder has been removed.
+std::string first_folder_name(const std::string& home, const std::string& original);
+
+// Returns the node's folders, beginning with its first. `original` is the folder that the node was
+// set up with. Each has its lasting_path(). Fails with Error::invalid, naming the file.
+Result<std::vector<HomeFolder>> load_folders(const std::string& home, const JoinFolder& original,
                                              const Config& config);
 
-// Replaces folders.json atomically.
+// Replaces folders.json atomically. The first of `folders` that stays becomes the first folder.
 Status save_folder_states(const std::string& home, const std::vector<HomeFolder>& folders);
 
 // Returns what config.toml says about a folder now, or the defaults.

@@ -75,11 +75,11 @@ std::optional<Home> find_same_home(const SetupOptions& options, std::optional<Cl
 }
 
 Result<HomeSetup> HomeSetup::begin(const SetupOptions& options, MissingFolder missing,
-                                   std::optional<ClusterId> keyed) {
+                                   const Token* keyed) {
   HomeSetup setup;
   setup.home_ = options.home;
   setup.confirmed_owner_ = options.owner;
-  setup.config_.ephemeral = keyed.has_value();
+  setup.config_.ephemeral = keyed != nullptr;
   auto config = with_environment(setup.config_, "");
   if (!config) return tl::unexpected(config.error());
   setup.config_ = *std::move(config);
@@ -122,13 +122,13 @@ Status HomeSetup::check_folder(const std::string& folder) {
 
 // A marker means that the folder is in use, unless a killed set-up of this home left it behind.
 // A server with a key may have lost its home and kept its folder, as a container does.
-Status HomeSetup::check_marker(const std::optional<ClusterId>& keyed) {
+Status HomeSetup::check_marker(const Token* keyed) {
   const std::string marker = marker_path(folder_.path);
   std::error_code error;
   if (!fs::exists(fs::symlink_status(marker, error))) return {};
   if (keyed) {
     const auto found = open_file_system(folder_.path).and_then([&](const auto& files) {
-      return read_marker(*files, {*keyed, kFirstFolder});
+      return read_marker(*files, {keyed->cluster, keyed->secrets->folder_id});
     });
     found_marker_ = found.has_value();
     if (found || found.error().code == Error::Code::not_found) return {};
@@ -248,11 +248,11 @@ Result<Token> read_key_file(const std::string& path) {
 }
 
 Status make_keyed_home(const Token& key, const SetupOptions& options) {
-  auto setup = HomeSetup::begin(options, HomeSetup::MissingFolder::create, key.cluster);
+  auto setup = HomeSetup::begin(options, HomeSetup::MissingFolder::create, &key);
   if (!setup) return tl::unexpected(setup.error());
   const Token::Secrets& secrets = key.secrets.value();
   const ClusterSecrets cluster{
-      key.cluster, secrets.hash_key, secrets.psk, {{kFirstFolder, secrets.folder}}};
+      key.cluster, secrets.hash_key, secrets.psk, {{secrets.folder_id, secrets.folder}}};
   const Identity identity = make_identity();
   const Config& config = setup->config();
   Member self = make_member(identity, key.cluster, config.name, own_addresses(config), NodeId{});

@@ -33,11 +33,11 @@ class HomeSetup {
  public:
   enum class MissingFolder : std::uint8_t { refuse, create };
   // Fails if the home already holds a node, an option is malformed, or the folder is unusable or
-  // has a marker. `keyed` is the cluster of a permanent key: its marker is welcome, and the node is
+  // has a marker. `keyed` is a permanent key: the marker of its folder is welcome, and the node is
   // ephemeral unless a variable says otherwise.
   static Result<HomeSetup> begin(const SetupOptions& options,
                                  MissingFolder missing = MissingFolder::refuse,
-                                 std::optional<ClusterId> keyed = std::nullopt);
+                                 const Token* keyed = nullptr);
   HomeSetup(HomeSetup&&) noexcept = default;
   HomeSetup& operator=(HomeSetup&&) = delete;
   ~HomeSetup();
@@ -62,7 +62,7 @@ class HomeSetup {
  private:
   HomeSetup() = default;
   Status check_folder(const std::string& folder);
-  Status check_marker(const std::optional<ClusterId>& keyed);
+  Status check_marker(const Token* keyed);
   Status write(const std::string& name, const std::string& text);
   Status mark_folder(const ClusterSecrets& cluster);
 

@@ -334,7 +334,7 @@ struct FolderPreviewRequest {
 };
 // Stops syncing a folder on this node. The files stay on the disk. For a folder that only other
 // members sync, records that this node is not meant to have it. Fails with Error::not_found, or
-// with Error::refused for the node's first folder, and if no other member confirms the files.
+// with Error::refused for the node's only folder, and if no other member confirms the files.
 struct FolderRemoveRequest {
   using Reply = FolderReply;
   std::string name;

@@ -163,7 +163,7 @@ class Folders(e2e_case.ClusterTest):
         self.assert_refused(first.cli("folder", "add", other, "--name", "a/b"), 1, "name")
         self.assert_refused(first.cli("folder", "add", inside / "missing/too"), 1, "inside")
         self.assertEqual([], os.listdir(inside))
-        self.assert_refused(first.cli("folder", "remove", first.folder.name), 1, "pause")
+        self.assert_refused(self.farm.nodes[1].cli("folder", "remove", first.folder.name), 1, "only folder", "cluster leave")
         self.assert_refused(first.cli("folder", "remove", "nothing"), 1, "folder list")
         self.assertEqual(2, first.cli("folder", "add", other, "--mode", "sideways").returncode)
         for command in (["pause"], ["resume", "--accept-deletions"], ["revert"]):

@@ -43,8 +43,11 @@ void Admissions::invite(const InviteRequest& request, ControlAnswer answer) {
 }
 
 void Admissions::issue(ControlAnswer answer) {
-  const auto token = issue_key(random_seed(), context());
+  auto token = issue_key(random_seed(), context());
   if (!token) return answer(tl::unexpected(token.error()));
+  const HomeFolder folder = first_folder_();
+  token->secrets->folder = folder.name;
+  token->secrets->folder_id = folder.id;
   const ClusterKey key = key_of(*token);
   members_.handle(IssueKey{key});
   spdlog::info("key {} was issued by this server", key_name(key.admitter));
@@ -84,14 +87,16 @@ Bytes Admissions::answer_dry_run(const Caller& caller, const PreviewQuery& query
   reply.refusal = key_objection(caller.token_id, context());
   if (reply.refusal.empty()) reply.refusal = name_objection(query.node, members_.all());
   if (!reply.refusal.empty()) return encode_join_reply(reply);
-  return encode_preview_answer(preview_versions(driver_, home_.folders.front().id, query.paths));
+  return encode_preview_answer(preview_versions(driver_, first_folder_().id, query.paths));
 }
 
 Admissions::Answer Admissions::answer(const Caller& caller, BytesView message) {
   if (const auto query = decode_preview_query(message)) return {answer_dry_run(caller, *query)};
   Admission admission = admit(message, caller.key, caller.token_id, caller.address, context());
+  const HomeFolder folder = first_folder_();
+  if (!admission.reply.folders.empty()) admission.reply.folders = {{folder.id, folder.name}};
   if (const auto& member = admission.admitted) {
-    admission.reply.owner = read_folder_owner(home_, home_.folders.front());
+    admission.reply.owner = read_folder_owner(home_, folder);
     if (admission.requester.is_zero())
       members_.handle(Admitted{*member});
     else

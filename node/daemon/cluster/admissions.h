@@ -18,8 +18,10 @@ class Admissions {
     NodeId requester{};  // as in Admission
     bool reads_proof = false;
   };
-  Admissions(const Home& home, ReplicaDriver& driver, MemberDriver& members)
-      : home_(home), driver_(driver), members_(members) {}
+  // `first_folder` returns the folder that a new member gets.
+  Admissions(const Home& home, ReplicaDriver& driver, MemberDriver& members,
+             std::function<HomeFolder()> first_folder)
+      : home_(home), driver_(driver), members_(members), first_folder_(std::move(first_folder)) {}
 
   void invite(const InviteRequest& request, ControlAnswer answer);
   void issue(ControlAnswer answer);
@@ -42,6 +44,7 @@ class Admissions {
   const Home& home_;
   ReplicaDriver& driver_;
   MemberDriver& members_;
+  const std::function<HomeFolder()> first_folder_;
   std::string last_refusal_;  // a refused node asks again every second
 };
 

@@ -17,19 +17,17 @@ static tl::unexpected<Error> removal_refusal(const std::string& name, const std:
 
 // The index remembers every folder that was removed, so removing one that was never here is enough.
 Result<ControlReply> FolderRemovals::decline(const std::string& name, const Error& unknown) {
-  for (const ClusterFolder& folder : folders_.cluster_folders()) {
-    if (folder.name != name || folders_.find(folder.id)) continue;
-    driver_.replica().forget_disk(folder.id, "");
-    driver_.post(Tick{});  // commits
-    return FolderReply{name, "", false};
-  }
-  return tl::unexpected(unknown);
+  const FolderId id = folders_.latest_generation(name).id;
+  if (!folders_.has_record(id) || folders_.find(id)) return tl::unexpected(unknown);
+  driver_.replica().forget_disk(id, "");
+  driver_.post(Tick{});  // commits
+  return FolderReply{name, "", false};
 }
 
 void FolderRemovals::remove(const FolderRemoveRequest& request, ControlAnswer answer) {
   const auto found = folders_.named(request.name);
   if (!found) return answer(decline(request.name, found.error()));
-  const bool is_refused_anyway = *found == folders_.all().front().get();
+  const bool is_refused_anyway = !folders_.has_several();
   if (request.force || is_refused_anyway) return folders_.remove(request, std::move(answer));
   if (waiting_) return answer(fail(Error::Code::busy, "a folder is being removed; try again"));
   const WaitGoal goal{

@@ -184,9 +184,35 @@ std::vector<FolderId> Folders::declined() const {
   return ids;
 }
 
-Status Folders::save() const {
+bool Folders::has_record(FolderId id) const {
+  const PathEntry* entry = driver_.index().peek(kClusterFolder, folder_path(id));
+  return entry && entry->live && entry->live->content.kind == Kind::value;
+}
+
+ClusterFolder Folders::generation_of(const std::string& name, std::uint32_t generation) const {
+  if (generation > 0) return {folder_id_of(name, generation), name, {}, generation};
+  // A node that has joined with another folder knows the founding one only from its record.
+  const auto is_founding = [&](const auto& f) { return f.id == kFirstFolder && f.name == name; };
+  const bool has_founded = std::ranges::any_of(home_.cluster.folders, is_founding) ||
+                           std::ranges::any_of(cluster_folders(), is_founding);
+  return {has_founded ? kFirstFolder : folder_id_of(name), name};
+}
+
+ClusterFolder Folders::latest_generation(const std::string& name) const {
+  std::uint32_t generation = 0;
+  while (generation < kMaxFolderGenerations && has_record(folder_id_of(name, generation + 1)))
+    ++generation;
+  return generation_of(name, generation);
+}
+
+bool Folders::has_several() const {
+  return std::ranges::count_if(folders_, [](const auto& f) { return !f->home.removing; }) > 1;
+}
+
+Status Folders::save(const HomeFolder* added) const {
   std::vector<HomeFolder> list;
   for (const auto& f : folders_) list.push_back(f->home);
+  if (added) list.push_back(*added);
   return save_folder_states(home_.path, list);
 }
 
@@ -256,7 +282,8 @@ void Folders::on_opened(FolderId id) {
   driver_.post(Tick{});  // commits
 }
 
-Result<HomeFolder> Folders::validate(const FolderAddRequest& request) const {
+Result<HomeFolder> Folders::validate(const FolderAddRequest& request,
+                                     const ChooseGeneration& choose) const {
   std::vector<HomeFolder> others;
   for (const auto& f : folders_) others.push_back(f->home);
   const auto path = usable_folder(request.path, home_.path, others);
@@ -271,7 +298,9 @@ Result<HomeFolder> Folders::validate(const FolderAddRequest& request) const {
   if (same != others.end())
     return fail(Error::Code::exists, same->settings.path + " is already named " + add.name +
                                          "; choose another name with --name");
-  add.id = folder_id_of(add.name);
+  const auto chosen = choose(add.name);
+  if (!chosen) return tl::unexpected(chosen.error());
+  add.id = chosen->id;
   const auto taken = std::ranges::find(others, add.id, &HomeFolder::id);
   if (taken != others.end())
     return fail(Error::Code::refused,
@@ -295,12 +324,15 @@ Result<HomeFolder> Folders::validate(const FolderAddRequest& request) const {
       .map([&] { return add; });
 }
 
-Result<ControlReply> Folders::add(const FolderAddRequest& request,
+Result<ControlReply> Folders::add(const FolderAddRequest& request, const ChooseGeneration& choose,
                                   const std::function<void()>& before_start) {
   NewFolder directory;
   if (const Status made = directory.create(request.path); !made)
     return tl::unexpected(made.error());
-  auto add = validate(request);
+  ClusterFolder known;
+  auto add = validate(request, [&](const std::string& name) {
+    return choose(name).map([&](const ClusterFolder& chosen) { return known = chosen; });
+  });
   if (!add) return tl::unexpected(add.error());
   if (const Status good = check_writable_directory(add->settings.path); !good)
     return tl::unexpected(good.error());
@@ -318,20 +350,20 @@ Result<ControlReply> Folders::add(const FolderAddRequest& request,
   // After a power loss the index may still hold entries from before an earlier removal.
   for (std::string at = driver_.replica().forget_disk(add->id, ""); !at.empty();)
     at = driver_.replica().forget_disk(add->id, at);
-  // A crash may have left the name in the list of removals.
-  const Status saved =
-      save().and_then([&] { return write_folder_settings(home_.path, add->name, add->settings); });
+  // The id is saved first, because without it the next start would take the name's first
+  // generation.
+  const Status saved = save(&*add).and_then(
+      [&] { return write_folder_settings(home_.path, add->name, add->settings); });
   if (!saved) return tl::unexpected(saved.error());
   // Without this, a directory that is also new to the cluster would be root's on every server.
   const HomeFolder model = directory.is_new() ? folders_.front()->home : *add;
   directory.keep();
   LocalFolder& f = open_folder(*std::move(add));
-  ClusterFolder known{f.id(), f.home.name, read_folder_owner(home_, model)};
+  known.owner = read_folder_owner(home_, model);
   for (const ClusterFolder& other : cluster_folders())
     if (other.id == f.id()) known = other;
   adopt_folder_owner(home_, f.home, known.owner);
-  FolderReply reply{f.home.name, f.path(),
-                    !driver_.replica().values("folders").contains(folder_path(f.id())),
+  FolderReply reply{f.home.name, f.path(), !has_record(f.id()),
                     folder_owner_warning(home_.path, f.home)};
   // An existing record stays as it is: it may have fields of a later release.
   if (reply.founded)
@@ -445,18 +477,25 @@ void Folders::remove(const FolderRemoveRequest& request, ControlAnswer answer) {
   const auto found = named(request.name);
   if (!found) return answer(tl::unexpected(found.error()));
   LocalFolder& f = **found;
-  if (&f == folders_.front().get())
+  if (!has_several())
     return answer(fail(Error::Code::refused,
-                       "the first folder cannot be removed; use `syncline folder pause " +
-                           shell_word(f.home.name) + "` or `syncline cluster leave`"));
+                       f.home.name + " is this server's only folder; add another one first, or "
+                                     "take the server out with: syncline cluster leave"));
   f.home.removing = true;
   if (const Status saved = save(); !saved) {
     f.home.removing = false;
     return answer(tl::unexpected(saved.error()));
   }
+  std::ranges::stable_partition(folders_, [](const auto& each) { return !each->home.removing; });
   {
     const std::lock_guard lock(names_mutex_);
     names_.erase(f.home.name);
+    names_[""] = folders_.front()->id();
+  }
+  // So far, every member has had the founding folder. From now on it is a folder like any other.
+  if (f.id() == kFirstFolder && !has_record(f.id())) {
+    const ClusterFolder record{f.id(), f.home.name, read_folder_owner(home_, f.home)};
+    driver_.replica().put_value(folder_path(f.id()), encode_folder(record), current_time());
   }
   f.runner->pause();
   driver_.replica().remove_folder(f.id(), current_time());

@@ -7,6 +7,8 @@
 
 namespace syncline {
 
+inline constexpr std::uint32_t kMaxFolderGenerations = 256;  // of one name
+
 // One synced folder of this node.
 struct LocalFolder {
   HomeFolder home;
@@ -48,7 +50,8 @@ class Folders final : private IndexListener {
   Result<LocalFolder*> named_or_only(const std::string& name) const;
   // Resolves a path from the command line: absolute, or relative to the named folder.
   Result<Location> locate(const std::string& name, const std::string& given) const;
-  // Returns the folders that any member has added, not counting the first.
+  // Returns the folders that any member has added. The one that the cluster was founded with is
+  // among them only once a member has removed it.
   std::vector<ClusterFolder> cluster_folders() const;
   // Returns those of them that this node is not meant to sync: the folders that an administrator
   // has removed here, and on an archive all that it does not have.
@@ -62,16 +65,28 @@ class Folders final : private IndexListener {
   Result<std::shared_ptr<FileSystem>> open_for_command(const LocalFolder& folder,
                                                        const std::string& owner = "") const;
 
+  // A name can be used again after every member has removed its folder. The new folder is the
+  // name's next *generation*. It has another id, so that it inherits no versions and no settings.
+  ClusterFolder generation_of(const std::string& name, std::uint32_t generation) const;
+  // Returns the latest generation that has a record, or the first if none has.
+  ClusterFolder latest_generation(const std::string& name) const;
+  bool has_record(FolderId id) const;
+
+  // Returns the generation of a name that is to be added, or why there is none.
+  using ChooseGeneration = std::function<Result<ClusterFolder>(const std::string& name)>;
   // Returns the folder that add() would make, or why it would refuse. Changes nothing.
-  Result<HomeFolder> validate(const FolderAddRequest& request) const;
+  Result<HomeFolder> validate(const FolderAddRequest& request,
+                              const ChooseGeneration& choose) const;
   // Calls `before_start` once the new folder is in all().
-  Result<ControlReply> add(const FolderAddRequest& request,
+  Result<ControlReply> add(const FolderAddRequest& request, const ChooseGeneration& choose,
                            const std::function<void()>& before_start);
   Result<ControlReply> pause(const FolderPauseRequest& request);
   Result<ControlReply> resume(const FolderResumeRequest& request);
   Result<ControlReply> revert(const RevertRequest& request);
   // Answers once all work in the folder has ended and the index has forgotten its files.
+  // Error::refused: it is the only folder.
   void remove(const FolderRemoveRequest& request, ControlAnswer answer);
+  bool has_several() const;  // not counting those that are being removed
 
  private:
   void on_entry(FolderId id, std::string_view path, const PathEntry& was,
@@ -81,7 +96,7 @@ class Folders final : private IndexListener {
   void on_opened(FolderId id);
   void record_open_directory(FolderId id);
   Status prepare_resume(const LocalFolder& folder, const FolderResumeRequest& request);
-  Status save() const;
+  Status save(const HomeFolder* added = nullptr) const;
   void continue_removal();
 
   const Home& home_;
@@ -90,7 +105,7 @@ class Folders final : private IndexListener {
   ReplicaDriver& driver_;
   const HashKey hash_key_{home_.cluster.hash_key};
   const std::shared_ptr<FolderSlots> slots_ = std::make_shared<FolderSlots>();
-  std::vector<std::unique_ptr<LocalFolder>> folders_;  // the first one is never removed
+  std::vector<std::unique_ptr<LocalFolder>> folders_;  // the first is not being removed
   DiskChanges disk_changes_{[this](FolderId id) {
     if (FolderRunner* changed = runner(id)) changed->on_disk_change();
   }};

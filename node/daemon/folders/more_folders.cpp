@@ -19,7 +19,9 @@ static Status add_if_missing(Folders& folders, const std::string& path,
   if (std::ranges::any_of(folders.all(), is_same)) return {};
   FolderAddRequest request;
   request.path = path;
-  const auto added = folders.add(request, before_start);
+  // No peer has reported yet, so the node cannot tell whether the folder is retired.
+  const auto latest = [&](const std::string& name) { return folders.latest_generation(name); };
+  const auto added = folders.add(request, latest, before_start);
   return added ? Status{} : tl::unexpected(added.error());
 }
 

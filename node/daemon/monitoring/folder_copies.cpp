@@ -41,10 +41,11 @@ void count_copies(StatusReply& s, const Folders& folders, const Links& links) {
     s.persistent_copies = std::min(s.persistent_copies, persistent);
   };
   s.fully_synced_copies = s.persistent_copies = UINT64_MAX;
-  count(true, [](const PeerStatus&) { return true; });  // every member has the first folder
+  // Every member has the founding folder for as long as that has no record.
+  count(true, [](const PeerStatus&) { return true; });
   for (const ClusterFolder& f : folders.cluster_folders()) {
     const auto syncs_it = [&](const PeerStatus& p) { return syncs_folder(links, p.id, f.id); };
-    const bool is_synced_here = folders.id_of(f.name).has_value();
+    const bool is_synced_here = folders.id_of(f.name) == f.id;
     if (is_synced_here || std::ranges::any_of(s.peers, syncs_it)) count(is_synced_here, syncs_it);
   }
 }

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <filesystem>
+
 #include "node/daemon/monitoring/alarms.h"
 #include "node/daemon/monitoring/folder_copies.h"
 #include "node/home/folder_owner.h"
@@ -39,6 +41,16 @@ static std::string missing_folder_text(const std::string& name) {
       shell_word(name));
 }
 
+// The directory of a site that has closed is gone for good, and would keep its server unready.
+static std::string removal_advice(const FolderStatus& f, const StatusReply& s) {
+  std::error_code error;
+  if (s.folders.size() < 2 ||
+      std::filesystem::status(f.path, error).type() != std::filesystem::file_type::not_found)
+    return "";
+  return fmt::format("; if the folder is no longer needed, run `syncline folder remove {} --force`",
+                     shell_word(f.name));
+}
+
 StatusReply StatusReporter::report(const ReadyReply& ready, std::string http,
                                    const std::vector<NodeProblem>& problems, bool thorough) {
   StatusReply s;
@@ -62,16 +74,20 @@ StatusReply StatusReporter::report(const ReadyReply& ready, std::string http,
       if (behind.name == f->home.name) s.folders.back().behind_seconds = behind.seconds;
   }
   for (const ClusterFolder& f : folders_.cluster_folders())
-    if (!folders_.id_of(f.name) && is_offered(f.id)) s.elsewhere.push_back(f.name);
+    if (!folders_.id_of(f.name) && is_offered(f.id) &&
+        folders_.latest_generation(f.name).id == f.id)
+      s.elsewhere.push_back(f.name);
   for (const FolderStatus& f : s.folders) {
     s.totals.files += f.files;
     s.totals.bytes += f.bytes;
     s.totals.conflicts += f.conflicts;
     s.totals.pending += f.pending;
     if (f.state == FolderState::stopped)
-      s.problems.push_back({f.name, "", f.reason, s.now, ProblemKind::folder_stopped});
+      s.problems.push_back(
+          {f.name, "", f.reason + removal_advice(f, s), s.now, ProblemKind::folder_stopped});
     if (f.state == FolderState::paused)
-      s.problems.push_back({f.name, "", "paused: " + f.reason, s.now, ProblemKind::folder_paused});
+      s.problems.push_back({f.name, "", "paused: " + f.reason + removal_advice(f, s), s.now,
+                            ProblemKind::folder_paused});
     for (const AlarmStatus& alarm : f.alarms) {
       const auto history = driver_.replica().history_summary(folders_.id_of(f.name).value_or(0));
       s.problems.push_back({f.name, "", alarm_text(alarm, f.name, history.main_directory),
@@ -99,7 +115,8 @@ StatusReply StatusReporter::report(const ReadyReply& ready, std::string http,
 void StatusReporter::hide_names(std::vector<ProblemStatus>& problems) const {
   for (ProblemStatus& each : problems) {
     if (each.path.empty() || each.path == kIgnoreFile) continue;
-    const FolderId folder = folders_.id_of(each.folder).value_or(folder_id_of(each.folder));
+    const FolderId folder =
+        folders_.id_of(each.folder).value_or(folders_.latest_generation(each.folder).id);
     if (driver_.replica().is_disposable(folder))
       each.problem = without_name(each.problem, std::exchange(each.path, kHiddenName));
   }
