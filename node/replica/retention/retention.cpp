@@ -8,7 +8,7 @@ namespace syncline::core {
 constexpr std::uint64_t kHourMs = 3'600'000, kDayMs = 24 * kHourMs;
 constexpr std::uint64_t kTrimEveryMs = 1'000, kTrimSoonMs = 20, kMeasureIdleMs = 30'000;
 constexpr std::size_t kTrimRows = 512;
-// A path with more past versions than this is busy, as a log is.
+// A path with more short-lived versions than this is busy, as a log is.
 constexpr std::size_t kVersionsOfQuietPath = 8;
 
 static std::string retention_key(FolderId folder) { return "history/" + std::to_string(folder); }
@@ -202,6 +202,19 @@ static bool outgrows_folder(const FolderScope& folder, const Footprint& history)
          history.bytes > std::max(kAlwaysAllowedBytes, folder.counts().bytes);
 }
 
+// True if a path has many short-lived versions, as a log does. `older` are its rows before the
+// newest. A file that is large for the quota has many as soon as those take a third of the quota,
+// because it would have pushed out everything else before it reached kVersionsOfQuietPath.
+static bool has_many_versions(const std::vector<HistoryRow>& older, const Footprint& quota) {
+  std::uint64_t versions = 0, bytes = 0;
+  for (const HistoryRow& row : older) {
+    if (row.is_protected) continue;
+    ++versions;
+    bytes += row.record.content.size;
+  }
+  return versions >= kVersionsOfQuietPath || bytes > quota.bytes / 3;
+}
+
 // The newer row causes the drop, because the walks visit each row only once, and a version is still
 // its path's newest when it enters the history. Several rows are examined, because losers arrive
 // out of order, and are needed until their conflicts are resolved.
@@ -210,6 +223,8 @@ void Retention::drop_older(const HistoryRow& row, std::size_t distance, Rank ran
   if (!with_row && !row.has_bytes) return;
   auto older = store_.table.list(row.record.path, false, history_position(row.record),
                                  distance - 1 + kRowsExamined);
+  // The version before a bad save is the one that somebody will ask for.
+  if (distance < kVersionsOfQuietPath && !has_many_versions(older, store_.space.quota())) return;
   for (; older.size() >= distance; older.pop_back()) {
     HistoryRow& old = older.back();
     // Released versions are left to their own walk, because dropping one shortens the history.

@@ -80,7 +80,7 @@ class Retention {
   bool expire();
   bool shrink();
   // Drops rows of the same path as `row`, up to `rank`, that are at least `distance` versions
-  // older.
+  // older, if the path has many versions.
   void drop_older(const HistoryRow& row, std::size_t distance, Rank rank, bool with_row);
   void drop(HistoryRow& row, bool with_row);
   void flush();

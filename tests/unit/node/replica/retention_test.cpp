@@ -31,6 +31,26 @@ TEST_F(HistoryTest, APathWithManyVersionsGivesUpItsOwnFirst) {
   EXPECT_EQ(kept(), "abpqrstuvwxy");
 }
 
+TEST_F(HistoryTest, TwoBadSavesPushOutOlderJunkAndNotTheGoodVersion) {
+  set_quota(4);
+  start(kNoWarning);
+  for (const char junk : {'a', 'b', 'c', 'd'}) {
+    write(std::string(1, junk), junk);
+    remove(std::string(1, junk));
+  }
+  for (const char letter : {'g', 'x', 'y'}) write("page", letter);
+  EXPECT_EQ(kept(), "cdgx");
+}
+
+TEST_F(HistoryTest, ALogThatFillsTheQuotaWithFewVersionsPushesOutNoDeletedUpload) {
+  set_quota(6);
+  start(kNoWarning);
+  write("upload", 'a');
+  remove("upload");
+  for (char letter = 'b'; letter <= 'z'; ++letter) write("log", letter);
+  EXPECT_THAT(kept(), ::testing::StartsWith("a"));
+}
+
 TEST_F(HistoryTest, ALogThatFitsOnlyOnceIntoTheQuotaPushesOutNoDeletedUpload) {
   set_quota(2);
   start(kNoWarning);
