@@ -1,8 +1,7 @@
 #include "storage/watch/read_backoff.h"
 
 #include <algorithm>
-
-#include "protocol/limits.h"
+#include <utility>
 
 namespace syncline {
 namespace {
@@ -10,39 +9,49 @@ namespace {
 using Pause = ReadBackoff::TimePoint::duration;
 
 constexpr std::uint64_t kLargeFileBytes = 4 << 20;
-// A smaller file backs off only after this much reading. An upload in chunks of 256 KiB or more
-// becomes a large file before that, so its first chunks are still replicated at once.
-constexpr std::uint64_t kFreeGrowthBytes = 32 << 20;
+// Smaller appends are the lines of a log, and not the chunks of an upload.
+constexpr std::uint64_t kChunkBytesMin = 64 << 10;
+// Any chunk of an upload is read promptly, as long as all those reads add up to less than this.
+constexpr std::uint64_t kFreeUploadBytes = 128 << 20;
 constexpr unsigned kFreeReads = 4;
 constexpr std::size_t kStreaksMax = 4096;
 // The changes have stopped after twice the longest gap so far, within these bounds.
 constexpr Pause kSilenceMin = std::chrono::milliseconds(250), kSilenceMax = std::chrono::seconds(5);
+// Not zero, because the sizes of a fast upload may be measured in the middle of its next chunk.
+constexpr Pause kSilenceAfterLastChunk = std::chrono::milliseconds(50);
 constexpr Pause kBackoffMax = std::chrono::minutes(1);
 
 }  // namespace
 
-bool ReadBackoff::keeps_growing(const std::string& path, std::uint64_t bytes, TimePoint now) {
-  if (bytes <= limits::inline_content_bytes) return false;  // every user's request waits for these
-  if (growing_.size() >= kStreaksMax) growing_.clear();
-  Growth& growth = growing_[path];
-  const bool has_paused = !is_large(path) && now - growth.last_read > kSilenceMax;
-  if (has_paused || bytes < growth.size) growth = {};
-  if (bytes > growth.size) growth.read_bytes += bytes;
-  growth.size = bytes;
-  growth.last_read = now;
-  return growth.read_bytes > kFreeGrowthBytes;
+// The last chunk nearly always differs in size from the equal ones before it. If the file is an
+// exact multiple of its chunks, nothing marks the last one, so every chunk counts as the last while
+// that is cheap.
+void ReadBackoff::Chunks::closed_at(std::uint64_t bytes) {
+  if (bytes == file_bytes) return;
+  const std::uint64_t added = bytes - std::min(bytes, file_bytes);
+  file_bytes = bytes;
+  const std::uint64_t before = std::exchange(last_bytes, added);
+  if (added == before && added >= kChunkBytesMin) usual_bytes = added;
+  if (added == 0 || usual_bytes == 0)
+    may_be_complete = false;
+  else if (added % usual_bytes != 0)
+    may_be_complete = before > 0 && before % usual_bytes == 0;
+  else
+    may_be_complete = bytes / usual_bytes <= 2 * kFreeUploadBytes / bytes;
 }
 
 void ReadBackoff::was_read(const std::string& path, std::uint64_t bytes, TimePoint now) {
   if (bytes == 0) return;
-  if (bytes < kLargeFileBytes && !keeps_growing(path, bytes, now)) return forget(path);
+  if (bytes < kLargeFileBytes) return forget(path);
   if (files_.size() >= kStreaksMax) files_.clear();
-  Streak& streak = files_.try_emplace(path, Streak{now, now, now}).first->second;
+  Streak& streak = files_.try_emplace(path, Streak{now, now, now, {bytes}}).first->second;
   streak.last_read = now;
   streak.reads = std::min(streak.reads + 1, kFreeReads);
 }
 
-ReadBackoff::TimePoint ReadBackoff::was_written(const std::string& path, TimePoint now) {
+ReadBackoff::TimePoint ReadBackoff::was_written(const std::string& path,
+                                                std::optional<std::uint64_t> closed_bytes,
+                                                TimePoint now) {
   const auto found = files_.find(path);
   if (found == files_.end()) return now;
   Streak& streak = found->second;
@@ -53,9 +62,12 @@ ReadBackoff::TimePoint ReadBackoff::was_written(const std::string& path, TimePoi
   }
   streak.last_write = now;
   streak.longest_gap = std::max(streak.longest_gap, gap);
+  if (closed_bytes) streak.chunks.closed_at(*closed_bytes);
   if (streak.reads < kFreeReads) return now;
   const Pause backoff = std::min(streak.last_read - streak.began, kBackoffMax);
-  const Pause silence = std::clamp(2 * streak.longest_gap, kSilenceMin, kSilenceMax);
+  const Pause silence = closed_bytes && streak.chunks.may_be_complete
+                            ? kSilenceAfterLastChunk
+                            : std::clamp(2 * streak.longest_gap, kSilenceMin, kSilenceMax);
   return std::clamp(streak.last_read + backoff, now, now + silence);
 }
 

@@ -112,12 +112,14 @@ bool Debouncer::backs_off(const WatchEvent& event) {
   if (!backoff_.is_large(event.path)) return false;
   note_growing(event.path);  // the file has changed, so peers can no longer fetch its last version
   const auto now = time_point_of(env_.now.mono_ms);
-  const auto pause =
-      std::chrono::ceil<std::chrono::milliseconds>(backoff_.was_written(event.path, now) - now);
+  const bool is_closed = event.kind == EventKind::closed_write;
+  const auto due =
+      backoff_.was_written(event.path, is_closed ? event.file_bytes : std::nullopt, now);
+  const auto pause = std::chrono::ceil<std::chrono::milliseconds>(due - now);
   if (pause.count() <= 0) return false;
   table_.mark(
       {request_for(event), ReadCause::watcher, env_.now.mono_ms + to_ms(pause), Delay::backoff});
-  if (event.kind == EventKind::closed_write) table_.add_change(event.path, size_of_event(event));
+  if (is_closed) table_.add_change(event.path, size_of_event(event));
   return true;
 }
 

@@ -123,25 +123,49 @@ TEST_F(DebouncerTest, AFileThatKeepsGrowingIsReadAFewTimesAndAtItsEnd) {
   }
 }
 
-TEST_F(DebouncerTest, ASmallerFileBacksOffOnlyAfterItHasGrownForLong) {
-  // Writes the file twice a second, and returns how often it was read at once.
-  const auto prompt_reads = [this](const std::string& path, int writes, const auto& size_of) {
+class AppendingTest : public DebouncerTest {
+ protected:
+  // Appends to the file and closes it, and lets `pause_ms` pass. Returns true if the file was read
+  // within half a second.
+  bool append(const std::string& path, std::uint64_t bytes, std::uint64_t pause_ms) {
+    const std::uint64_t size = sizes_[path] += bytes;
+    hear({file(EventKind::modified, path), closed(path, size)});
+    const std::uint64_t due_ms = table_.waiting(path)->due_ms, now_ms = env_.now.mono_ms;
+    const std::uint64_t delay_ms = std::min(due_ms - std::min(due_ms, now_ms), pause_ms);
+    pass(delay_ms);
+    const std::vector<std::string> reads = begin_reads();
+    for (const std::string& read : reads) end_read(read, ReadEnd::done, sizes_[read]);
+    pass(pause_ms - delay_ms);
+    return std::ranges::count(reads, path) > 0 && delay_ms <= 500;
+  }
+  std::map<std::string, std::uint64_t> sizes_;
+};
+
+TEST_F(AppendingTest, AFileBelowFourMiBNeverBacksOff) {
+  append("comments.json", 4'000'000, 500);
+  for (int n = 0; n < 120; ++n) ASSERT_TRUE(append("comments.json", 5, 500)) << n;
+}
+
+TEST_F(AppendingTest, ALargeLogBacksOffWhateverItsLinesAreLike) {
+  append("log", 5 << 20, 1000);
+  int reads = 0;
+  for (int n = 0; n < 120; ++n) reads += append("log", n % 3 == 2 ? 40 : 100, 1000);
+  EXPECT_LT(reads, 12);
+}
+
+TEST_F(AppendingTest, ALastChunkOfAnotherSizeIsReadPromptly) {
+  constexpr std::uint64_t kChunk = 5 << 20;
+  for (const std::uint64_t last : {std::uint64_t{1}, kChunk - 1, kChunk + kChunk / 2}) {
+    const std::string path = "film" + std::to_string(last);
     int reads = 0;
-    for (int n = 1; n <= writes; ++n, pass(500)) {
-      const auto bytes = static_cast<std::uint64_t>(size_of(n));
-      hear({file(EventKind::modified, path), closed(path, bytes)});
-      if (begin_reads().empty()) continue;
-      end_read(path, ReadEnd::done, bytes);
-      ++reads;
-    }
-    return reads;
-  };
-  EXPECT_EQ(prompt_reads("chunks", 16, [](int n) { return n * (256 << 10); }), 16);
-  EXPECT_EQ(prompt_reads("small log", 240, [](int n) { return 200'000 + n; }), 240);
-  EXPECT_EQ(prompt_reads("rewritten", 120, [](int n) { return 3'000'000 + n % 3; }), 120);
-  EXPECT_LT(prompt_reads("log", 120, [](int n) { return 3'000'000 + n; }), 24);
-  pass(1000);
-  EXPECT_THAT(read_all(), ElementsAre("log")) << "its last lines";
+    for (int n = 0; n < 60; ++n) reads += append(path, kChunk, 2000);
+    EXPECT_LT(reads, 15);
+    EXPECT_TRUE(append(path, last, 2000)) << last;
+  }
+}
+
+TEST_F(AppendingTest, EveryChunkOfAShortUploadIsReadPromptlyBecauseItMayBeTheLast) {
+  for (int n = 1; n <= 16; ++n) EXPECT_TRUE(append("film", 1 << 20, 2000)) << n;
 }
 
 TEST_F(DebouncerTest, AnUploadersFlushDoesNotWaitForTheBackoff) {
