@@ -132,11 +132,11 @@ groups:
           description: "`syncline status` lists them."
 
       - alert: SynclineConflicts
-        expr: max by (folder) (syncline_folder_conflicts) > 0
+        expr: max by (folder) (syncline_folder_recent_conflicts) > 0
         for: 15m
         labels: {severity: info}
         annotations:
-          summary: "{{ $labels.folder }} has {{ $value }} open conflicts."
+          summary: "{{ $labels.folder }} has {{ $value }} open conflicts from the last week."
           description: "Resolve them with `syncline ui` or `syncline conflicts`."
 
       - alert: SynclineMassChange

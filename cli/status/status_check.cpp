@@ -50,7 +50,7 @@ std::string warning_cause(const StatusReply& s) {
   const auto has_problems = [](const PeerStatus& peer) { return peer.problem_count > 0; };
   if (s.totals.problems > 0 || std::ranges::any_of(s.peers, has_problems))
     return "see: syncline status";
-  return s.totals.conflicts > 0 ? "see: syncline conflicts" : "";
+  return s.totals.conflicts > s.totals.old_conflicts ? "see: syncline conflicts" : "";
 }
 
 }  // namespace
@@ -77,6 +77,7 @@ Result<StatusReply> only_folder(StatusReply s, const std::string& folder) {
   s.totals.files = kept.files;
   s.totals.bytes = kept.bytes;
   s.totals.conflicts = kept.conflicts;
+  s.totals.old_conflicts = kept.old_conflicts;
   s.totals.pending = kept.pending;
   s.summary = summary_of(s);
   return s;

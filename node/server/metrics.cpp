@@ -166,6 +166,9 @@ void add_folder_metrics(Families& out, const StatusReply& s) {
        [](F f) { return f.missed_changes; });
   each(out, s.folders, "syncline_folder_conflicts", kGauge, "Open conflicts.",
        [](F f) { return f.conflicts; });
+  each(out, s.folders, "syncline_folder_recent_conflicts", kGauge,
+       "Open conflicts that arose within the last week.",
+       [](F f) { return f.conflicts - f.old_conflicts; });
 }
 
 }  // namespace

@@ -112,6 +112,7 @@ void fields(Io& io, T& v) {
   io("history", v.history), io("alarms", v.alarms, limits::members);
   io("disposable", v.disposable);
   io("missed_changes", v.missed_changes);
+  io("old_conflicts", v.old_conflicts);
 }
 
 template <class Io, json::Is<TransferStatus> T>
@@ -138,6 +139,7 @@ void fields(Io& io, T& v) {
       io("pending", v.pending);
   io("sent_bytes", v.sent_bytes), io("received_bytes", v.received_bytes),
       io("problems", v.problems);
+  io("old_conflicts", v.old_conflicts);
 }
 
 template <class Io, json::Is<BarrierStatus> T>

@@ -112,6 +112,7 @@ struct FolderStatus {
   std::vector<AlarmStatus> alarms{};
   bool disposable = false;           // its names and bytes are secret
   std::uint64_t missed_changes = 0;  // found only by periodic scans, since the start
+  std::uint64_t old_conflicts = 0;   // those of `conflicts` that are too old for a warning
   bool operator==(const FolderStatus&) const = default;
 };
 
@@ -175,7 +176,8 @@ struct StatusTotals {
   std::uint64_t pending = 0;
   std::uint64_t sent_bytes = 0;  // all links, closed ones included, since this node started
   std::uint64_t received_bytes = 0;
-  std::uint64_t problems = 0;  // including those that the list leaves out
+  std::uint64_t problems = 0;       // including those that the list leaves out
+  std::uint64_t old_conflicts = 0;  // as in FolderStatus
   bool operator==(const StatusTotals&) const = default;
 };
 

@@ -4,6 +4,7 @@ import json
 import os
 import re
 import subprocess
+import time
 
 import e2e_case
 import needs
@@ -60,6 +61,40 @@ class Status(WatchingTest):
         until_check(first, 1, "WARNING - 1 of 2 servers ready.*web2 is paused")
         second.stop()
         until_check(second, 2, "CRITICAL - Syncline is not running")
+
+    def test_conflicts_warn_for_a_week(self):
+        first, second = self.farm.nodes
+
+        def until_check(pattern, *options):
+            self.until_match(pattern, lambda: first.cli("status", "--check", *options).stdout)
+
+        def keeps_causing_conflicts():
+            return [problem["kind"] for problem in first.status()["problems"]] == ["repeated_conflicts"]
+
+        for n in range(4):
+            second.stop()
+            (second.folder / "log").write_text(f"loser {n}")
+            written = time.time()
+            self.until(lambda: time.time() > written + 0.02, "the clock has moved on")
+            self.upload(first, "log", f"winner {n}".encode(), nodes=1)
+            known = {conflict["id"] for conflict in first.conflicts()}
+            second.start()
+            self.until(lambda: {conflict["id"] for conflict in first.conflicts()} - known, "there is a new conflict")
+            self.wait_equal(30)
+        self.until(keeps_causing_conflicts, "status names the log")
+
+        self.restart_days_ahead(6, self.farm.nodes)
+        until_check("WARNING - 2 of 2 servers ready, nothing behind, 3 conflicts, 2 problems")
+        self.assertRegex(first.http("/metrics")[1], r"syncline_folder_recent_conflicts\{.*\} 3\n")
+
+        self.restart_days_ahead(8, self.farm.nodes)
+        for options in ([], ["--folder", "uploads"]):
+            until_check("OK - 2 of 2 servers ready, nothing behind, 3 conflicts\n", *options)
+        self.assertRegex(first.http("/metrics")[1], r"syncline_folder_recent_conflicts\{.*\} 0\n")
+        self.assertRegex(first.http("/metrics")[1], r"syncline_folder_conflicts\{.*\} 3\n")
+        self.assertRegex(first.cli("doctor").stdout, r"ok +conflicts +3 open, none from the last week")
+        first.command("conflicts", "restore", first.conflicts()[0]["id"], "--as", first.folder / "kept")
+        self.assertRegex((first.folder / "kept").read_text(), "loser")
 
     def test_status_and_verify_of_one_folder(self):
         first = self.farm.nodes[0]

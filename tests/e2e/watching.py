@@ -1,6 +1,7 @@
 """What the tests of status, events and the web page share."""
 import http.client
 import json
+import os
 import re
 import time
 
@@ -49,6 +50,20 @@ class WatchingTest(e2e_case.ClusterTest):
         configure(node, **settings)
         node.start()
         self.farm.wait_linked(self.deadline(30))
+
+    def restart_days_ahead(self, days, nodes):
+        """Stops these nodes, and starts them with wall clocks that are so far ahead of the real time."""
+        for node in nodes:
+            if node.running():
+                node.stop()
+        for node in nodes:
+            node.variables = {"LD_PRELOAD": str(self.farm.binaries / "shifted-clock.so"),
+                              "SHIFTED_CLOCKS": str(self.farm.directory), "ASAN_OPTIONS": "verify_asan_link_order=0"}
+            shift = f'truncate -s {days * 86400} "$SHIFTED_CLOCKS/$$" && exec "$@"'
+            with open(node.log, "ab") as log:
+                node.process = node.host.popen(
+                    ["sh", "-c", shift, "sh", self.farm.binaries / "syncline", "run", "--home", node.home],
+                    stdout=log, stderr=log, env=os.environ | node.variables)
 
     def upload(self, node, path, content=b"x", nodes="all"):
         draft = self.farm.directory / "draft"

@@ -119,10 +119,11 @@ Diagnostics check_node(const StatusReply& s) {
     found.push_back(
         {note, "problem", human_count(s.totals.problems - shown) + " more", {"syncline status"}});
   }
-  if (s.totals.conflicts > 0) {
-    found.push_back(
-        {note, "conflicts", human_count(s.totals.conflicts) + " open", {"syncline conflicts"}});
-  }
+  const std::string open = human_count(s.totals.conflicts) + " open";
+  if (s.totals.conflicts > s.totals.old_conflicts)
+    found.push_back({note, "conflicts", open, {"syncline conflicts"}});
+  else if (s.totals.conflicts > 0)
+    found.push_back({ok, "conflicts", open + ", none from the last week"});
   return found;
 }
 

@@ -104,6 +104,7 @@ StatusReply StatusReporter::report(const ReadyReply& ready, std::string http,
   count_copies(s, folders_, links_);
   drop_repeated_alarms(s);
   add_transfers(s);
+  add_conflict_findings(s);
   add_problems(s, problems, thorough);
   hide_names(s.problems);
   for (PeerStatus& peer : s.peers) hide_names(peer.problems);
@@ -309,10 +310,21 @@ void StatusReporter::add_folder_problems(StatusReply& s, LocalFolder& folder, bo
     add(ProblemKind::private_directory, driver_.replica().shown(folder.id(), path),
         "only root may enter this directory, so nothing in it is synced; to sync it, give it to "
         "the site's user or let others enter it, and otherwise add it to .synclineignore");
+}
+
+void StatusReporter::add_conflict_findings(StatusReply& s) {
   const std::size_t at_limit = max_open_conflicts_of_a_path(s.peers.size() + 1);
-  for (const std::string& path : repeated_conflicts_[folder.id()].paths(
-           driver_.index(), folder.id(), at_limit, current_time().mono_ms))
-    add(ProblemKind::repeated_conflicts, path, repeated_conflicts_text(folder.path(), path));
+  for (FolderStatus& f : s.folders) {
+    const FolderId id = folders_.id_of(f.name).value_or(0);
+    const auto& found =
+        conflict_surveys_[id].findings(driver_.index(), id, at_limit, current_time());
+    f.old_conflicts = found.old;
+    s.totals.old_conflicts += found.old;
+    for (const std::string& path : found.repeated)
+      s.problems.push_back({folders_.all().size() > 1 ? f.name : "", path,
+                            repeated_conflicts_text(f.path, path), s.now,
+                            ProblemKind::repeated_conflicts});
+  }
 }
 
 // The worst come first, because every reader cuts the list somewhere.

@@ -3,7 +3,7 @@
 #include "node/daemon/folders/folders.h"
 #include "node/daemon/folders/unset_owners.h"
 #include "node/daemon/monitoring/activity.h"
-#include "node/daemon/monitoring/repeated_conflicts.h"
+#include "node/daemon/monitoring/conflict_survey.h"
 #include "node/replica/api/path_key.h"
 
 namespace syncline {
@@ -47,6 +47,7 @@ class StatusReporter {
   void hide_names(std::vector<ProblemStatus>& problems) const;
   bool is_offered(FolderId folder) const;
   void add_peers(StatusReply& s) const;
+  void add_conflict_findings(StatusReply& s);
   void add_transfers(StatusReply& s);
   void add_folder_problems(StatusReply& s, LocalFolder& folder, bool thorough);
   void add_problems(StatusReply& s, const std::vector<NodeProblem>& others, bool thorough);
@@ -61,7 +62,7 @@ class StatusReporter {
   const Clock::time_point started_ = Clock::now();
   std::map<PathKey, Rate> rates_;
   std::map<FolderId, std::string> owner_warnings_;
-  std::map<FolderId, RepeatedConflicts> repeated_conflicts_;
+  std::map<FolderId, ConflictSurvey> conflict_surveys_;
 };
 
 }  // namespace syncline

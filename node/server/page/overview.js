@@ -29,7 +29,8 @@ function judge(status, servers) {
     if (first) return [mood, `${first.name} is ${first.state}`];
   }
   if (servers.some((server) => server.problem_count)) return ["warn", "Something needs attention"];
-  return status.totals.conflicts ? ["warn", "There are conflicts to resolve"] : ["good", "All is well"];
+  const hasRecentConflicts = status.totals.conflicts > status.totals.old_conflicts;
+  return hasRecentConflicts ? ["warn", "There are conflicts to resolve"] : ["good", "All is well"];
 }
 
 function showVerdict(mood, headline, detail) {

@@ -79,6 +79,15 @@ TEST_F(StatusTest, a_column_appears_when_it_is_not_zero) {
   EXPECT_THAT(render_status(status_, false), HasSubstr("size  pending  path\n"));
 }
 
+TEST_F(StatusTest, only_a_recent_conflict_is_a_warning) {
+  status_.totals.conflicts = 2;
+  status_.totals.old_conflicts = 1;
+  EXPECT_EQ(verdict(), kCheckWarning);
+  status_.totals.old_conflicts = 2;
+  EXPECT_EQ(verdict(), kCheckOk);
+  EXPECT_THAT(judge_status(status_).line, EndsWith(", 2 conflicts\n"));
+}
+
 TEST_F(StatusTest, only_this_servers_own_trouble_is_critical) {
   EXPECT_EQ(verdict(), kCheckOk);
   status_.totals.conflicts = 1;

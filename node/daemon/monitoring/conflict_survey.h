@@ -1,0 +1,32 @@
+#pragma once
+#include <string>
+#include <vector>
+
+#include "node/replica/api/events.h"
+#include "storage/index/index.h"
+
+namespace syncline {
+
+// Finds out which of one folder's open conflicts deserve a warning. A conflict does for a week,
+// because a warning that never ends teaches people to ignore all warnings. Loop thread.
+class ConflictSurvey {
+ public:
+  struct Findings {
+    std::uint64_t old = 0;  // open conflicts that arose more than a week ago
+    // A few files that keep causing conflicts, such as a log to which several servers append.
+    std::vector<std::string> repeated{};
+  };
+  // A path counts as `repeated` if it has `limit` open conflicts, one of them recent, and has had
+  // more than that. One race of all servers is therefore not enough. The more conflicts a survey
+  // has read, the longer its result is reused. The result is valid until the next call.
+  const Findings& findings(const Index& index, FolderId folder, std::size_t limit, Now now);
+
+ private:
+  Findings findings_;
+  std::uint64_t next_survey_ms_ = 0;
+};
+
+// Returns what `status` says about a `repeated` path in the folder whose absolute path is `root`.
+std::string repeated_conflicts_text(const std::string& root, const std::string& path);
+
+}  // namespace syncline
