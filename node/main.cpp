@@ -147,8 +147,8 @@ Result<std::string> losses_of_join(const std::string& token, const Arguments& a)
   constexpr JoinTimes kShortTimes{std::chrono::seconds(3)};
   std::error_code error;
   if (std::filesystem::is_empty(a.setup.folder, error) || error) return "";
-  const auto preview =
-      preview_join(token, a.setup, &Transport::create, a.yes ? kShortTimes : JoinTimes{});
+  const auto preview = preview_join(token, a.setup, &Transport::create,
+                                    a.yes ? kShortTimes : JoinTimes{}, /*adopts_times=*/true);
   if (!preview && !a.yes) return tl::unexpected(preview.error());
   if (!preview)
     return "The files that the first sync will replace could not be counted. Versions with "

@@ -8,11 +8,15 @@ namespace syncline {
 // Stands where a JoinRequest has its version, and a JoinReply its format. Neither is ever 0.
 constexpr std::uint32_t kPreviewTag = 0;
 constexpr std::uint64_t kForgottenBeforeTag = 1;  // an extension of the answer
+// Begins an answer with hashes. They are too many for an extension, so it has a form of its own.
+constexpr std::uint32_t kHashedPreviewTag = 0xffff'ffff;
+constexpr BytesView kWantsHashesField{"\x01\x00", 2};  // the extension with the tag 1 and no bytes
 
 Bytes encode_preview_query(const PreviewQuery& query) {
   Writer w;
   w.u32(kPreviewTag), w.bytes(query.node), w.varint(query.paths.size());
   for (const std::string& path : query.paths) w.bytes(path);
+  if (query.wants_hashes) write_extensions(w, kWantsHashesField);
   return w.take();
 }
 
@@ -23,18 +27,21 @@ Result<PreviewQuery> decode_preview_query(BytesView bytes) {
   query.node = r.bytes(limits::node_name_bytes);
   for (std::size_t n = r.count(kPreviewFiles); n > 0 && r.ok(); --n)
     if (!is_canonical_path(query.paths.emplace_back(r.bytes(limits::path_bytes)))) r.fail();
-  read_trailing_extensions(r);
+  query.wants_hashes = read_trailing_extensions(r).starts_with(kWantsHashesField);
   if (!r.done()) return fail(Error::Code::invalid, "malformed query of a dry run");
   return query;
 }
 
 Bytes encode_preview_answer(const PreviewAnswer& answer) {
   Writer w;
-  w.u32(kPreviewTag), w.varint(answer.files), w.varint(answer.bytes);
+  w.u32(answer.hash_key ? kHashedPreviewTag : kPreviewTag);
+  if (answer.hash_key) w.id(*answer.hash_key);
+  w.varint(answer.files), w.varint(answer.bytes);
   w.varint(answer.versions.size());
   for (const PreviewVersion& version : answer.versions) {
     w.u8(static_cast<std::uint8_t>(version.kind)), w.varint(version.size);
     w.signed_varint(version.mtime_ns), w.varint(version.written_ms);
+    if (answer.hash_key) w.id(version.hash);
   }
   if (answer.forgotten_before_ms == 0) return w.take();
   Writer time;
@@ -48,13 +55,16 @@ Bytes encode_preview_answer(const PreviewAnswer& answer) {
 
 Result<PreviewAnswer> decode_preview_answer(BytesView bytes) {
   Reader r(bytes);
-  if (r.u32() != kPreviewTag) r.fail();
   PreviewAnswer answer;
+  const std::uint32_t tag = r.u32();
+  if (tag != kPreviewTag && tag != kHashedPreviewTag) r.fail();
+  if (tag == kHashedPreviewTag) answer.hash_key = r.id<Key32>();
   answer.files = r.varint(), answer.bytes = r.varint();
   for (std::size_t n = r.count(kPreviewFiles); n > 0 && r.ok(); --n) {
     PreviewVersion& version = answer.versions.emplace_back();
     version.kind = static_cast<Kind>(r.u8()), version.size = r.varint();
     version.mtime_ns = r.signed_varint(), version.written_ms = r.varint();
+    if (answer.hash_key) version.hash = r.id<Hash128>();
     if (version.kind > Kind::symlink) r.fail();
   }
   for (Reader fields(read_trailing_extensions(r)); fields.ok() && fields.left() > 0;) {

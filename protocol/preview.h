@@ -1,4 +1,5 @@
 #pragma once
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,6 +16,7 @@ inline constexpr std::size_t kPreviewFiles = 4096, kPreviewPathBytes = 512 * 102
 struct PreviewQuery {
   std::string node;                // the name under which the server would join
   std::vector<std::string> paths;  // canonical; at most kPreviewFiles
+  bool wants_hashes = false;       // 1.5 does not ask for them, and does not send them
   bool operator==(const PreviewQuery&) const = default;
 };
 
@@ -24,6 +26,7 @@ struct PreviewVersion {
   std::uint64_t size = 0;
   std::int64_t mtime_ns = 0;
   std::uint64_t written_ms = 0;  // since the Unix epoch
+  Hash128 hash{};                // of a file's bytes or a symlink's target; see hash_key
   bool operator==(const PreviewVersion&) const = default;
 };
 
@@ -32,6 +35,7 @@ struct PreviewAnswer {
   std::vector<PreviewVersion> versions;  // one for each path of the query
   // The cluster may have forgotten deletions before this time (ms since the Unix epoch), or 0.
   std::uint64_t forgotten_before_ms = 0;
+  std::optional<Key32> hash_key{};  // of the cluster; without it, the versions have no hashes
   bool operator==(const PreviewAnswer&) const = default;
 };
 

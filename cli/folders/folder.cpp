@@ -79,7 +79,7 @@ int run_folder_add(const Context& context, FolderAddRequest request, const LossO
   request.path = absolute_path(path_across_releases(request.path));
   warn_of_release(request.path);
   warn_of_rsync_jobs(request.path);
-  const auto preview = ask(context.home, FolderPreviewRequest{request}, kWalkMs);
+  const auto preview = ask(context.home, FolderPreviewRequest{request, !options.dry_run}, kWalkMs);
   if (!options.dry_run) {
     if (const Status meant = options.yes ? Status{} : confirm_first_sync(context, preview); !meant)
       return failed(meant.error());

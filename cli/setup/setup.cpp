@@ -72,7 +72,7 @@ std::string render_preview(const PreviewReply& preview) {
   const bool loses = preview.newer.files + preview.older.files + preview.deleted.files > 0;
   return (lines.empty() ? "There are no files to sync.\n" : lines) +
          (loses ? "If a replaced version has different content, it is kept as a conflict.\n" : "") +
-         "This was a dry run, which compared only sizes and times. Nothing was changed.\n";
+         "This was a dry run. Nothing was changed.\n";
 }
 
 }  // namespace syncline

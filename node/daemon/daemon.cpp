@@ -398,7 +398,8 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
       [&](const FolderPreviewRequest& r) {
         const auto folder = folders_.validate(r.add, generation);
         if (!folder) return answer(tl::unexpected(folder.error()));
-        preview_folder(*folder, driver_, scheduler_, answer);
+        preview_folder(*folder, r.adopts_times, driver_, home_.cluster.hash_key, scheduler_,
+                       answer);
       },
       [&](const FolderRemoveRequest& r) { removals_.remove(r, answer); },
       [&](const FolderPauseRequest& r) { answer(folders_.pause(r)); },

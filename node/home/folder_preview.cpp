@@ -42,6 +42,7 @@ Status FolderPreview::visit(const std::string& path) {
 
 Result<std::vector<std::string>> FolderPreview::next_paths() {
   batch_.clear();
+  compared_ = 0;
   std::size_t bytes = 0;
   while (!done() && batch_.size() < kPreviewFiles && bytes < kPreviewPathBytes) {
     const std::string path = std::move(unvisited_.back());
@@ -54,15 +55,42 @@ Result<std::vector<std::string>> FolderPreview::next_paths() {
   return paths;
 }
 
+Result<Hash128> FolderPreview::hash_of(const LocalFile& file, const HashKey& key) {
+  if (file.stat.type == FileType::symlink)
+    return files_->read_link(file.path).map([&](const std::string& to) { return key.hash(to); });
+  const auto opened = files_->open(file.path);
+  if (!opened) return tl::unexpected(opened.error());
+  const std::uint64_t size = file.stat.fingerprint.size;
+  ContentHasher hasher(key);
+  std::string piece(std::min<std::uint64_t>(size, 1 << 20), '\0');
+  for (std::uint64_t at = 0; at < size; at += piece.size()) {
+    const auto got = (*opened)->read_at(at, piece);
+    if (!got) return tl::unexpected(got.error());
+    hasher.update(BytesView(piece).substr(0, *got));
+  }
+  read_bytes_ += size;
+  return hasher.digest();
+}
+
+// A checkout gives the same files another time on every server. A file that cannot be read counts
+// as different, and so does any file with another time if the cluster has sent no hashes.
+bool FolderPreview::is_equal(const LocalFile& file, const PreviewVersion& there,
+                             const std::optional<Key32>& key) {
+  constexpr std::int64_t kSecondNs = 1'000'000'000;  // tar keeps only whole seconds
+  const Content content = content_of(file.stat);
+  if (content.kind != there.kind || content.size != there.size) return false;
+  if (content.mtime_ns / kSecondNs == there.mtime_ns / kSecondNs) return true;
+  if (content.kind == Kind::file && content.size == 0) return true;
+  return key && hash_of(file, HashKey(*key)) == there.hash;
+}
+
 // Dates a local file as Publisher::written_ms() does for a new member. e2e.dry_run compares the
 // two.
-PreviewGroup& FolderPreview::outcome(const FileStat& here, const PreviewVersion& there,
-                                     std::uint64_t forgotten_before_ms) {
-  constexpr std::int64_t kMs = 1'000'000, kSecond = 1000 * kMs;  // tar keeps only whole seconds
+PreviewGroup& FolderPreview::outcome_of_difference(const FileStat& here,
+                                                   const PreviewVersion& there,
+                                                   std::uint64_t forgotten_before_ms) {
+  constexpr std::int64_t kMs = 1'000'000;
   const Content content = content_of(here);
-  if (content.kind == there.kind && content.size == there.size &&
-      content.mtime_ns / kSecond == there.mtime_ns / kSecond)
-    return result_.equal;
   if (mode_ == FolderMode::receive_only) return result_.held;
   const std::int64_t written_ns = content.kind == Kind::file
                                       ? std::min(content.mtime_ns, here.fingerprint.ctime_ns)
@@ -75,26 +103,50 @@ PreviewGroup& FolderPreview::outcome(const FileStat& here, const PreviewVersion&
   return there.kind == Kind::deleted ? result_.deleted : result_.older;
 }
 
-void FolderPreview::compare(const PreviewAnswer& cluster) {
+bool FolderPreview::compare(const PreviewAnswer& cluster) {
+  constexpr std::uint64_t kPauseAfterBytes = 64 << 20;  // a stopping node waits for its workers
   CHECK(cluster.versions.size() == batch_.size());
-  for (std::size_t i = 0; i < batch_.size(); ++i) {
-    const PreviewVersion& there = cluster.versions[i];
+  for (read_bytes_ = 0; compared_ < batch_.size(); ++compared_) {
+    if (read_bytes_ >= kPauseAfterBytes) return false;
+    const LocalFile& file = batch_[compared_];
+    const PreviewVersion& there = cluster.versions[compared_];
     // A directory matters only if the cluster has a file in its place.
     const bool has_leaf = there.kind == Kind::file || there.kind == Kind::symlink;
-    if (batch_[i].stat.type == FileType::directory && !has_leaf) continue;
-    PreviewGroup& group = outcome(batch_[i].stat, there, cluster.forgotten_before_ms);
+    if (file.stat.type == FileType::directory && !has_leaf) continue;
+    PreviewGroup& group =
+        is_equal(file, there, cluster.hash_key)
+            ? result_.equal
+            : outcome_of_difference(file.stat, there, cluster.forgotten_before_ms);
+    if (&group == &result_.equal && file.stat.fingerprint.mtime_ns > there.mtime_ns)
+      later_copies_.emplace_back(file, there.mtime_ns);
     ++group.files;
-    group.bytes += content_of(batch_[i].stat).size;
-    if (group.paths.size() < PreviewGroup::kMaxPaths) group.paths.push_back(batch_[i].path);
+    group.bytes += content_of(file.stat).size;
+    if (group.paths.size() < PreviewGroup::kMaxPaths) group.paths.push_back(file.path);
     if (there.kind == Kind::file) {
       ++met_.files;
       met_.bytes += there.size;
     }
   }
-  if (mode_ == FolderMode::send_only) return;
+  if (mode_ == FolderMode::send_only) return true;
   // The cluster may have shrunk since an earlier batch.
   result_.incoming.files = cluster.files - std::min(met_.files, cluster.files);
   result_.incoming.bytes = cluster.bytes - std::min(met_.bytes, cluster.bytes);
+  return true;
+}
+
+void FolderPreview::adopt_times() {
+  if (result_.newer.files + result_.maybe_deleted.files > 0 || mode_ == FolderMode::send_only)
+    return;
+  for (const auto& [file, mtime_ns] : later_copies_) {
+    if (file.stat.type == FileType::symlink) {
+      (void)files_->set_attributes(file.path, std::nullopt, mtime_ns);
+    } else if (const auto opened = files_->open(file.path)) {
+      // Another name of the file may lie outside the folder.
+      const auto stat = (*opened)->stat();
+      if (stat && stat->links == 1 && stat->fingerprint == file.stat.fingerprint)
+        (void)(*opened)->set_attributes(std::nullopt, mtime_ns);
+    }
+  }
 }
 
 }  // namespace syncline

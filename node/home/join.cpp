@@ -132,7 +132,8 @@ Result<PreviewAnswer> read_preview_answer(BytesView bytes, std::size_t paths) {
 }  // namespace
 
 Result<PreviewReply> preview_join(const std::string& text, const SetupOptions& options,
-                                  const TransportFactory& factory, const JoinTimes& times) {
+                                  const TransportFactory& factory, const JoinTimes& times,
+                                  bool adopts_times) {
   const auto token = unexpired_token(text);
   if (!token) return tl::unexpected(token.error());
   const auto setup = HomeSetup::begin(options, HomeSetup::MissingFolder::create);  // never finished
@@ -144,13 +145,14 @@ Result<PreviewReply> preview_join(const std::string& text, const SetupOptions& o
     if (!paths)
       return fail(paths.error().code,
                   paths.error().message + "; to join without a preview, add --yes");
-    const Bytes query = encode_preview_query({setup->config().name, *paths});
+    const Bytes query = encode_preview_query({setup->config().name, *paths, true});
     const auto bytes = ask(*token, make_identity(), query, setup->config(), factory, times);
     if (!bytes) return tl::unexpected(bytes.error());
     const auto answer = read_preview_answer(*bytes, paths->size());
     if (!answer) return tl::unexpected(answer.error());
-    preview->compare(*answer);
+    while (!preview->compare(*answer)) continue;
   }
+  if (adopts_times) preview->adopt_times();
   return preview->result();
 }
 

@@ -27,8 +27,10 @@ Result<Home> join_cluster(const std::string& token, const SetupOptions& options,
                           const TransportFactory& transport, const JoinTimes& times = {});
 
 // Tells what join_cluster() would do with the folder's files, and fails where that would fail.
-// Leaves nothing behind, and does not use up the token. Blocks.
+// Leaves nothing behind, and does not use up the token. Blocks. Set `adopts_times` if the join will
+// follow; see FolderPreview::adopt_times().
 Result<PreviewReply> preview_join(const std::string& token, const SetupOptions& options,
-                                  const TransportFactory& transport, const JoinTimes& times = {});
+                                  const TransportFactory& transport, const JoinTimes& times = {},
+                                  bool adopts_times = false);
 
 }  // namespace syncline

@@ -330,6 +330,7 @@ struct FolderAddRequest {
 struct FolderPreviewRequest {
   using Reply = PreviewReply;
   FolderAddRequest add;
+  bool adopts_times = false;  // `add` will follow; see FolderPreview::adopt_times()
   bool operator==(const FolderPreviewRequest&) const = default;
 };
 // Stops syncing a folder on this node. The files stay on the disk. For a folder that only other

@@ -387,6 +387,7 @@ void fields(Io& io, T& v) {
 template <class Io, json::Is<FolderPreviewRequest> T>
 void fields(Io& io, T& v) {
   fields(io, v.add);
+  io("adopts_times", v.adopts_times);
 }
 template <class Io, json::Is<PreviewGroup> T>
 void fields(Io& io, T& v) {

@@ -17,7 +17,7 @@ struct PreviewGroup {
 };
 
 struct PreviewReply {
-  PreviewGroup equal;     // the cluster has the same size and time
+  PreviewGroup equal;     // the cluster has the same size, and the same time or bytes
   PreviewGroup added;     // only here: would go to all servers
   PreviewGroup newer;     // would replace the cluster's version
   PreviewGroup older;     // would be replaced, and kept as a conflict

@@ -104,6 +104,50 @@ class DryRun(e2e_case.ClusterTest):
         second.command("folder", "add", copy, "--yes")
         self.assert_came_true(synced, copy)
 
+    def check_out(self, folder, hours_ago):
+        """Writes what a checkout of the application puts into the folder. Returns the paths."""
+        files = {".gitkeep": "", "a/index.php": "<?php", "large": "0123456789" * 7_000_000, "logo": "same size"}
+        for name, text in files.items():
+            write(folder / name, text, hours_ago)
+        (folder / "link").symlink_to("large")
+        os.utime(folder / "link", (time.time() - 3600 * hours_ago,) * 2, follow_symlinks=False)
+        return sorted([*files, "link"])
+
+    def assert_stops_only_for_other_bytes(self, node, synced, copy, command):
+        self.check_out(synced, 5)
+        self.farm.nodes[0].command("wait", synced, "--nodes", "1", "--timeout", "50s")
+        paths = self.check_out(copy, -1)
+        write(copy / "logo", "SAME SIZE", -1)
+        e2e_case.wait_until(lambda: not node.json(*command, "--dry-run")["added"]["files"],
+                            "the cluster's versions are known", self.deadline(30))
+        self.assert_asks(node.cli(*command), "logo")
+        write(copy / "logo", "same size", 9)
+        (synced / "a/index.php").chmod(0o600)
+        self.farm.nodes[0].command("wait", synced / "a/index.php", "--nodes", "1")
+        self.assertEqual(paths, node.json(*command, "--dry-run")["equal"]["paths"])
+        self.assertGreater((copy / "a/index.php").stat().st_mtime, time.time(), "nothing was changed so far")
+        node.command(*command)
+        if not node.running():
+            node.start()
+        e2e_case.wait_until(lambda: tree.snapshot(copy) == tree.snapshot(synced), "the folders are equal",
+                            self.deadline(60))
+        self.assertEqual(0o600, (copy / "a/index.php").stat().st_mode & 0o777, "the cluster's mode wins")
+
+    def test_join_stops_only_for_other_bytes(self):
+        first, second = self.farm.nodes[0], self.farm.new_node()
+        self.assert_stops_only_for_other_bytes(second, first.folder, second.folder,
+                                               ("join", first.invite(), second.folder, *second._addresses()))
+
+    def test_folder_add_stops_only_for_other_bytes(self):
+        first, second = self.farm.nodes[0], self.farm.new_node()
+        synced, copy = (node.folder.with_name("media") for node in self.farm.nodes)
+        synced.mkdir()
+        first.command("folder", "add", synced)
+        second.join(first.invite())
+        second.start()
+        self.farm.wait_linked(self.deadline(30))
+        self.assert_stops_only_for_other_bytes(second, synced, copy, ("folder", "add", copy))
+
     def test_more_files_than_fit_one_query(self):
         first, second = self.farm.nodes[0], self.farm.new_node()
         for i in range(6000):

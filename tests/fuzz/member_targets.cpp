@@ -195,6 +195,8 @@ Seeds membership_seeds() {
           encode_join_request({5, member, 5}),  // 1.0, likewise
           encode_preview_query({"web2", {"a/b.jpg"}}),
           encode_preview_answer({1, 9, {{Kind::file, 9, 5, 7}}}),
+          encode_preview_query({"web2", {"a/b.jpg"}, true}),
+          encode_preview_answer({1, 9, {{Kind::file, 9, 5, 7}}, 0, Key32{}}),
           encode_join_reply(reply),
           statements[0],
           statements[1],

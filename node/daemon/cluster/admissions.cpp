@@ -87,7 +87,8 @@ Bytes Admissions::answer_dry_run(const Caller& caller, const PreviewQuery& query
   reply.refusal = key_objection(caller.token_id, context());
   if (reply.refusal.empty()) reply.refusal = name_objection(query.node, members_.all());
   if (!reply.refusal.empty()) return encode_join_reply(reply);
-  return encode_preview_answer(preview_versions(driver_, first_folder_().id, query.paths));
+  const auto key = query.wants_hashes ? std::optional(home_.cluster.hash_key) : std::nullopt;
+  return encode_preview_answer(preview_versions(driver_, first_folder_().id, query.paths, key));
 }
 
 Admissions::Answer Admissions::answer(const Caller& caller, BytesView message) {

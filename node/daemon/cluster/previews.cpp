@@ -5,39 +5,76 @@
 namespace syncline {
 
 PreviewAnswer preview_versions(ReplicaDriver& driver, FolderId folder,
-                               const std::vector<std::string>& paths) {
+                               const std::vector<std::string>& paths,
+                               const std::optional<Key32>& hash_key) {
   const Index& index = driver.index();
   const IndexCounts counts = index.counts(folder);
   PreviewAnswer answer{counts.files, counts.bytes, {}};
   answer.forgotten_before_ms = driver.replica().deletions_forgotten_before_ms(current_time());
+  answer.hash_key = hash_key;
   for (const std::string& path : paths) {
     PreviewVersion& version = answer.versions.emplace_back();
     if (const PathEntry* entry = index.peek(folder, path); entry && entry->live) {
       const Content& content = entry->live->content;
       version = {content.kind, content.size, content.mtime_ns, entry->live->hlc.ms()};
+      if (!hash_key) continue;
+      const bool is_link = content.kind == Kind::symlink;
+      version.hash = is_link ? HashKey(*hash_key).hash(content.target) : content.hash;
     }
   }
   return answer;
 }
 
-static void preview_batch(std::shared_ptr<FolderPreview> preview, FolderId folder,
-                          ReplicaDriver& driver, WorkScheduler& scheduler, ControlAnswer answer) {
-  scheduler.run(
-      "", Priority::bulk, [preview] { return preview->next_paths(); },
-      [=, &driver, &scheduler](const Result<std::vector<std::string>>& paths) {
-        if (!paths) return answer(tl::unexpected(paths.error()));
-        preview->compare(preview_versions(driver, folder, *paths));
-        if (preview->done()) return answer(preview->result());
-        preview_batch(preview, folder, driver, scheduler, answer);
+namespace {
+
+// One `folder add` in preview. Its jobs keep it alive.
+struct PreviewRun {
+  FolderPreview preview;
+  FolderId folder;
+  bool adopts_times;
+  ReplicaDriver& driver;
+  Key32 hash_key;
+  WorkScheduler& scheduler;
+  ControlAnswer answer;
+  PreviewAnswer cluster{};  // about the present batch
+};
+
+void preview_batch(const std::shared_ptr<PreviewRun>& run);
+
+void compare_preview_batch(const std::shared_ptr<PreviewRun>& run) {
+  run->scheduler.run(
+      "", Priority::bulk,
+      [run] {
+        const bool is_compared = run->preview.compare(run->cluster);
+        if (is_compared && run->preview.done() && run->adopts_times) run->preview.adopt_times();
+        return is_compared;
+      },
+      [run](bool is_compared) {
+        if (!is_compared) return compare_preview_batch(run);
+        if (!run->preview.done()) return preview_batch(run);
+        run->answer(run->preview.result());
       });
 }
 
-void preview_folder(const HomeFolder& folder, ReplicaDriver& driver, WorkScheduler& scheduler,
-                    ControlAnswer answer) {
+void preview_batch(const std::shared_ptr<PreviewRun>& run) {
+  run->scheduler.run(
+      "", Priority::bulk, [run] { return run->preview.next_paths(); },
+      [run](const Result<std::vector<std::string>>& paths) {
+        if (!paths) return run->answer(tl::unexpected(paths.error()));
+        run->cluster = preview_versions(run->driver, run->folder, *paths, run->hash_key);
+        compare_preview_batch(run);
+      });
+}
+
+}  // namespace
+
+void preview_folder(const HomeFolder& folder, bool adopts_times, ReplicaDriver& driver,
+                    const Key32& hash_key, WorkScheduler& scheduler, ControlAnswer answer) {
   auto preview = FolderPreview::open(folder.settings);
   if (!preview) return answer(tl::unexpected(preview.error()));
-  preview_batch(std::make_shared<FolderPreview>(*std::move(preview)), folder.id, driver, scheduler,
-                std::move(answer));
+  preview_batch(
+      std::make_shared<PreviewRun>(PreviewRun{*std::move(preview), folder.id, adopts_times, driver,
+                                              hash_key, scheduler, std::move(answer)}));
 }
 
 }  // namespace syncline

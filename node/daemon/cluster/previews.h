@@ -8,13 +8,15 @@
 // The running node's share of `--dry-run`. Call these on the loop's thread.
 namespace syncline {
 
-// Looks up the live versions of canonical paths. The node need not sync the folder.
+// Looks up the live versions of canonical paths. The node need not sync the folder. Gives
+// hashes only with the cluster's `hash_key`.
 PreviewAnswer preview_versions(ReplicaDriver& driver, FolderId folder,
-                               const std::vector<std::string>& paths);
+                               const std::vector<std::string>& paths,
+                               const std::optional<Key32>& hash_key);
 
 // Walks `folder` on a worker, and answers with a PreviewReply or an error. `driver` must outlive
 // `scheduler`.
-void preview_folder(const HomeFolder& folder, ReplicaDriver& driver, WorkScheduler& scheduler,
-                    ControlAnswer answer);
+void preview_folder(const HomeFolder& folder, bool adopts_times, ReplicaDriver& driver,
+                    const Key32& hash_key, WorkScheduler& scheduler, ControlAnswer answer);
 
 }  // namespace syncline
