@@ -96,6 +96,29 @@ class Status(WatchingTest):
         first.command("conflicts", "restore", first.conflicts()[0]["id"], "--as", first.folder / "kept")
         self.assertRegex((first.folder / "kept").read_text(), "loser")
 
+    def test_a_server_that_is_gone_for_good(self):
+        first, second = self.farm.nodes
+        second.kill9()
+        self.says(first, r"web2 +down")
+        self.restart_days_ahead(29, [first])
+        self.assertNotIn("evict", self.says(first, r"(?s).*web2 +down +\? +29d.*")[0])
+        self.restart_days_ahead(31, [first])
+        self.says(first, r"(?s)web2 +down +\? +31d.*no connection to it for 31 days.* syncline cluster evict web2\n")
+
+        self.restart_days_ahead(31, [second])
+        self.farm.wait_linked(self.deadline(30))
+        second.stop()
+        self.says(first, r"web2 +down")
+        self.restart_days_ahead(32, [first])
+        self.assertNotIn("evict", self.says(first, r"(?s).*web2 +down +\? +1d.*")[0])
+
+    def test_a_server_that_was_off_itself_advises_no_eviction(self):
+        first, second = self.farm.nodes
+        first.stop()
+        second.stop()
+        self.restart_days_ahead(45, [first])
+        self.assertNotIn("evict", self.says(first, r"(?s).*web2 +down +\? +\d+s.*")[0])
+
     def test_status_and_verify_of_one_folder(self):
         first = self.farm.nodes[0]
         media = self.farm.directory / "media"

@@ -5,6 +5,7 @@
 #include "node/daemon/drivers/replica_driver.h"
 #include "node/link/datagram_address.h"
 #include "node/loop/local_time.h"
+#include "protocol/codec.h"
 
 namespace syncline {
 
@@ -51,8 +52,27 @@ void Links::apply_rate() {
   transport_->set_upload_rate(rate);
 }
 
+static std::string down_key(const NodeId& peer) { return "down/" + to_hex(peer); }
+
 Clock::time_point Links::changed_at(const NodeId& peer) const {
-  return changed_at_.contains(peer) ? changed_at_.at(peer) : started_;
+  if (changed_at_.contains(peer)) return changed_at_.at(peer);
+  const auto saved = driver_.index().meta(down_key(peer));
+  if (!saved) return started_;
+  const std::uint64_t now_ms = current_time().wall_ms;
+  const std::uint64_t ago_ms = now_ms - std::min(now_ms, Reader(*saved).u64());
+  return Clock::now() - std::chrono::milliseconds(static_cast<std::int64_t>(ago_ms));
+}
+
+// Saves since when a member is missing, so that a restart of this node does not reset its absence.
+// The time for which this node itself was off counts only if the member was missing before.
+void Links::note_down(const Member& member) {
+  if (member.state != MemberState::joined || member.ephemeral || up_.contains(member.node) ||
+      driver_.index().meta(down_key(member.node)))
+    return;
+  Writer since;
+  since.u64(current_time().wall_ms);
+  driver_.index().put_meta(down_key(member.node), since.data());
+  driver_.post(Tick{});
 }
 
 std::string Links::failure(const NodeId& peer) const {
@@ -115,6 +135,7 @@ void Links::update_peers() {
   for (const Member& m : members_.all()) {
     if (m.node == home_.identity.node || !members_.keeps_links()) continue;
     if (is_closed_ && !up_.contains(m.node)) continue;
+    note_down(m);
     std::vector<std::string> addresses = addresses_of(m);
     put_public_last(addresses);  // the first address that answers gets the link
     if (m.state == MemberState::left) addresses.clear();
@@ -163,6 +184,7 @@ void Links::forget(const NodeId& peer) {
   failures_.erase(peer);
   reports_.erase(peer);
   driver_.index().drop_meta(address_key(peer));
+  driver_.index().drop_meta(down_key(peer));
 }
 
 std::vector<std::string> Links::addresses_of(const Member& member) const {
@@ -297,6 +319,7 @@ void Links::report_round_trips() {
 
 void Links::link_up(const NodeId& peer) {
   changed_at_[peer] = Clock::now();
+  driver_.index().drop_meta(down_key(peer));
   up_[peer].has_report = false;
   ++changes_;
   failures_.erase(peer);
@@ -317,6 +340,7 @@ void Links::link_down(const NodeId& peer, const std::string& reason) {
   ++changes_;
   failures_[peer] = reason;
   const Member* member = members_.find(peer);
+  if (member && !is_closed_) note_down(*member);
   if (is_closed_ || (member && member->state == MemberState::left)) members_.mark_dirty();
   spdlog::info("connection to {} is down: {}", members_.name_of(peer), reason);
   for (Incoming& incoming : inbox_)

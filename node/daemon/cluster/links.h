@@ -16,7 +16,7 @@ class Links final : private TransportHandler {
 
   Status listen();  // binds the UDP port; call first
   const Transport& transport() const { return *transport_; }
-  // Returns when the link last came up or went down, or else when the node started.
+  // Returns when the link last came up or went down. That may be before the node started.
   Clock::time_point changed_at(const NodeId& peer) const;
   WallTime changed_on(const NodeId& peer) const;      // the same by the wall clock
   std::uint64_t changes() const { return changes_; }  // counts links that came up or went down
@@ -119,6 +119,7 @@ class Links final : private TransportHandler {
   void take_report(const NodeId& peer, BytesView message);
   void take_answerers_proof(const JoinAttempt& attempt, BytesView message);
   void apply_rate();
+  void note_down(const Member& member);
 
   const Home& home_;
   ReplicaDriver& driver_;

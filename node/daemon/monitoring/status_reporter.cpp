@@ -206,6 +206,20 @@ void StatusReporter::add_peers(StatusReply& s) const {
   }
 }
 
+// Deletions are forgotten only once every member has them (TombstoneCollector). No node can tell a
+// dead server from a network partition, so an administrator has to decide.
+std::string StatusReporter::down_reason(const PeerStatus& p) const {
+  constexpr std::uint64_t kDaySeconds = 24 * 3600, kLongAbsenceDays = 30;
+  const std::uint64_t days = p.since_seconds / kDaySeconds;
+  if (days >= kLongAbsenceDays)
+    return fmt::format(
+        "no connection to it for {} days, so the index keeps the name of every deleted file; if "
+        "it is gone for good, run: syncline cluster evict {}",
+        days, members_.word_for(*members_.find(p.id)));
+  const std::string why = links_.failure(p.id);
+  return why.empty() ? "no connection to it" : "no connection to it: " + why;
+}
+
 // Adds the peer's own account. The replica hears sooner than a report whether a peer is ready.
 void StatusReporter::describe(PeerStatus& p) const {
   const Report* report = links_.report_of(p.id);
@@ -220,8 +234,7 @@ void StatusReporter::describe(PeerStatus& p) const {
   if (!p.linked) {
     p.behind = driver_.replica().behind_of_absent(p.id);
     p.state = "down";
-    p.reason = "no connection to it";
-    if (const std::string why = links_.failure(p.id); !why.empty()) p.reason += ": " + why;
+    p.reason = down_reason(p);
     return;
   }
   p.state = p.ready ? "ready" : "not ready";

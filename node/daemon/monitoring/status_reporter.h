@@ -43,6 +43,7 @@ class StatusReporter {
   };
   FolderStatus folder_status(const LocalFolder& local, bool thorough) const;
   std::vector<NodeProblem> member_problems() const;
+  std::string down_reason(const PeerStatus& peer) const;
   void describe(PeerStatus& peer) const;
   void hide_names(std::vector<ProblemStatus>& problems) const;
   bool is_offered(FolderId folder) const;
