@@ -49,6 +49,8 @@ constexpr ProblemTraits kProblemKinds[] = {
     {ProblemKind::discovery, "discovery", Severity::warning, false,
      "Check the setting discover, the UDP port and the key."},
     {ProblemKind::worn_cluster, "worn_cluster", Severity::warning, false, "Plan a new cluster."},
+    {ProblemKind::index_space, "index_space", Severity::warning, false,
+     "Enlarge the disk of the state directory, or free space on it."},
     {ProblemKind::history_room, "history_room", Severity::warning, true,
      "Free some disk space outside the folder."},
     {ProblemKind::lost_history, "lost_history", Severity::warning, false,

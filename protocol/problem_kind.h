@@ -33,6 +33,7 @@ enum class ProblemKind : std::uint8_t {
   membership,
   discovery,
   worn_cluster,
+  index_space,
   history_room,
   lost_history,
   unwatched,

@@ -111,7 +111,7 @@ class Daemon final : private ControlHandler {
   Verifier verifier_{home_, loop_, scheduler_, driver_, members_, folders_, links_};
   FolderRemovals removals_{loop_, driver_, folders_};
   Refiller refiller_{loop_, scheduler_, driver_, folders_, links_};
-  DiskGauge disks_{scheduler_, folders_};
+  DiskGauge disks_{home_, scheduler_, folders_};
   StatusReporter status_{home_, driver_, members_, folders_, links_, activity_, owners_};
   ServerWatch watch_{driver_, folders_, links_, activity_, events_};
   std::unique_ptr<ControlServer> control_;
@@ -343,6 +343,7 @@ StatusReply Daemon::status(bool thorough) {
   const std::vector<NodeProblem> problems{
       {ProblemKind::disk_full, disks_.problem()},
       {ProblemKind::disk_full, history_space_advice(driver_, folders_, disks_)},
+      {ProblemKind::index_space, disks_.index_problem()},
       {ProblemKind::hook, hook_.problem()},
       {ProblemKind::hook, alarm_hook_.problem()},
       {ProblemKind::health_port, health_port_.problem()},

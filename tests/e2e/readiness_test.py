@@ -289,6 +289,38 @@ class Health(e2e_case.ClusterTest):
         e2e_case.wait_until(lambda: second.http("/healthz")[0] == 200 and second.ready(), "it has followed", self.deadline(30))
 
     @e2e_case.own_folders
+    def test_a_warning_before_the_disk_of_the_index_is_full(self):
+        first, second = self.farm.nodes
+        before = second.home.with_name("before")
+        second.stop()
+        os.rename(second.home, before)
+        second.home.mkdir(mode=0o700)
+        self.run_in_namespace(second, f"mount -t tmpfs -o size=64m,nr_inodes=1000,mode=700 tmpfs {second.home} && "
+                                      f"cp -a {before}/. {second.home}")
+        second.wait_ready(self.deadline(30))
+        inside = pathlib.Path(f"/proc/{second.process.pid}/root{second.home}")
+        e2e_case.wait_until((inside / "index/reserve-3").exists, "it has a reserve", self.deadline(30))
+
+        def until_told(kinds):
+            def told():
+                return [problem["kind"] for problem in first.status()["peers"][0]["problems"]]
+            e2e_case.wait_until(lambda: told() == kinds, lambda: f"{kinds}, not {told()}", self.deadline(30))
+
+        def leave_free(mebibytes):
+            (inside / "ballast").unlink(missing_ok=True)
+            (inside / "ballast").write_bytes(bytes(shutil.disk_usage(inside).free - (mebibytes << 20)))
+
+        leave_free(4)
+        until_told(["index_space"])
+        self.assertRegex(first.cli("status", "--check").stdout, "WARNING.*on web2: the disk of the state directory")
+        self.assertTrue(second.ready())
+        leave_free(12)
+        until_told([])
+        for number in range(os.statvfs(inside).f_ffree - 50):
+            (inside / f"empty-{number}").touch()
+        until_told(["index_space"])
+
+    @e2e_case.own_folders
     def test_no_space_for_the_index(self):
         first, second = self.farm.nodes
         before = second.home.with_name("before")

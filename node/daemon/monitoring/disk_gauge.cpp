@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <uv.h>
 
 #include <algorithm>
 #include <bit>
@@ -22,9 +23,27 @@ static bool is_disk_full(const DiskUsage& disk) {
   return !disk.total.percent(1).least(kLeastUsable).fits(disk.free);
 }
 
-DiskGauge::Reading DiskGauge::measure(const FolderSlots& slots,
+// Returns all zeros if the disk cannot be measured, and no inodes if it makes them as needed.
+static DiskUsage usage_of_disk_at(const std::string& directory) {
+  uv_fs_t request;
+  const int error = uv_fs_statfs(nullptr, &request, directory.c_str(), nullptr);
+  const uv_statfs_t disk = error == 0 ? *static_cast<uv_statfs_t*>(request.ptr) : uv_statfs_t{};
+  uv_fs_req_cleanup(&request);
+  return {{disk.f_blocks * disk.f_bsize, disk.f_files},
+          {disk.f_bavail * disk.f_bsize, disk.f_ffree}};
+}
+
+// In bytes, this is the margin that a folder on the same disk leaves to the index.
+static bool is_short_for_index(const DiskUsage& disk) {
+  constexpr Footprint kPlenty{.bytes = 512 << 20, .inodes = 10'000};
+  return !disk.total.percent(10).least(kPlenty).fits(disk.free);
+}
+
+DiskGauge::Reading DiskGauge::measure(const std::string& home, const FolderSlots& slots,
                                       const std::vector<FolderId>& folders) {
   Reading reading;
+  const DiskUsage home_disk = usage_of_disk_at(home);
+  reading.is_index_short = is_short_for_index(home_disk);
   for (const FolderId id : folders) {
     const auto open = slots.get(id);
     if (!open) continue;
@@ -32,7 +51,9 @@ DiskGauge::Reading DiskGauge::measure(const FolderSlots& slots,
     if (!disk) continue;
     if (reading.least.total == 0 || disk->free.bytes < reading.least.free)
       reading.least = {round_down(disk->free.bytes), disk->total.bytes};
-    if (is_disk_full(*disk)) reading.full.push_back(id);
+    if (!is_disk_full(*disk)) continue;
+    reading.full.push_back(id);
+    if (disk->total.bytes == home_disk.total.bytes) reading.is_index_short = false;  // one disk
   }
   return reading;
 }
@@ -43,7 +64,8 @@ DiskCapacity DiskGauge::read() {
   std::vector<FolderId> ids;
   for (const auto& folder : folders_.all()) ids.push_back(folder->id());
   scheduler_.run(
-      "", Priority::bulk, [slots = folders_.slots(), ids] { return measure(*slots, ids); },
+      "", Priority::bulk,
+      [home = home_.path, slots = folders_.slots(), ids] { return measure(home, *slots, ids); },
       [this](Reading reading) {
         latest_ = std::move(reading);
         due_ = Clock::now() + kDiskGaugeInterval;
@@ -60,6 +82,14 @@ std::string DiskGauge::problem() const {
   return fmt::format(
       "the disk is full, so the site's writes to {} may fail; free some space outside the folder",
       fmt::join(paths, ", "));
+}
+
+std::string DiskGauge::index_problem() const {
+  if (!latest_.is_index_short) return "";
+  return fmt::format(
+      "the disk of the state directory {} is nearly full, and this server stops when its index "
+      "cannot grow; free some space on that disk, and check `df -i` too",
+      home_.path);
 }
 
 }  // namespace syncline
