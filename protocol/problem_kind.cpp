@@ -64,7 +64,7 @@ constexpr ProblemTraits kProblemKinds[] = {
     {ProblemKind::ignore_rules, "ignore_rules", Severity::warning, true,
      "Correct .synclineignore as the site's user."},
     {ProblemKind::unknown_owner, "unknown_owner", Severity::warning, true,
-     "Create that user, and run Syncline as root."},
+     "Create that user or group, and run Syncline as root."},
     {ProblemKind::folder_paused, "folder_paused", Severity::warning, true,
      "To continue syncing, run: syncline folder resume"},
     {ProblemKind::one_way, "one_way", Severity::warning, true, "See: syncline folder list"},

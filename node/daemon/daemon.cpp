@@ -108,7 +108,7 @@ class Daemon final : private ControlHandler {
   HistoryCommands history_{driver_, members_, folders_, erasures_};
   DeletedFiles deleted_{driver_, members_, folders_};
   Alarms alarms_{driver_, members_, folders_, events_};
-  Verifier verifier_{home_, loop_, scheduler_, driver_, members_, folders_, links_};
+  Verifier verifier_{home_, loop_, scheduler_, driver_, members_, folders_, links_, owners_};
   FolderRemovals removals_{loop_, driver_, folders_};
   Refiller refiller_{loop_, scheduler_, driver_, folders_, links_};
   DiskGauge disks_{home_, scheduler_, folders_};

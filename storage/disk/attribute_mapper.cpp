@@ -174,6 +174,16 @@ Result<AttributePlan> AttributeMapper::plan(const Content& content,
   return plan;
 }
 
+Result<bool> AttributeMapper::is_as_planned(const Content& content, const LocalAttributes& local) {
+  return plan(content, FileOwner{local.uid, local.gid}).map([&](const AttributePlan& planned) {
+    if (planned.owner && planned.owner->gid != local.gid) return false;
+    LocalAttributes wanted;
+    set_digests(wanted, planned.extended);
+    if (wanted.acls != 0 && local.acls == 0) return true;  // the file system has refused the ACL
+    return planned.mode == local.mode && (wanted.acls == 0 || wanted.acls == local.acls);
+  });
+}
+
 // Even a new file is read first: it may have inherited an ACL in staging.
 Result<AttributeMapper::Written> AttributeMapper::write(File& file, FileStat& stat,
                                                         const AttributePlan& plan,

@@ -34,6 +34,10 @@ class AttributeMapper {
   Result<AttributePlan> plan(const Content& content, const std::optional<FileOwner>& fallback,
                              bool chosen = false);
 
+  // Returns whether an entry with `local` has the group, the mode and the ACLs that plan() would
+  // give it now. It has not, if a name has become known or unknown since the entry was written.
+  Result<bool> is_as_planned(const Content& content, const LocalAttributes& local);
+
   struct Written {
     LocalAttributes local;  // once the caller has set local.mode
     bool changed = false;   // the ctime in `stat` is out of date

@@ -1,4 +1,5 @@
-"""A node cannot set an owner: every server says so, and the node sets it once it can."""
+"""A node cannot set an owner or a group: every server says so, and the node sets it once it can."""
+import os
 import shutil
 import subprocess
 
@@ -79,6 +80,79 @@ class UnsetOwners(e2e_case.ClusterTest):
         self.wait_told("www-data cannot write to this directory and 1 more: that user does not exist")
         shutil.copyfile("/etc/passwd", passwd)
         self.assert_fixed(["2026", "2026/05", "2026/05/a.jpg"])
+
+    def restart_with_groups(self):
+        """Gives web2 a list of groups of its own, at first without www-data."""
+        needs.mounts()
+        self.groups = self.farm.directory / "group"
+        self.forget_group()
+        self.restart(self.b, ["unshare", "--mount", "sh", "-ec", f'mount --bind {self.groups} /etc/group; exec "$@"', "sh"])
+
+    def forget_group(self):
+        with open("/etc/group") as lines:
+            self.groups.write_text("".join(line for line in lines if not line.startswith("www-data:")))
+
+    def move_in(self, script):
+        """Runs the script in an empty directory, and moves its files into web1's folder."""
+        subprocess.run(f"mkdir ../draft; cd ../draft; {script}; mv * {self.a.folder}; rmdir ../draft",
+                       shell=True, cwd=self.a.folder, check=True)
+        self.a.command("wait", self.a.folder, "--timeout", "50s")
+
+    def assert_repaired(self, paths):
+        def rights(node):
+            found = [(node.folder / path).lstat() for path in paths]
+            acls = [os.getxattr(node.folder / path, name) for path in paths
+                    for name in os.listxattr(node.folder / path, follow_symlinks=False)]
+            return [(each.st_gid, oct(each.st_mode)) for each in found], acls
+        before = rights(self.a)
+        shutil.copyfile("/etc/group", self.groups)
+        e2e_case.wait_until(lambda: rights(self.b) == before, lambda: f"{rights(self.b)} is {before}", self.deadline(30))
+        self.wait_told(None)
+        self.b.command("verify")
+        self.assertEqual(before, rights(self.a))
+        self.assertEqual([], self.a.conflicts())
+
+    def test_a_group_that_is_known_late(self):
+        self.restart_with_groups()
+        self.move_in("touch public; ln -s public link; chgrp -h www-data public link")
+        self.b.command("verify")
+        self.wait_told(None)
+        self.move_in("mkdir -m 2770 d; touch d/a; chmod 640 d/a; chgrp -R www-data d")
+        told = "! on web2: d: the group www-data lacks its rights to this path and 1 more"
+        self.wait_told(told)
+        self.assertEqual(0o600, (self.b.folder / "d/a").stat().st_mode & 0o777)
+        self.restart_with_groups()
+        self.wait_told(told)
+        done = self.b.cli("verify")
+        self.assertEqual(1, done.returncode)
+        self.assertIn("the group www-data lacks its rights", done.stdout)
+        self.assert_repaired(["public", "link", "d", "d/a"])
+
+    def test_a_group_that_files_get_from_their_directory_during_an_outage(self):
+        for node in self.farm.nodes:
+            shutil.chown(node.folder, group="www-data")
+        self.restart_with_groups()
+        shutil.copyfile("/etc/group", self.groups)
+        self.move_in("touch before; chmod 640 before; chgrp www-data before")
+        e2e_case.wait_until(lambda: (self.b.folder / "before").stat().st_mode & 0o777 == 0o640,
+                            "the group is known", self.deadline(30))
+        self.forget_group()
+        names = []
+
+        def arrives_closed():  # the node remembers the group for some seconds
+            names.append(f"during{len(names)}")
+            self.move_in(f"touch {names[-1]}; chmod 640 *; chgrp www-data *")
+            return (self.b.folder / names[-1]).stat().st_mode & 0o777 == 0o600
+        e2e_case.wait_until(arrives_closed, "a file arrives without its group's rights", self.deadline(30), interval=1)
+        self.wait_told(f"{names[-1]}: the group www-data lacks its rights to this path, because")
+        self.assert_repaired(["before", *names])
+
+    def test_a_group_in_an_acl_that_is_known_late(self):
+        needs.program("setfacl")
+        self.restart_with_groups()
+        self.move_in("mkdir d; touch a; chmod 600 a; setfacl -m g:www-data:r a; setfacl -dm g:www-data:rwx d")
+        self.wait_told("a: the group www-data lacks its rights to this path and 1 more")
+        self.assert_repaired(["a", "d"])
 
 
 if __name__ == "__main__":

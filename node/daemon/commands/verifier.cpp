@@ -228,13 +228,14 @@ void Verifier::list_unreplicated() {
   const Replica& replica = driver_.replica();
   for (const auto& f : folders_.all()) {
     if (!f->runner || !covers(*f)) continue;
-    const auto add = [&](const std::string& path, const char* why) {
+    const auto add = [&](const std::string& path, std::string_view why) {
       paths.push_back(fmt::format("{}/{} ({})", f->path(), replica.shown(f->id(), path), why));
     };
     std::ranges::move(unpublished_in(*f, driver_, Promise::verify, kOverdueReadMs),
                       std::back_inserter(paths));
     for (const LongWait& wait : replica.long_waits(f->id(), current_time().mono_ms, kOverdueReadMs))
       if (!wait.is_open) add(wait.path, "not read yet");
+    for (const UnsetOwners::Problem& unset : owners_.problems(f->id())) add(unset.path, unset.text);
     for (const ProblemView& problem : replica.problems()) {
       if (problem.folder != f->id() || problem.path.empty()) continue;
       const auto entry = driver_.index().get(f->id(), problem.path);

@@ -4,6 +4,7 @@
 #include "node/daemon/drivers/member_driver.h"
 #include "node/daemon/drivers/pending_replies.h"
 #include "node/daemon/folders/folders.h"
+#include "node/daemon/folders/unset_owners.h"
 #include "node/folder/verify_file.h"
 #include "node/replica/api/path_key.h"
 
@@ -16,11 +17,13 @@ namespace syncline {
 class Verifier {
  public:
   Verifier(const Home& home, Loop& loop, WorkScheduler& scheduler, ReplicaDriver& driver,
-           const Members& members, const Folders& folders, const Links& links)
+           const Members& members, const Folders& folders, const Links& links,
+           const UnsetOwners& owners)
       : hash_key_(home.cluster.hash_key),
         scheduler_(scheduler),
         driver_(driver),
         folders_(folders),
+        owners_(owners),
         agreement_(driver, members, folders, links),
         clients_(loop, [this] { poll(); }) {}
 
@@ -70,6 +73,7 @@ class Verifier {
   WorkScheduler& scheduler_;
   ReplicaDriver& driver_;
   const Folders& folders_;
+  const UnsetOwners& owners_;
   Agreement agreement_;
   PendingReplies clients_;
   Run run_;  // the latest

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "protocol/codec.h"
 #include "protocol/limits.h"
 #include "protocol/text/text.h"
@@ -11,13 +13,21 @@ namespace syncline {
 constexpr std::size_t kMaxOwnerships = 4096;    // of one folder
 constexpr std::chrono::seconds kOwnerCheck{1};  // nothing announces a new user
 constexpr int kSurveyPauseFactor = 20;          // surveys take at most 5 % of one core
-constexpr std::string_view kUnsetPrefix = "unset owner/";
+// The second is for the other roles than the owner, which 1.5 must not take for owners.
+constexpr std::string_view kUnsetPrefix = "unset owner/", kUnsetAccessPrefix = "unset access/";
 
 // The value repeats the key's parts, so that open() need not parse a name.
 static std::pair<std::string, Bytes> stored_form(FolderId folder, const Ownership& ownership) {
   Writer w;
-  w.u32(folder), w.u32(ownership.uid), w.bytes(ownership.user);
-  return {fmt::format("{}{}/{}/{}", kUnsetPrefix, folder, ownership.uid, ownership.user), w.take()};
+  w.u32(folder), w.u32(ownership.id), w.bytes(ownership.name);
+  if (ownership.role == Ownership::Role::owner)
+    return {fmt::format("{}{}/{}/{}", kUnsetPrefix, folder, ownership.id, ownership.name),
+            w.take()};
+  const auto role = static_cast<std::uint8_t>(ownership.role);
+  w.u8(role), w.u8(ownership.is_narrowed), w.u64(ownership.acls);
+  return {fmt::format("{}{}/{}/{}/{:d}/{}/{}", kUnsetAccessPrefix, folder, ownership.id, role,
+                      ownership.is_narrowed, ownership.acls, ownership.name),
+          w.take()};
 }
 
 UnsetOwners::UnsetOwners(WorkScheduler& scheduler, ReplicaDriver& driver, const Folders& folders)
@@ -27,12 +37,19 @@ UnsetOwners::UnsetOwners(WorkScheduler& scheduler, ReplicaDriver& driver, const 
       timer_(scheduler.add_timer([this] { check(); })) {}
 
 void UnsetOwners::open() {
-  for (const auto& [key, value] : driver_.index().metas(kUnsetPrefix)) {
-    Reader r(value);
-    const FolderId folder = r.u32();
-    const std::uint32_t uid = r.u32();
-    const Ownership ownership{std::string(r.bytes(limits::name_bytes)), uid};
-    if (r.ok()) states_[folder].unset[ownership] = {};
+  for (const std::string_view prefix : {kUnsetPrefix, kUnsetAccessPrefix}) {
+    for (const auto& [key, value] : driver_.index().metas(prefix)) {
+      Reader r(value);
+      const FolderId folder = r.u32();
+      const std::uint32_t id = r.u32();
+      Ownership ownership{std::string(r.bytes(limits::name_bytes)), id};
+      if (prefix == kUnsetAccessPrefix) {
+        ownership.role = static_cast<Ownership::Role>(r.u8());
+        ownership.is_narrowed = r.u8() != 0;
+        ownership.acls = r.u64();
+      }
+      if (r.ok()) states_[folder].unset[ownership] = {};
+    }
   }
   driver_.index().add_listener(*this);
   schedule();
@@ -49,19 +66,19 @@ void UnsetOwners::on_entry(FolderId folder, std::string_view, const PathEntry& w
                            const PathEntry& is) {
   if (folder == kClusterFolder || same_rights(was, is)) return;
   State& state = states_[folder];
-  const auto may_be_unset_directory = [&](const PathEntry& entry) {
-    if (!entry.disk || entry.disk->state.content.kind != Kind::directory) return false;
-    const auto ownership = ownership_of(entry);
-    // A running check may find that the pair is unset, and its survey may have missed this entry.
-    return ownership && (running_ > 0 || state.unset.contains(*ownership));
+  const auto may_be_reported = [&](const PathEntry& entry) {
+    return std::ranges::any_of(ownerships_of(entry), [&](const Ownership& ownership) {
+      // A running check may find that the pair is unset, and its survey may have missed this entry.
+      return (running_ > 0 || state.unset.contains(ownership)) && may_shut_out(ownership, entry);
+    });
   };
-  if (running_ > 0 || !state.unset.empty())
-    state.stale |= may_be_unset_directory(was) || may_be_unset_directory(is);
-  const auto ownership = ownership_of(is);
-  if (!ownership || state.seen.size() >= kMaxOwnerships || !state.seen.insert(*ownership).second)
-    return;
-  state.fresh.insert(*ownership);
-  schedule();
+  if (!state.stale && (running_ > 0 || !state.unset.empty()))
+    state.stale = may_be_reported(was) || may_be_reported(is);
+  for (const Ownership& ownership : ownerships_of(is)) {
+    if (state.seen.size() >= kMaxOwnerships || !state.seen.insert(ownership).second) continue;
+    state.fresh.insert(ownership);
+    schedule();
+  }
 }
 
 // A fresh pair is judged at once. Pairs that stay unset are judged again after a pause.
@@ -90,7 +107,8 @@ void UnsetOwners::check() {
 }
 
 // Returns what is still unset. An entry that this node could have given its owner has the other one
-// for another reason, such as an earlier setting. So such a fresh pair does not count.
+// for another reason, such as an earlier setting. So such a fresh pair does not count. But only an
+// unknown group narrows a mode, so that group has just become known.
 static Remedies judge_owners(const Remedies& unset, const std::set<Ownership>& fresh,
                              const DiskTraits& traits) {
   Remedies out;
@@ -98,8 +116,9 @@ static Remedies judge_owners(const Remedies& unset, const std::set<Ownership>& f
   for (const auto& [ownership, remedy] : unset) all.insert(ownership);
   for (const Ownership& ownership : all) {
     const auto remedy = find_remedy(ownership, traits);
-    const bool known = unset.contains(ownership);
-    if (!remedy && known) out[ownership] = {Remedy::Kind::needs_user};
+    const bool known = unset.contains(ownership) || ownership.is_narrowed;
+    if (!remedy && (known || ownership.role != Ownership::Role::owner))
+      out[ownership] = {Remedy::Kind::needs_account};
     if (remedy && *remedy && (known || (*remedy)->kind != Remedy::Kind::possible))
       out[ownership] = **remedy;
   }
@@ -114,7 +133,7 @@ void UnsetOwners::check(FolderId folder, State& state, const DiskTraits& traits)
     if (out.unset.empty())
       out.survey.emplace();
     else if (stale || out.unset != unset)
-      out.survey = survey_owners(IndexReader(kv), folder, out.unset, cursor);
+      out.survey = survey_owners(IndexReader(kv), folder, out.unset, traits, cursor);
     return out;
   };
   ++running_;
@@ -166,24 +185,44 @@ void UnsetOwners::store(FolderId folder, Remedies unset) {
 
 std::optional<std::string> UnsetOwners::unset_user(FolderId folder, const PathEntry& entry) const {
   const auto state = states_.find(folder);
-  const auto ownership = ownership_of(entry);
-  if (state == states_.end() || !ownership || !state->second.unset.contains(*ownership))
+  const std::vector<Ownership> all = ownerships_of(entry);
+  if (state == states_.end() || all.empty() || !state->second.unset.contains(all.front()))
     return std::nullopt;
-  return ownership->user;
+  return all.front().name;
 }
 
-std::optional<UnsetOwners::Problem> UnsetOwners::closed_directories(FolderId folder) const {
-  const auto state = states_.find(folder);
-  if (state == states_.end() || state->second.survey.closed == 0) return std::nullopt;
-  const OwnerSurvey& survey = state->second.survey;
-  const std::string user = printable(survey.first_ownership.user);
+static std::string and_more(const OwnerSurvey::Entries& entries) {
+  return entries.count > 1 ? fmt::format(" and {} more", entries.count - 1) : "";
+}
+
+static std::string closed_directories_text(const OwnerSurvey& survey) {
+  const std::string user = printable(survey.closed.first_ownership.name);
   const std::string reason =
-      survey.in_use.at(survey.first_ownership).kind == Remedy::Kind::needs_root
+      survey.in_use.at(survey.closed.first_ownership).kind == Remedy::Kind::needs_root
           ? fmt::format("Syncline cannot set owners here; run it as root, or as {}", user)
           : "that user does not exist on this server; create it";
-  const std::string more = survey.closed > 1 ? fmt::format(" and {} more", survey.closed - 1) : "";
-  return Problem{survey.first_closed,
-                 fmt::format("{} cannot write to this directory{}: {}", user, more, reason)};
+  return fmt::format("{} cannot write to this directory{}: {}", user, and_more(survey.closed),
+                     reason);
+}
+
+static std::string withheld_access_text(const OwnerSurvey& survey) {
+  const Ownership& unknown = survey.withheld.first_ownership;
+  return fmt::format(
+      "the {0} {1} lacks its rights to this path{2}, because that {0} is unknown on this server; "
+      "create it or check your directory service, and Syncline then repairs the permissions",
+      unknown.is_group() ? "group" : "user", printable(unknown.name), and_more(survey.withheld));
+}
+
+std::vector<UnsetOwners::Problem> UnsetOwners::problems(FolderId folder) const {
+  const auto state = states_.find(folder);
+  if (state == states_.end()) return {};
+  const OwnerSurvey& survey = state->second.survey;
+  std::vector<Problem> all;
+  if (survey.closed.count > 0)
+    all.push_back({survey.closed.first_path, closed_directories_text(survey)});
+  if (survey.withheld.count > 0)
+    all.push_back({survey.withheld.first_path, withheld_access_text(survey)});
+  return all;
 }
 
 }  // namespace syncline

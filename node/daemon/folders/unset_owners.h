@@ -7,10 +7,11 @@
 
 namespace syncline {
 
-// Keeps track of the owners that this node could not set, because it is not root or lacks the user.
-// Tells `status` where the site cannot write because of that, and sets the owners once it can.
+// Keeps track of the owners, groups and ACL entries that this node could not set, because it is not
+// root or lacks the name, as when LDAP answers late at boot. Tells `status` and `verify` where that
+// shuts the site out, and sets them once it can.
 //
-// It remembers pairs of a user and a stand-in, not paths. Only while there is such a pair does it
+// It remembers pairs of a name and a stand-in, not paths. Only while there is such a pair does it
 // search the index.
 class UnsetOwners final : private IndexListener {
  public:
@@ -20,8 +21,9 @@ class UnsetOwners final : private IndexListener {
   struct Problem {
     std::string path, text;
   };
-  // Returns the first directory to which its user cannot write, and a line about all of them.
-  std::optional<Problem> closed_directories(FolderId folder) const;
+  // Returns up to two problems: the directories to which their owner cannot write, and the entries
+  // that lack the rights of an unknown name. Each has the first path, and a line about all of them.
+  std::vector<Problem> problems(FolderId folder) const;
   // Returns the user who should own the entry, if this node could not set that owner.
   std::optional<std::string> unset_user(FolderId folder, const PathEntry& entry) const;
 

@@ -298,8 +298,8 @@ void StatusReporter::add_folder_problems(StatusReply& s, LocalFolder& folder, bo
   if (thorough || is_first || !warning->second.empty())
     warning->second = folder_owner_warning(home_.path, folder.home);
   add(ProblemKind::folder_owner, "", warning->second);
-  if (auto closed = owners_.closed_directories(folder.id()))
-    add(ProblemKind::unknown_owner, std::move(closed->path), std::move(closed->text));
+  for (UnsetOwners::Problem& unset : owners_.problems(folder.id()))
+    add(ProblemKind::unknown_owner, std::move(unset.path), std::move(unset.text));
   const std::uint64_t now_ms = current_time().mono_ms;
   for (LongWait& wait : driver_.replica().long_waits(folder.id(), now_ms, to_ms(kLongWait))) {
     add(ProblemKind::unread_file, std::move(wait.path),
