@@ -48,6 +48,15 @@ void check_trees(World& world, const std::vector<NodeView>& nodes, const Exempti
   }
 }
 
+// Drops the tombstones and resolved conflicts, because each node erases them in its own time.
+void drop_collectable(NodeView& node) {
+  std::erase_if(node.conflicts, [](const ConflictView& c) { return c.resolved; });
+  std::erase_if(node.log, [](const LogItem& item) {
+    const auto* record = std::get_if<Record>(&item);
+    return record ? record->content.kind == Kind::deleted : std::get<Conflict>(item).resolved;
+  });
+}
+
 // Checks that all nodes list the same conflicts, and agree on which are resolved.
 void check_conflict_lists(World& world, const std::vector<NodeView>& nodes) {
   std::map<std::string, bool> first;
@@ -124,7 +133,10 @@ bool listed(const History& history, const NodeView& node, const Write& w) {
 // conflicts than stay open, and some node still has its bytes in the history. A removal before `w`
 // counts only if it took a version that the writer of `w` had not seen, because its node may hear
 // of the conflict before it notices the removal.
-bool went_into_history(const History& history, const std::vector<NodeView>& nodes, const Write& w) {
+bool went_into_history(const World& world, const std::vector<NodeView>& nodes, const Write& w) {
+  const History& history = world.history;
+  const bool may_have_expired =
+      w.at_us + world.conditions.history_days * 86'400 * kSecondUs <= world.passed_us;
   const auto removes_winner = [&](const Write& other) {
     return other.path == w.path && !other.after && !other.by_crash &&
            (other.id > w.id || other.before != w.before);
@@ -137,7 +149,7 @@ bool went_into_history(const History& history, const std::vector<NodeView>& node
   const auto conflicts = std::ranges::count(nodes.front().conflicts, w.path, &ConflictView::path);
   const bool is_crowded = static_cast<std::size_t>(conflicts) > max_open_conflicts_of_a_path(1);
   return (is_crowded || std::ranges::any_of(history.writes(), removes_winner)) &&
-         std::ranges::any_of(nodes, keeps_it);
+         (may_have_expired || std::ranges::any_of(nodes, keeps_it));
 }
 
 // Returns whether another write put `state` at the path as new content. If the bytes are those of
@@ -250,7 +262,7 @@ void check_lost_writes(World& world, const std::vector<NodeView>& nodes,
       const auto live = node.tree.find(w.path);
       return live != node.tree.end() && world.history.may_become(w, live->second.state);
     };
-    if (is_live(nodes.front()) || went_into_history(world.history, nodes, w)) continue;
+    if (is_live(nodes.front()) || went_into_history(world, nodes, w)) continue;
     if (exemptions.is_exempt(w.path, nodes.front()) &&
         std::any_of(nodes.begin(), nodes.end(), is_live))
       continue;
@@ -475,9 +487,11 @@ void check_all(World& world, std::vector<NodeView> nodes) {
   const Exemptions exemptions(world, nodes.front());
   check_trees(world, nodes, exemptions);
   exemptions.check(nodes);
-  check_conflict_lists(world, nodes);
+  std::vector<NodeView> lasting = nodes;
+  if (world.passed_us > 0) std::ranges::for_each(lasting, drop_collectable);
+  check_conflict_lists(world, lasting);
   // A fork leaves entries that only some nodes hold, where that changes no file and no conflict.
-  if (world.reverted_actors.empty()) check_logs(world, nodes);
+  if (world.reverted_actors.empty()) check_logs(world, lasting);
   check_fabricated(world, nodes);
   const bool one_tree = world.violations.empty();
   for (const NodeView& node : nodes) {

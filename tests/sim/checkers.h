@@ -50,6 +50,8 @@ class DotRegister {
  private:
   bool lacks_what_overwrote(const Index& index, const Record& r) const;
   bool lacks_what_overwrote(const Index& index, const Conflict& c) const;
+  bool may_be_collected(const Index& index, const Record& r) const;
+  bool may_be_collected(const Index& index, const Conflict& c) const;
 
   std::map<Dot, LogItem> seen_;
 };

@@ -58,6 +58,7 @@ Node::Node(World& world, std::size_t number, Network& network)
   const Status marked = create_marker(*disk_, folder_identity());
   if (!marked) world.violation("setup", marked.error().message);
   (void)disk_->sync_all();
+  if (world.conditions.sessions != 0) set_up_session_disk();
 }
 
 Node::~Node() = default;
@@ -127,6 +128,7 @@ void Node::feed(const Event& event) {
     invariants_.after_step(*p.replica);
   }
   if (p.detector) p.detector->before_commit();
+  if (p.session_detector) p.session_detector->before_commit();
   const auto batch = p.index->commit();
   if (!batch) return world_.violation("index", batch.error().message);
   p.replica->committed(*batch);
@@ -136,6 +138,7 @@ void Node::feed(const Event& event) {
   if (process_.get() != &p) return;  // an effect may have crashed the node
   if (p.detector && p.events.empty()) p.detector->on_events_taken();
   if (p.detector) invariants_.after_step(*p.detector);
+  if (p.session_detector && p.events.empty()) p.session_detector->on_events_taken();
   plan_tick();
 }
 
@@ -153,10 +156,10 @@ void Node::carry_out(std::vector<Effect> effects) {
       start_job(std::move(job->job));
     } else if (auto* reads = std::get_if<ReadPaths>(&effect)) {
       process_->jobs->start(std::move(*reads));
-    } else if (const auto* scan = std::get_if<ScanSubtree>(&effect); scan && p->detector) {
-      p->detector->scan(*scan);
-    } else if (const auto* flush = std::get_if<FlushChanges>(&effect); flush && p->detector) {
-      p->detector->flush(*flush);
+    } else if (const auto* scan = std::get_if<ScanSubtree>(&effect)) {
+      if (ChangeDetector* detector = detector_of(scan->folder)) detector->scan(*scan);
+    } else if (const auto* flush = std::get_if<FlushChanges>(&effect)) {
+      if (ChangeDetector* detector = detector_of(flush->folder)) detector->flush(*flush);
     } else if (const auto* over = std::get_if<BarrierOver>(&effect)) {
       barrier_over(*over);
     } else if (std::holds_alternative<StartAnew>(effect)) {
@@ -167,6 +170,7 @@ void Node::carry_out(std::vector<Effect> effects) {
     } else if (std::holds_alternative<FlushIndex>(effect)) {
       plan_group(1000);
     } else if (const auto* line = std::get_if<LogLine>(&effect)) {
+      world_.safeguards.on_log_line(number_, *line);
       for (const char* what : {": no server has its latest version any more",
                                ": what was at '"}) {  // and could not be put back
         const std::size_t path_bytes = line->text.find(what);
@@ -240,6 +244,7 @@ void Node::group_commit() {
   in_call_ = false;
   if (died_in_call()) return;
   if (!synced) return plan_group(100'000);
+  sync_session_folder();
   synced_ = disk_->changes();
   kv_->make_durable();
   note_replaced_synced();
@@ -375,7 +380,8 @@ bool Node::idle() const {
 }
 bool Node::has_waiting_reads() const {
   const core::PathTable* table = process_->replica->path_table(1);
-  return (table && table->has_waiting_reads()) ||
+  const core::PathTable* sessions = process_->replica->path_table(kSessionFolder);
+  return (table && table->has_waiting_reads()) || (sessions && sessions->has_waiting_reads()) ||
          (process_->detector && process_->detector->awaits_ignore_file());
 }
 
@@ -398,7 +404,7 @@ std::uint64_t Node::pending() const {
       return problem.path == path && !problem.text.starts_with("no reachable server ");
     });
   };
-  return index().counts(1).pending -
+  return index().counts(1).pending + index().counts(kSessionFolder).pending -
          static_cast<std::uint64_t>(std::ranges::count_if(unsupported(), is_named));
 }
 

@@ -21,6 +21,7 @@ namespace syncline::sim {
 NodeId node_id(std::size_t number);
 SigningKey signing_key(std::size_t number);  // see cheap_signatures.cpp
 Folder::Identity folder_identity();          // of every node: one cluster
+inline constexpr FolderId kSessionFolder = 2;
 
 // One simulated machine: a disk, a clock, applications and, while it runs, the node's process. The
 // process has the real index, folder, change detection and replica. Simulated delays take the place
@@ -98,6 +99,12 @@ class Node {
   // Returns the paths that belong to the node's user, but should belong to the site's.
   std::vector<std::string> given_away();
 
+  // The application's use of the disposable folder (node_sessions.cpp).
+  std::optional<std::string> session(const std::string& name);
+  void write_session(const std::string& name, const std::string& bytes);
+  void touch_session(const std::string& name);
+  void remove_session(const std::string& name);
+
   // Copies the other node's files. Call it before the first start.
   void inherit(Node& other);
   void pause();
@@ -128,6 +135,8 @@ class Node {
   // Without leases, a file that nobody was seen to close waits 10 s for its read.
   bool has_waiting_reads() const;
   const ChangeDetector* detector() const { return process_->detector; }  // may be null
+  // Returns what `status` says about a backup that was restored into the running folder, or "".
+  std::string restore_report();
   std::uint64_t pending() const;
   bool has_conflict_bytes() const;  // of every open conflict
   bool seeks_lost_bytes() const;    // for a conflict's loser, after a power loss
@@ -184,7 +193,9 @@ class Node {
     std::optional<JobRunner> jobs;
     ChangeDetector* detector = nullptr;                      // null while the folder is given up
     std::vector<std::unique_ptr<ChangeDetector>> detectors;  // closed ones still have timers
-    std::map<std::string, std::uint64_t> apply_ordered_us;   // by path
+    std::optional<SimPlatform> session_platform;
+    std::unique_ptr<ChangeDetector> session_detector;       // null without Conditions::sessions
+    std::map<std::string, std::uint64_t> apply_ordered_us;  // by path
     std::uint64_t tick_at_us = UINT64_MAX;
     std::uint64_t group_at_us = UINT64_MAX;
   };
@@ -216,7 +227,14 @@ class Node {
   // node_members.cpp
   void start_members();
   void step_members(const MemberEvent& event);
+  // node_sessions.cpp
+  void set_up_session_disk();
+  void open_session_folder();
+  void sync_session_folder();
+  void notice_sessions(const std::vector<WatchEvent>& events);
   // node_watch.cpp
+  FolderOptions folder_options(const Folder::Identity& identity);
+  ChangeDetector* detector_of(FolderId folder) const;  // may be null
   void open_folder();
   void tell(Event event);
   void feed_queued();
@@ -249,6 +267,7 @@ class Node {
   };
   struct Snapshot : Image {
     std::optional<Key32> actor_secret;  // of the process, if one was running
+    std::unique_ptr<MemoryFileSystem> session_disk{};
   };
   void resume_reverted_actor(ReplicaOptions& options, const Index& index);
   std::optional<Image> make_image();
@@ -272,7 +291,8 @@ class Node {
   std::uint64_t rules_since_us_ = 0;
   std::int64_t skew_ms_ = 0, jump_ms_ = 0, drift_ppm_ = 0;
   std::unique_ptr<MemoryFileSystem> disk_;
-  std::uint64_t synced_ = 0;  // the number of disk changes that are synced
+  std::unique_ptr<MemoryFileSystem> session_disk_;  // null without Conditions::sessions
+  std::uint64_t synced_ = 0;                        // the number of disk changes that are synced
   std::unique_ptr<MemoryKv> kv_;
   std::unique_ptr<Application> application_;
   std::unique_ptr<Process> process_;
@@ -283,7 +303,6 @@ class Node {
   std::vector<ClusterKey> kept_keys_;   // HOME/keys
   std::vector<Bytes> kept_statements_;  // HOME/trust
   std::optional<Snapshot> snapshot_;
-  bool was_partly_restored_ = false;      // its folder or its home, without the other
   std::optional<Key32> reverted_secret_;  // for the next start
   std::set<ActorId> own_actors_;
   std::uint64_t processes_ = 0, disks_ = 0, power_losses_ = 0;

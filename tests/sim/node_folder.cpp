@@ -14,7 +14,8 @@ constexpr std::uint32_t kSite = 33;
 FolderSettings Node::folder_settings() const {
   const Conditions& conditions = world_.conditions;
   HistoryPolicy history = kNoHistory;
-  if (conditions.history != 0) history = {.days = 36'500};  // clocks jump by years
+  if (conditions.history != 0) history = {.days = conditions.history_days};
+  history.mass_change_files = conditions.mass_change_files;
   history.mass_change = static_cast<MassChangeMode>(conditions.history * conditions.mass_change);
   if (conditions.hostile != 0) {
     history.protect_after_seconds = kProtectAfterSeconds;

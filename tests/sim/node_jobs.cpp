@@ -88,6 +88,11 @@ class Node::Worker final : public JobWorker {
     const auto* apply = std::get_if<ApplyJob>(&job.work);
     if (!apply) return JobWorker::run(folder, job);
     const ApplyRequest& request = apply->request;
+    if (job.folder == kSessionFolder) {
+      FileOutcome outcome = JobWorker::run(folder, job);
+      node_.notice_sessions(events_of(request, std::get<ApplyResult>(outcome)));
+      return outcome;
+    }
     node_.begin_apply(request);
     const std::size_t written = node_.world_.history.writes().size();
     FileOutcome outcome = JobWorker::run(folder, job);
@@ -115,9 +120,8 @@ void Node::start_workers() {
     died_in_call();
   });
   p.platform.emplace(*disk_, *p.scheduler);
-  p.jobs.emplace(
-      *p.scheduler, [&p](FolderId) { return p.detector; }, std::bind_front(&Node::tell, this),
-      std::make_shared<Worker>(*this));
+  p.jobs.emplace(*p.scheduler, std::bind_front(&Node::detector_of, this),
+                 std::bind_front(&Node::tell, this), std::make_shared<Worker>(*this));
 }
 
 void Node::start_job(FileJob job) {

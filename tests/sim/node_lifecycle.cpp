@@ -69,13 +69,14 @@ void Node::start() {
   options.directory_rename_min_paths = 1;
   options.queues = world_.conditions.queues;
   if (!given_up_) options.folders[1] = folder_settings();
+  if (session_disk_) options.folders[kSessionFolder] = {.history = kNoHistory};
   if (world_.conditions.one_near != 0) options.gossip = {.all_up_to = 0, .factor = limits::members};
   if (world_.conditions.many_logs != 0) options.gossip.few_logs = 1;
   if (world_.conditions.window_bytes != 0)
     options.gossip.push_window_bytes = world_.conditions.window_bytes;
   options.ephemeral = number_ < 64 && (world_.conditions.ephemeral >> number_ & 1) != 0;
-  p->index->add_listener(p->disk_changes.emplace([this](FolderId) {
-    if (process_ && process_->detector) process_->detector->on_disk_change();
+  p->index->add_listener(p->disk_changes.emplace([this](FolderId folder) {
+    if (process_ && detector_of(folder)) detector_of(folder)->on_disk_change();
   }));
   p->replica = std::make_unique<Replica>(*p->index, options);
   process_ = std::move(p);
@@ -84,6 +85,7 @@ void Node::start() {
   world_.trace(fmt::format("{} starts as {}", name_, to_hex(options.actor).substr(0, 8)));
   start_members();
   if (!given_up_) open_folder();
+  if (session_disk_) open_session_folder();
   tell(Tick{});
   feed_queued();
   if (!process_ || !given_up_) return;
@@ -158,8 +160,10 @@ void Node::die() {
   world_.trace(fmt::format("{} {}", name_, crash_by_power_ ? "loses power" : "is killed"));
   world_.history.killed(number_, untold(*process_->index));
   disk_->halt_at(0);  // a killed process runs no destructors, so block their writes
+  if (session_disk_) session_disk_->halt_at(0);
   process_.reset();
   disk_->restart();
+  if (session_disk_) session_disk_->restart();
   crash_armed_ = halted_ = false;
   network_.node_down(number_);
   if (crash_by_power_) {
@@ -204,6 +208,7 @@ void Node::lose_power() {
   application_->lose_power();
   kv_->crash(true);
   const std::uint64_t first_lost = disk_->crash([this] { return random_.next(); });
+  if (session_disk_) session_disk_->crash([this] { return random_.next(); });
   synced_ = disk_->changes();
   for (const std::string& path : disk_->app_paths()) {
     const std::size_t swap = path.find("/swap-");

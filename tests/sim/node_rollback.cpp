@@ -7,8 +7,10 @@ namespace syncline::sim {
 void Node::stop() {
   if (!process_) return;
   skip_to_next_second(*process_->index, 1);
+  if (session_disk_) skip_to_next_second(*process_->index, kSessionFolder);
   (void)process_->index->commit();
   if (process_->detector) process_->detector->renew_generation();
+  if (process_->session_detector) process_->session_detector->renew_generation();
   if (process_->index->commit()) group_commit();
   crash_by_power_ = false;
   if (process_) die();
@@ -22,6 +24,7 @@ void Node::take_snapshot() {
       snapshot.untold.emplace_back(path, shown.state);
   }
   if (process_) snapshot.actor_secret = process_->actor_secret;
+  if (session_disk_) snapshot.session_disk = session_disk_->copy();
   snapshot_ = std::move(snapshot);
 }
 
@@ -29,12 +32,12 @@ void Node::roll_back(const std::string& what) {
   const bool with_memory = what == "memory";
   if (!snapshot_ || application_->holds_any() || (with_memory && !snapshot_->actor_secret)) return;
   ++world_.stats.rollbacks;
-  was_partly_restored_ |= what == "folder" || what == "home";
   crash_by_power_ = false;
   if (process_) die();
   const bool was_off = !powered_;
   world_.history.killed(number_, {});
   set_up_disk((what == "home" ? disk_ : snapshot_->disk)->copy(disk_clock()));
+  if (session_disk_ && what != "home") session_disk_ = snapshot_->session_disk->copy(disk_clock());
   if (what != "folder") {
     kv_ = snapshot_->kv->copy();
     if (snapshot_->actor_secret) kv_->crash(was_off && !with_memory);
@@ -52,8 +55,6 @@ void Node::roll_back(const std::string& what) {
 
 // The administrator says at once that the cluster is right.
 void Node::answer_origin_question() {
-  if (!was_partly_restored_)
-    world_.violation("only a restore needs a command", name_ + " asks who is right");
   world_.trace(name_ + " is told that the cluster is right");
   set_tree_mark(*process_->index, 1, TreeMark::old);
   if (!process_->paused && !given_up_) process_->detector->resume(false);

@@ -7,19 +7,38 @@
 
 namespace syncline::sim {
 
-void Node::open_folder() {
+FolderOptions Node::folder_options(const Folder::Identity& identity) {
   Process& p = *process_;
+  const FolderId id = identity.folder;
   FolderOptions options;
-  options.identity = folder_identity();
+  options.id = id;
+  options.identity = identity;
   options.key = &world_.hash_key;
   options.queues = world_.conditions.queues;
   if (world_.conditions.windows != 0) options.attributes.owners = Owners::number;
-  options.scan_backlog = [&p] {
-    const core::PathTable* table = p.replica->path_table(1);
+  options.scan_backlog = [&p, id] {
+    const core::PathTable* table = p.replica->path_table(id);
     return table ? table->scan_backlog() : 0;
   };
-  options.is_busy = [&p] { return p.replica->is_busy(1); };
-  options.forget_disk = [&p](const std::string& after) { return p.replica->forget_disk(1, after); };
+  options.is_busy = [&p, id] { return p.replica->is_busy(id); };
+  options.forget_disk = [this, &p, id](const std::string& after) {
+    world_.safeguards.on_old_copy(number_);
+    return p.replica->forget_disk(id, after);
+  };
+  return options;
+}
+
+ChangeDetector* Node::detector_of(FolderId folder) const {
+  return folder == kSessionFolder ? process_->session_detector.get() : process_->detector;
+}
+
+std::string Node::restore_report() {
+  return process_->detector ? process_->detector->restores().problem(wall_ms()) : "";
+}
+
+void Node::open_folder() {
+  Process& p = *process_;
+  FolderOptions options = folder_options(folder_identity());
   p.detector = p.detectors
                    .emplace_back(std::make_unique<ChangeDetector>(
                        FolderContext{std::move(options), *p.scheduler, *p.index, *kv_,
@@ -35,10 +54,26 @@ void Node::tell(Event event) {
   process_->events.push_back(std::move(event));
 }
 
+static bool is_about_sessions(const Event& event) {
+  const auto is = [](const auto& e) {
+    if constexpr (requires { e.folder; }) return e.folder == kSessionFolder;
+    return false;
+  };
+  return std::visit(is, event);
+}
+
 void Node::feed_queued() {
   while (process_ && !process_->events.empty()) {
     const Event event = std::move(process_->events.front());
     process_->events.pop_front();
+    if (const auto* stop = std::get_if<FolderStopped>(&event); stop && detector_of(stop->folder)) {
+      world_.safeguards.on_stopped(number_, *stop,
+                                   origin_question(detector_of(stop->folder)->options()));
+    }
+    if (is_about_sessions(event)) {
+      feed(event);
+      continue;
+    }
     note_event(event);
     const bool first_scan =
         std::holds_alternative<ScanFinished>(event) && !std::exchange(process_->scanned, true);

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "tests/sim/checkers.h"
+#include "tests/sim/node.h"
 #include "tests/sim/trace.h"
 
 namespace syncline::sim {
@@ -61,6 +62,23 @@ bool DotRegister::lacks_what_overwrote(const Index& index, const Conflict& c) co
   });
 }
 
+// Returns whether the node may have erased the item with its tombstone, or with its resolution.
+bool DotRegister::may_be_collected(const Index& index, const Record& r) const {
+  // A node that is cut off erases the tombstone of a session before anybody has seen it.
+  if (r.folder == kSessionFolder) return true;
+  const auto entry = index.get(r.folder, r.path);
+  if (entry && entry->live && entry->live->cause != Cause::repeat) return false;
+  return r.content.kind == Kind::deleted || std::ranges::any_of(seen_, [&](const auto& seen) {
+           const Record* other = std::get_if<Record>(&seen.second);
+           return other != nullptr && other->folder == r.folder && other->path == r.path &&
+                  other->content.kind == Kind::deleted && later(*other, r);
+         });
+}
+
+bool DotRegister::may_be_collected(const Index& index, const Conflict& c) const {
+  return !index.conflict(c.loser.folder, c.loser.path, c.loser.dot);
+}
+
 void DotRegister::check_claims(World& world, const std::string& node, const Index& index,
                                const Overwritten& is_overwritten) const {
   for (const auto& [dot, item] : seen_) {
@@ -68,6 +86,9 @@ void DotRegister::check_claims(World& world, const std::string& node, const Inde
       continue;
     if (std::visit([&](const auto& e) { return holds(index, e); }, item)) continue;
     if (std::visit([&](const auto& e) { return lacks_what_overwrote(index, e); }, item)) continue;
+    if (world.passed_us > 0 &&
+        std::visit([&](const auto& e) { return may_be_collected(index, e); }, item))
+      continue;
     if (is_overwritten(index, item)) continue;  // the successor has not been sent yet
     world.violation("vector truthfulness",
                     fmt::format("{} claims {}:{} and does not have it: {}", node,

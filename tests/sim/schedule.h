@@ -87,7 +87,13 @@ enum class Verb : std::uint8_t {
   resume,   //
   pause,    //           the folder
   unpause,  //
+  // the users of the site, with Conditions::sessions; PATH names a session
+  log_in,   // PATH
+  visit,    // PATH       rewrites its file
+  renew,    // PATH       touches its file
+  log_out,  // PATH
   // scenarios
+  pass,       // MINUTES      lets the nodes come to rest, and then so much time pass
   settle,     //              runs on until nothing moves any more
   mark,       //              waits, and remembers the tree that a Siege goes back to
   expect,     // PATH TEXT    on every node that is up; "-" for absent, "/" for a directory
@@ -129,13 +135,16 @@ struct Conditions {
   std::uint64_t owners = 0;
   // If 1, a node announces others' writes at once to only one neighbour, as in a large cluster.
   std::uint64_t one_near = 0;
-  std::uint64_t many_logs = 0;  // 1: two logs count as many, as if the cluster were old
-  std::uint64_t history = 0;    // 1: the nodes keep past versions
-  std::uint64_t rewinds = 0;    // rounds of damage and rewind at the end
+  std::uint64_t many_logs = 0;          // 1: two logs count as many, as if the cluster were old
+  std::uint64_t history = 0;            // 1: the nodes keep past versions
+  std::uint64_t history_days = 36'500;  // by default for ever, because clocks jump by years
+  std::uint64_t sessions = 0;           // 1: the nodes have a second folder, which is disposable
+  std::uint64_t rewinds = 0;            // rounds of damage and rewind at the end
   // The node whose application is hostile, counted from 1. Only a Siege judges such a schedule.
   std::uint64_t hostile = 0;
   std::uint64_t disk_bytes = 0;   // 0: endless. Applications may write beyond it
   std::uint64_t mass_change = 1;  // a MassChangeMode
+  std::uint64_t mass_change_files = 200;
   // Bit n set: node n runs the next release. It is downgraded at its second start, updated again at
   // its third, and so on.
   std::uint64_t next_release = 0;
@@ -199,6 +208,8 @@ Schedule make_bad_disk_schedule(std::uint64_t seed);
 Schedule make_outage_schedule(std::uint64_t seed);
 // Has one node whose folder, home or whole machine goes back to a snapshot.
 Schedule make_rollback_schedule(std::uint64_t seed);
+// Has a disposable folder beside the ordinary one, and nodes that are away for hours or months.
+Schedule make_absence_schedule(std::uint64_t seed);
 // Has five to seven nodes. Some leave, are evicted, or remove the folder for a while.
 Schedule make_members_schedule(std::uint64_t seed);
 // Has two to seven nodes, some of which join late, and bursts larger than every budget. No faults.

@@ -90,6 +90,11 @@ constexpr std::array kVerbs = {
     VerbForm{"resume", Operands::none},
     VerbForm{"pause", Operands::none},
     VerbForm{"unpause", Operands::none},
+    VerbForm{"log_in", Operands::path},
+    VerbForm{"visit", Operands::path},
+    VerbForm{"renew", Operands::path},
+    VerbForm{"log_out", Operands::path},
+    VerbForm{"pass", Operands::number},
     VerbForm{"settle", Operands::none},
     VerbForm{"mark", Operands::none},
     VerbForm{"expect", Operands::path_word},
@@ -164,6 +169,9 @@ std::uint64_t* conditions_field(Conditions& w, std::string_view name) {
   if (name == "faultless") return &w.faultless;
   if (name == "ephemeral") return &w.ephemeral;
   if (name == "history") return &w.history;
+  if (name == "history_days") return &w.history_days;
+  if (name == "sessions") return &w.sessions;
+  if (name == "mass_change_files") return &w.mass_change_files;
   if (name == "rewinds") return &w.rewinds;
   if (name == "hostile") return &w.hostile;
   if (name == "disk_bytes") return &w.disk_bytes;
@@ -241,12 +249,13 @@ std::string to_text(const Schedule& schedule) {
   std::string out = fmt::format("seed {}\nnodes {}\n", schedule.seed, schedule.nodes);
   Conditions w = schedule.conditions, usual;
   for (const char* name :
-       {"latency_us_min", "latency_us_max", "rate_bytes_ms", "lane_bytes_max",   "job_us_max",
-        "watch_us_max",   "skew_ms_max",    "drift_ppm_max", "ambush_per_mille", "sync_ms",
-        "no_leases",      "no_exchange",    "late_nodes",    "next_release",     "one_near",
-        "faultless",      "owners",         "windows",       "receive_only",     "send_only",
-        "modes_end",      "history",        "rewinds",       "hostile",          "disk_bytes",
-        "mass_change",    "many_logs",      "ephemeral",     "window_bytes"}) {
+       {"latency_us_min", "latency_us_max",   "rate_bytes_ms", "lane_bytes_max",   "job_us_max",
+        "watch_us_max",   "skew_ms_max",      "drift_ppm_max", "ambush_per_mille", "sync_ms",
+        "no_leases",      "no_exchange",      "late_nodes",    "next_release",     "one_near",
+        "faultless",      "owners",           "windows",       "receive_only",     "send_only",
+        "modes_end",      "history",          "rewinds",       "hostile",          "disk_bytes",
+        "mass_change",    "many_logs",        "ephemeral",     "window_bytes",     "sessions",
+        "history_days",   "mass_change_files"}) {
     if (*conditions_field(w, name) != *conditions_field(usual, name)) {
       out += fmt::format("set {} {}\n", name, *conditions_field(w, name));
     }

@@ -23,7 +23,8 @@ struct Totals {
                 ambushes = 0, renames = 0, messages = 0, losses = 0, kept_versions = 0, rewinds = 0,
                 holds = 0, enlarged_disks = 0, unverified_disks = 0;
   std::uint64_t seen_after_barriers = 0, chunks = 0, refused_chunks = 0;
-  std::uint64_t rollbacks = 0, agreed_paths = 0;
+  std::uint64_t rollbacks = 0, agreed_paths = 0, ended_sessions = 0;
+  std::map<Safeguard, std::uint64_t> safeguards;  // the schedules in which each has acted
 
   void add(const Outcome& o) {
     seen_after_barriers += o.stats.seen_after_barriers;
@@ -31,6 +32,8 @@ struct Totals {
     refused_chunks += o.stats.refused_chunks;
     rollbacks += o.stats.rollbacks;
     agreed_paths += o.stats.agreed_paths;
+    ended_sessions += o.stats.ended_sessions;
+    for (const Safeguard safeguard : o.stats.safeguards) ++safeguards[safeguard];
     ++runs;
     kept_versions += o.stats.kept_versions;
     rewinds += o.stats.rewinds;
@@ -112,6 +115,9 @@ int run_many(const Run& run, std::uint64_t first, std::uint64_t count, double mi
   if (totals.rollbacks > 0)
     fmt::print("checked {} agreed paths across {} rollbacks\n", totals.agreed_paths,
                totals.rollbacks);
+  if (totals.ended_sessions > 0) fmt::print("checked {} ended sessions\n", totals.ended_sessions);
+  for (const auto& [safeguard, schedules] : totals.safeguards)
+    fmt::print("the safeguard \"{}\" acted in {} schedules\n", name_of(safeguard), schedules);
   if (totals.holds > 0)
     fmt::print(
         "{} nodes held changes; dry runs asked for {} larger disks; {} that they doubted ran "
@@ -152,6 +158,7 @@ int main(int argc, char** argv) {
   bool trace = false, fair = false, mixed = false, history = false, strict = false, windows = false;
   bool barriers = false, intruders = false, rollbacks = false, small_limits = false;
   bool bursts = false, hostile = false, elastic = false, many_logs = false, choked = false;
+  bool absences = false;
   std::size_t events = 1000, replacements = 0;
   bool rules = false;
   std::uint64_t reseeds = 0;
@@ -175,6 +182,8 @@ int main(int argc, char** argv) {
                "instead of a profile: no faults, but more than any queue holds");
   app.add_flag("--barriers", barriers, "instead of a profile: requests and uploads in chunks");
   app.add_flag("--rollbacks", rollbacks, "instead of a profile: disks and machines go back");
+  app.add_flag("--absences", absences,
+               "instead of a profile: sessions, and servers that are away for hours or months");
   app.add_flag("--hostile", hostile, "only this: small disks, and one hostile application");
   app.add_flag("--elastic", elastic, "only this: ephemeral servers that come and go");
   app.add_flag("--intruders", intruders, "only this: revocations, evictions and old keys");
@@ -217,6 +226,8 @@ int main(int argc, char** argv) {
     if (bursts) return make_burst_schedule(number);
     if (barriers) return make_barrier_schedule(number);
     if (rollbacks) return make_rollback_schedule(number);
+    if (absences)
+      return fair ? make_fair(make_absence_schedule(number)) : make_absence_schedule(number);
     if (hostile) return make_hostile_schedule(number);
     const std::size_t turn = mixed ? number % (profiles.size() + 1)
                                    : static_cast<std::size_t>(chosen - profiles.begin());

@@ -86,9 +86,36 @@ TEST(RollbackSeedTest, AnOldCopyIsNeverNews) {
     ASSERT_TRUE(outcome.violations.empty()) << report(schedule);
     all.rollbacks += outcome.stats.rollbacks;
     all.agreed_paths += outcome.stats.agreed_paths;
+    all.safeguards.insert(outcome.stats.safeguards.begin(), outcome.stats.safeguards.end());
   }
+  EXPECT_TRUE(all.safeguards.contains(Safeguard::folder_stop));
   EXPECT_GT(all.rollbacks, 200u);
   EXPECT_GT(all.agreed_paths, 400u);
+}
+
+TEST(AbsenceSeedTest, NoSafeguardActsAndNoSessionReturns) {
+  std::uint64_t ended_sessions = 0;
+  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
+    const Schedule schedule = make_absence_schedule(seed);
+    const Outcome outcome = simulate(schedule);
+    ASSERT_TRUE(outcome.violations.empty()) << report(schedule);
+    ended_sessions += outcome.stats.ended_sessions;
+  }
+  EXPECT_GT(ended_sessions, 200u);
+}
+
+// Without this rule, a returning server makes the others restart, as it did in release 1.5.
+TEST(AbsenceSeedTest, FindsTheFalseForkRepair) {
+  const RuleWatch watch("ended_session_is_no_evidence");
+  const auto is_false_restart = [](const Violation& v) {
+    return v.checker == Safeguards::kChecker &&
+           v.text.starts_with(name_of(Safeguard::fork_restart));
+  };
+  for (std::uint64_t seed = 1; seed <= 50; ++seed) {
+    if (std::ranges::any_of(simulate(make_absence_schedule(seed)).violations, is_false_restart))
+      return;
+  }
+  ADD_FAILURE() << "no seed has a false restart";
 }
 
 TEST(HistorySeedTest, EveryInvariantHolds) {
@@ -222,8 +249,9 @@ TEST(DeterminismTest, TheSameSeedGivesTheSameTrace) {
 
 TEST(ScheduleTest, TextReadsBackAsItWas) {
   for (std::uint64_t seed = 1; seed <= 200; ++seed) {
-    for (const Schedule& schedule : {make_schedule(seed), make_held_schedule(seed),
-                                     make_bad_disk_schedule(seed), make_members_schedule(seed)}) {
+    for (const Schedule& schedule :
+         {make_schedule(seed), make_held_schedule(seed), make_bad_disk_schedule(seed),
+          make_members_schedule(seed), make_absence_schedule(seed)}) {
       const std::string text = to_text(schedule);
       const auto read = parse_schedule(text);
       ASSERT_TRUE(read) << read.error().message;
@@ -248,6 +276,33 @@ TEST(CheckerTest, AChmodExcusesOnlyTheModesThatTheMergeCanMake) {
   EXPECT_FALSE(history.may_become(edit, file("newer", 0740)));
   EXPECT_FALSE(history.may_become(edit, file("newer", 0600)));
   EXPECT_FALSE(history.may_become(edit, file("old", 0644)));
+}
+
+// The checker recognises most actions by their messages, and must not go blind if one is reworded.
+TEST(CheckerTest, SeesEachSafeguardActOnItsEvent) {
+  const std::string snapshot =
+      "0 n0 put a 1\n0 n0 agree\n0 n0 snapshot\n0 n0 put a 2\n0 n0 agree\n";
+  std::ifstream unproven(SIM_REGRESS "/rollback_without_a_proof.txt");
+  const std::pair<Safeguard, std::string> cases[] = {
+      {Safeguard::fork_restart, snapshot + "0 n0 roll_back memory"},
+      {Safeguard::fork_rewrite, std::string(std::istreambuf_iterator<char>(unproven), {})},
+      {Safeguard::power_loss_recovery, "0 n0 agree\n0 n0 power 0"},
+      {Safeguard::old_copy, snapshot + "0 n0 roll_back folder"},
+      {Safeguard::origin_question, snapshot + "0 n0 roll_back folder"},
+      {Safeguard::missing_files_stop, "0 n0 unpack u 120\n0 n0 agree\n0 n0 stop\n0 n0 remove u"},
+      {Safeguard::lost_content,
+       "set rate_bytes_ms 100\n0 n0 agree\n0 n2 write a 700000\n2000 n0 evict n2"},
+      {Safeguard::wrong_clock, "0 n0 agree\n0 n0 clock 600000\n0 n0 put a 1\n5000 n0 rescan"},
+      {Safeguard::mass_change_alarm,
+       "set history 1\nset mass_change_files 5\n0 n0 unpack u 20\n0 n0 agree\n0 n0 remove u"},
+      {Safeguard::backlog_warning,
+       "nodes 2\n0 n0 agree\n0 n0 choke n1\n0 n0 put a 1\n0 n1 put b 2"},
+  };
+  for (const auto& [safeguard, steps] : cases) {
+    const Outcome outcome = simulate(parse_schedule(steps).value());
+    EXPECT_TRUE(outcome.stats.safeguards.contains(safeguard)) << name_of(safeguard);
+    for (const Violation& v : outcome.violations) ADD_FAILURE() << v.checker << ": " << v.text;
+  }
 }
 
 std::vector<std::filesystem::path> texts(const char* directory) {

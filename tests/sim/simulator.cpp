@@ -216,6 +216,11 @@ void Simulator::perform(const Step& step) {
   if (hides &&
       std::ranges::any_of(nodes_, [&](const auto& n) { return n->touches_rot(step.path); }))
     return;
+  world_.safeguards.on_step(step);
+  if (step.verb == Verb::crash || step.verb == Verb::power || step.verb == Verb::stop ||
+      step.verb == Verb::snapshot || step.verb == Verb::roll_back)
+    sessions_.before_setback(step);
+  if (Sessions::does(step.verb)) return sessions_.perform(step);
   if (Application::does(step.verb)) return node.run_application(step);
   if (BarrierChecker::does(step.verb)) return barriers_.perform(step);
   if (Requests::does(step.verb)) return requests_.perform(step);
@@ -296,6 +301,8 @@ void Simulator::perform(const Step& step) {
       return node.take_up();
     case Verb::settle:
       return settle();
+    case Verb::pass:
+      return pass(ms);
     case Verb::mark:
       return mark();
     default:
@@ -308,11 +315,46 @@ void Simulator::settle() {
   world_.last_activity_us = begin;
   while (world_.queue.now_us() < world_.last_activity_us + kQuietUs ||
          network_.carries_contents()) {
-    world_.queue.run_until(world_.queue.now_us() + kSecondUs / 4);
+    run_for(kSecondUs / 4);
     if (world_.queue.now_us() < begin + kSettleUs) continue;
     world_.violation("liveness", "does not settle");
     break;
   }
+  stopped_us_ += world_.queue.now_us() - begin;
+}
+
+void Simulator::run_for(std::uint64_t us) {
+  world_.queue.run_until(world_.queue.now_us() + us);
+  for (const auto& node : nodes_) world_.safeguards.inspect(*node);
+}
+
+// Unlike settle(), this gives up quietly, because a node may search for a file of an absent one.
+void Simulator::come_to_rest() {
+  constexpr std::uint64_t kRestUs = 3 * kSecondUs, kRestlessUs = 60 * kSecondUs;
+  const std::uint64_t begin = world_.last_activity_us = world_.queue.now_us();
+  while (
+      (world_.queue.now_us() < world_.last_activity_us + kRestUs || network_.carries_contents()) &&
+      world_.queue.now_us() < begin + kRestlessUs)
+    run_for(kSecondUs);
+}
+
+// Months cannot be simulated tick by tick, so the clock leaps. It lands often enough for the work
+// that takes several rounds, such as the collection of tombstones.
+void Simulator::pass(std::uint64_t minutes) {
+  constexpr std::uint64_t kLeapMinutesMin = 35, kLeapMinutesMax = 6 * 24 * 60;
+  const std::uint64_t begin = world_.queue.now_us();
+  run_for(kQuietUs);
+  come_to_rest();
+  for (const auto& node : nodes_) {
+    if (node->idle()) world_.safeguards.on_rest(node->number());
+  }
+  const std::uint64_t longest = std::clamp(minutes / 3, kLeapMinutesMin, kLeapMinutesMax);
+  for (std::uint64_t left = minutes; left > 0; left -= std::min(left, longest)) {
+    world_.queue.leap(std::min(left, longest) * 60 * kSecondUs);
+    world_.passed_us = world_.queue.now_us();
+    come_to_rest();
+  }
+  world_.replaced.clear();  // they may have expired, so only later ones must be in the history
   stopped_us_ += world_.queue.now_us() - begin;
 }
 
@@ -389,7 +431,7 @@ void Simulator::heal() {
   network_.heal();
   heal_nodes();
   // Allows time for lost events, pending crashes and busy files.
-  world_.queue.run_until(world_.queue.now_us() + 15 * kSecondUs);
+  run_for(15 * kSecondUs);
   // The scans below would hide a change that the nodes have dropped.
   if (world_.conditions.hostile == 0 && together())
     check_differences_are_reported(world_, members());
@@ -404,7 +446,7 @@ void Simulator::heal() {
 bool Simulator::converge(std::uint64_t begin) {
   std::uint64_t steady = 0;
   while (steady < 4) {
-    world_.queue.run_until(world_.queue.now_us() + kSecondUs / 2);
+    run_for(kSecondUs / 2);
     const bool have_bytes =
         std::ranges::all_of(members(), [](const Node* node) { return node->has_conflict_bytes(); });
     steady = together() && have_bytes && !network_.carries_contents() ? steady + 1 : 0;
@@ -486,7 +528,7 @@ std::vector<NodeView> Simulator::views() {
 void Simulator::judge_choked_links() {
   network_.heal_all_but_choked();
   heal_nodes();
-  world_.queue.run_until(world_.queue.now_us() + kChokedUs);
+  run_for(kChokedUs);
   check_differences_are_reported(world_, members());
 }
 
@@ -507,6 +549,7 @@ void Simulator::judge() {
     const auto nodes = views();
     agreements_.check(nodes.front().tree);
     check_all(world_, nodes);
+    sessions_.check(members());
     for (Node* node : members()) {
       if (world_.conditions.windows != 0 && !node->is_windows())
         check_attributes(world_, node->name(), node->tree(), node->index());
@@ -531,6 +574,7 @@ void Simulator::judge() {
     world_.queue.run_until(world_.queue.now_us() + kNewsUs);
   if (world_.conditions.one_near != 0 || bytes_gone_)
     world_.queue.run_until(world_.queue.now_us() + kNewsUs);  // a search may just have ended
+  for (const auto& node : nodes_) world_.safeguards.inspect(*node);
   if (world_.violations.empty()) check_quiet_status(world_, nodes_);
   if (world_.violations.empty()) check_kept_versions(world_, members());
   quiescent_ = false;
@@ -548,6 +592,7 @@ Outcome Simulator::run() {
     world_.queue.run_until(step.at_ms * 1000 + stopped_us_);
     perform(step);
     check_status(world_, nodes_);
+    for (const auto& node : nodes_) world_.safeguards.inspect(*node);
   }
   world_.queue.run_until(world_.queue.now_us() + kSecondUs / 2);
   if (world_.conditions.hostile == 0) {

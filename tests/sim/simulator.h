@@ -9,6 +9,7 @@
 #include "tests/sim/membership.h"
 #include "tests/sim/node.h"
 #include "tests/sim/requests.h"
+#include "tests/sim/sessions.h"
 #include "tests/sim/siege.h"
 
 namespace syncline::sim {
@@ -33,6 +34,9 @@ class Simulator : private Network::User {
   void watch(std::size_t from, std::size_t to, const Message& message);
   void perform(const Step& step);
   void settle();
+  void come_to_rest();
+  void pass(std::uint64_t minutes);
+  void run_for(std::uint64_t us);  // and lets the Safeguards inspect the nodes afterwards
   void mark();
   void agree();
   void judge();
@@ -56,6 +60,7 @@ class Simulator : private Network::User {
   Membership membership_;
   Siege siege_{world_, nodes_};
   Agreements agreements_{world_};
+  Sessions sessions_{world_, nodes_};
   DotRegister dots_;
   DotRegister::Overwritten is_overwritten_;
   DebtRegister debts_;

@@ -10,6 +10,7 @@
 #include "protocol/content_hash.h"
 #include "protocol/log_head.h"
 #include "tests/sim/history.h"
+#include "tests/sim/safeguards.h"
 #include "tests/sim/schedule.h"
 
 namespace syncline::sim {
@@ -30,11 +31,13 @@ class EventQueue {
       std::pop_heap(events_.begin(), events_.end(), is_later);
       const Event first = std::move(events_.back());
       events_.pop_back();
-      now_us_ = first.us;
+      now_us_ = std::max(now_us_, first.us);
       first.what();
     }
     now_us_ = us;
   }
+  // Moves the clock without running anything. The timers in between then run late, and only once.
+  void leap(std::uint64_t us) { now_us_ += us; }
 
  private:
   struct Event {
@@ -78,6 +81,8 @@ struct Stats {
   std::uint64_t seen_after_barriers = 0, chunks = 0, refused_chunks = 0;  // that were checked
   std::uint64_t staying_requests = 0, seen_by_jobs = 0;                   // likewise
   std::uint64_t rollbacks = 0, agreed_paths = 0;                          // see Agreements
+  std::uint64_t ended_sessions = 0;                                       // that had to stay ended
+  std::set<Safeguard> safeguards;                                         // that have acted
   // Counts unsynced writes that were lost after a power loss, although the disk had kept them.
   std::uint64_t losses = 0;
 };
@@ -112,6 +117,7 @@ struct World {
   EventQueue queue;
   History history;
   Stats stats;
+  Safeguards safeguards{*this};
   std::vector<Violation> violations;
   std::map<ActorId, LogSigner> next_release_actors;
   std::vector<ReplacedFile> replaced;
@@ -124,6 +130,8 @@ struct World {
   std::vector<std::string> trace_lines;
   HashKey hash_key;
   std::uint64_t last_activity_us = 0;  // of anything but gossip
+  // When the last Verb::pass ended, or 0. Nodes may have forgotten what was deleted before that.
+  std::uint64_t passed_us = 0;
 };
 
 }  // namespace syncline::sim
