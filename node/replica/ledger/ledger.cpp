@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "node/replica/api/rollback_keys.h"
+#include "node/replica/ledger/disposal.h"
 #include "protocol/arrival.h"
 #include "protocol/check.h"
 #include "protocol/former_directory.h"
@@ -400,9 +401,18 @@ void Ledger::dispose(const PathEntry& entry) {
   index_.erase(entry.live->folder, entry.live->path);
 }
 
+// True for a file that a server has found after a power loss, without any record of it, and that is
+// old enough to have been deleted and forgotten by the others. Such a version has no date.
+static bool is_old_orphan(const Record& record, std::uint64_t now_ms) {
+  const std::int64_t age_ms =
+      static_cast<std::int64_t>(now_ms) - record.content.mtime_ns / 1'000'000;
+  return record.hlc.ms() == 0 && record.context.empty() &&
+         std::chrono::milliseconds(age_ms) >= kDisposeAfter;
+}
+
 // For a record whose path the index does not have: true if it continues a session file that was
 // deleted here, and whose tombstone has been erased. A server that was away may have touched or
-// edited that file, or may have found it in a backup.
+// edited that file, or may have found it in a backup or after a power loss.
 bool Ledger::follows_disposed_file(const Record& record) const {
   const VersionVector& disposed = gc_watermark.disposed();
   if (!env_.disposable.contains(record.folder) || record.content.kind != Kind::file ||
@@ -411,6 +421,7 @@ bool Ledger::follows_disposed_file(const Record& record) const {
   if (record.revision) return disposed.covers(record.revision->origin.dot);
   const auto was_held = [&](const auto& seen) { return disposed.get(seen.actor) >= seen.seq; };
   return is_old_copy(record) ||
+         RULE(power_loss_revives_no_session, is_old_orphan(record, env_.now.wall_ms)) ||
          (!record.base.is_zero() && std::ranges::any_of(record.context.entries(), was_held));
 }
 
