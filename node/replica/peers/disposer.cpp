@@ -1,12 +1,12 @@
 #include "node/replica/peers/disposer.h"
 
+#include "node/replica/ledger/disposal.h"
 #include "protocol/arrival.h"
 #include "protocol/former_directory.h"
 #include "protocol/rule.h"
 
 namespace syncline::core {
 
-constexpr std::chrono::minutes kDisposeAfter{60};
 constexpr auto kDisposeEvery = kDisposeAfter / 6;
 constexpr std::chrono::milliseconds kDisposePause{50};
 
@@ -14,18 +14,12 @@ constexpr std::chrono::milliseconds kDisposePause{50};
 // of old files from becoming evidence when an administrator makes the folder an ordinary one.
 static std::string disposed_at_key(FolderId folder) { return "disposed/" + std::to_string(folder); }
 
-bool may_be_disposed_here(const Env& env, const Record& version) {
-  if (version.content.kind == Kind::directory) return false;
+bool may_be_disposed(const Env& env, const Record& version) {
+  if (last_directory(version)) return false;  // such tombstones are kept
   if (env.disposable.contains(version.folder)) return true;
   const Bytes saved = env.load(disposed_at_key(version.folder));
   return RULE(former_session_is_no_evidence,
               !saved.empty() && version.hlc.ms() <= Reader(saved).varint());
-}
-
-bool may_be_disposed_elsewhere(const Env& env, const Record& version) {
-  const std::uint64_t latest_clock_ms = env.now.wall_ms + limits::clock_ahead_ms;
-  return version.content.kind == Kind::deleted && may_be_disposed_here(env, version) &&
-         arrival_ms(version, env.now.wall_ms) + to_ms(kDisposeAfter) <= latest_clock_ms;
 }
 
 void Disposer::tick(bool is_fully_synced) {

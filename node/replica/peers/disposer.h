@@ -4,11 +4,9 @@
 
 namespace syncline::core {
 
-// True if this node may have had `version`, and have forgotten it together with the tombstone that
-// replaced it. That the index does not know the path is then no evidence of anything.
-bool may_be_disposed_here(const Env& env, const Record& version);
-// True if `version` is a tombstone that a peer may already have erased.
-bool may_be_disposed_elsewhere(const Env& env, const Record& version);
+// True if a node may have had `version`, and have forgotten it together with the tombstone that
+// ended it. That an index does not have the version is then no evidence of anything.
+bool may_be_disposed(const Env& env, const Record& version);
 
 // Erases the tombstones of files in disposable folders (folders for session files) after an hour.
 // It sweeps these folders in periodic rounds, one page of paths at a time. Unlike the

@@ -201,7 +201,6 @@ void Forks::on_end_of_log(const Peer& peer, const Entries& entries, bool caught_
     for (const LogItem& item : differences(entries)) reading.suspects.insert(seq_in_log(item));
   } else if (may_compare(peer.node, caught_up)) {
     repair_unproven(peer, entries, reading);
-    reading.suspects.clear();
   }
   if (!reading.suspects.empty()) {
     reading.due_ms = env_.now.mono_ms + kForkRecheckMs;
@@ -213,17 +212,30 @@ void Forks::on_end_of_log(const Peer& peer, const Entries& entries, bool caught_
   }
 }
 
-// Nothing proves a fork if the forgotten entries have all been overwritten. But an entry that has
-// differed in both checks would never reach one side.
-void Forks::repair_unproven(const Peer& peer, const Entries& theirs, const Reading& reading) {
-  std::uint64_t count = 0;
-  for (const LogItem& item : differences(theirs)) {
-    if (!RULE(unproven_fork_is_mended, reading.suspects.contains(seq_in_log(item)))) continue;
-    write_again(item);
-    ++count;
+// True if this node has every version that the peer had when it first left an entry out. Any of
+// them may have overwritten that entry. The peer may not have announced them all, so it is asked
+// first.
+bool Forks::has_heard_all(const Peer& peer, Reading& reading) {
+  if (RULE(peer_is_asked_before_repair, !std::exchange(reading.has_asked_vector, true))) {
+    env_.send(peer.node, Lane::control, AskVector{});
+    return false;
   }
-  if (count == 0) return;
-  env_.info(peer.name + " and this server disagree about " + counted(count, "change") +
+  // A node that refuses a log because of a wrong clock counts as caught up.
+  return !RULE(refused_log_delays_repair, !env_.index.vector().covers(peer.vector));
+}
+
+// Nothing proves a fork if the forgotten entries have all been overwritten. But an entry that has
+// differed in all checks would never reach one side. Leaves the suspects that need another check.
+void Forks::repair_unproven(const Peer& peer, const Entries& theirs, Reading& reading) {
+  std::vector<LogItem> items = differences(theirs);
+  std::erase_if(items, [&](const LogItem& item) {
+    return !RULE(unproven_fork_is_mended, reading.suspects.contains(seq_in_log(item)));
+  });
+  if (!items.empty() && !has_heard_all(peer, reading)) return;
+  reading.suspects.clear();
+  if (items.empty()) return;
+  for (const LogItem& item : items) write_again(item);
+  env_.info(peer.name + " and this server disagree about " + counted(items.size(), "change") +
             " of this server, as after a revert to a snapshot; publishing them again");
 }
 
@@ -238,7 +250,7 @@ bool Forks::is_unknown(const Record& record) const {
 
 // True if the record may be that of a session which has ended, and has left no trace on this node.
 bool Forks::may_have_ended(const Record& record) const {
-  return RULE(ended_session_is_no_evidence, may_be_disposed_here(env_, record));
+  return RULE(ended_session_is_no_evidence, may_be_disposed(env_, record));
 }
 
 // Reverting a machine also reverts its history. So a version that is in the history was replaced in
@@ -313,9 +325,11 @@ std::vector<LogItem> Forks::only_ours(const Entries& theirs) const {
     // Below the GC watermark (the log positions up to which tombstones may be garbage-collected),
     // an entry may be missing just because the peer has erased an old tombstone.
     if (ours.seq > theirs.upto || ledger_.gc_watermark.covers({theirs.actor, ours.seq})) continue;
+    // The same holds for the tombstone of a session. If the peer still has that file, its roll call
+    // deletes it.
     const Record* record = std::get_if<Record>(&ours.item);
     if (RULE(erased_tombstone_is_no_evidence,
-             record && same == by_seq.end() && may_be_disposed_elsewhere(env_, *record)))
+             record && record->content.kind == Kind::deleted && may_be_disposed(env_, *record)))
       continue;
     if (same == by_seq.end() || !is_same_item(ours.item, *same->second))
       items.push_back(std::move(ours.item));

@@ -57,6 +57,7 @@ class Forks {
     // The sequence numbers that differed in the first answer. They are published again only if they
     // still differ in the second.
     std::set<std::uint64_t> suspects{};
+    bool has_asked_vector = false;  // the peer was asked for its version vector because of them
     Request need{};
   };
 
@@ -71,7 +72,8 @@ class Forks {
   bool is_in_history(const LogItem& item) const;
   void on_fork(const Peer& peer, const ActorId& actor);
   void on_end_of_log(const Peer& peer, const Entries& entries, bool caught_up);
-  void repair_unproven(const Peer& peer, const Entries& theirs, const Reading& reading);
+  bool has_heard_all(const Peer& peer, Reading& reading);
+  void repair_unproven(const Peer& peer, const Entries& theirs, Reading& reading);
   std::vector<LogItem> only_theirs(const Entries& theirs) const;
   std::vector<LogItem> only_ours(const Entries& theirs) const;
   std::vector<LogItem> differences(const Entries& theirs) const;

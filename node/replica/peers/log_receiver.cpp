@@ -2,6 +2,9 @@
 
 #include <fmt/format.h>
 
+#include "node/replica/peers/disposer.h"
+#include "protocol/rule.h"
+
 namespace syncline::core {
 
 // How long missing entries get to arrive by a push before they are requested.
@@ -148,7 +151,16 @@ void LogReceiver::take_entries(Peer& peer, Entries& entries) {
     return;
   }
   for (Entries::Item& item : entries.items) {
-    if (seq_of(item) > above) ledger_.accept(std::move(item), peer.node);
+    if (seq_of(item) <= above) continue;
+    // The writer of a log that another peer has relayed sends its entries a second time. It may
+    // have been away for so long that they include sessions which have ended and are forgotten
+    // here.
+    const Record* record = std::get_if<Record>(&item.entry);
+    if (RULE(confirmed_log_revives_no_session,
+             seq_of(item) <= taken && record && may_be_disposed(env_, *record) &&
+                 !exists(ledger_.get(record->folder, record->path))))
+      continue;
+    ledger_.accept(std::move(item), peer.node);
   }
   guard.merged(peer.node, entries, taken);
   if (entries.upto <= taken) return;

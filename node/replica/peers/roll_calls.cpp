@@ -20,11 +20,10 @@ RollAnswer RollCalls::answer(const RollCall& call) const {
   for (std::size_t i = 0; i < call.items.size(); ++i) {
     const auto& [path, dot] = call.items[i];
     const PathEntry* entry = env_.index.peek(call.folder, path);
-    // Another returning node may have repeated the deletion of an earlier version of the file. That
-    // tombstone loses against the caller's version, so it must not hide that the file is forgotten.
+    // A tombstone may never reach the caller's file: another returning node may have repeated the
+    // deletion of an earlier version, or a reverted one may have given it a dot that was taken.
     const bool is_forgotten =
-        !entry || RULE(repeated_deletion_hides_nothing,
-                       has_tombstone(*entry) && entry->live->cause == Cause::repeat);
+        !entry || RULE(repeated_deletion_hides_nothing, has_tombstone(*entry));
     if (is_forgotten && env_.index.vector().covers(dot)) answer.forgotten.push_back(i);
   }
   return answer.forgotten.empty() || peers_.has_all_announced() ? answer
