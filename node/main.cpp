@@ -175,7 +175,7 @@ int set_up(bool founding, const Arguments& a) {
   const auto made = founding ? init_home(options) : join_cluster(text, options, &Transport::create);
   if (!made) return failed(made.error());
   fmt::print(stderr, "{}", *losses);
-  const std::string warning = folder_owner_warning(made->path, made->folders.front());
+  const std::string warning = folder_owner_warning(*made, made->folders.front());
   if (!warning.empty()) fmt::print(stderr, "syncline: {}\n", warning);
   return report(*made, founding ? "" : made->members.front().name, true);
 }

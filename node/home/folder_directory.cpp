@@ -8,7 +8,6 @@
 #include "protocol/limits.h"
 #include "protocol/text/text.h"
 #include "storage/disk/accounts.h"
-#include "storage/disk/root_access.h"
 #include "storage/folder/marker.h"
 
 namespace syncline {
@@ -19,13 +18,14 @@ struct DirectoryRecord {
   std::uint32_t uid = 0, gid = 0, mode = 0;
   std::uint64_t inode = 0;
   std::int64_t birth_ns = 0;  // 0 if unknown
+  bool was_shared = false;    // it is root's, and others have been able to write to it since it is
   std::string user;           // a copied machine may have another number for it
   std::string safe_location;  // "" if another user could replace a name in the path
 };
 
 std::string record_text(const DirectoryRecord& r) {
-  return fmt::format("{} {} {:o} {} {} {}\n{}\n", r.uid, r.gid, r.mode, r.inode, r.birth_ns, r.user,
-                     r.safe_location);
+  return fmt::format("{} {} {:o} {} {} {:d} {}\n{}\n", r.uid, r.gid, r.mode, r.inode, r.birth_ns,
+                     r.was_shared, r.user, r.safe_location);
 }
 
 Result<DirectoryRecord> read_directory_record(const std::string& file) {
@@ -33,7 +33,7 @@ Result<DirectoryRecord> read_directory_record(const std::string& file) {
   if (!text) return tl::unexpected(text.error());
   std::istringstream in(*text);
   DirectoryRecord r;
-  in >> r.uid >> r.gid >> std::oct >> r.mode >> std::dec >> r.inode >> r.birth_ns;
+  in >> r.uid >> r.gid >> std::oct >> r.mode >> std::dec >> r.inode >> r.birth_ns >> r.was_shared;
   std::getline(in >> std::ws, r.user);
   std::getline(in, r.safe_location);
   if (in) return r;
@@ -48,6 +48,7 @@ DirectoryRecord record_of(const RootDirectory& directory) {
           stat.mode,
           stat.fingerprint.inode,
           directory.birth_ns,
+          stat.uid == 0 && (!only_root_writes(stat) || directory.has_acl),
           user_name(stat.uid),
           directory.replaceable.empty() ? printable(directory.location) : ""};
 }
@@ -89,25 +90,37 @@ Status check_roots_directory(FileSystem& fs, const RootDirectory& directory,
                           is_copy ? "" : " --restored --owner root"));
 }
 
+Status refuse_other_owner(const RootDirectory& directory, const DirectoryRecord& known,
+                          const std::string& path) {
+  // A symlink may have been the site's until a `chown -R root`, so its target gets no command.
+  const std::string chown = fmt::format("chown -h {} .", shell_word(known.user));
+  const std::string cure = directory.location == path
+                               ? fmt::format("run `{}`", command_for(directory, chown))
+                               : "give it to " + known.user;
+  return fail(
+      Error::Code::refused,
+      fmt::format("{} belongs to {}, but the folder belongs to {}; either its disk is not "
+                  "mounted, or a hacked site may have put another directory there; mount "
+                  "the disk or put the folder back, or, if you have checked that this "
+                  "directory holds the folder's files, {}",
+                  located_text(path, directory), user_name(directory.stat.uid), known.user, cure));
+}
+
 Status check_directory(FileSystem& fs, const RootDirectory& directory, const DirectoryRecord& known,
                        const HomeFolder& folder, const Folder::Identity& identity,
                        const Consent& consent) {
   const DirectoryRecord found = record_of(directory);
-  if (is_same_directory(known, found) || (has_same_owner(known, found) && found.uid != 0))
-    return {};
+  const bool is_same_owner = has_same_owner(known, found);
+  if (is_same_directory(known, found) || (is_same_owner && found.uid != 0)) return {};
   const bool is_empty = has_no_files(fs);
-  if (is_empty && consent.is_command) return {};
+  // A directory for session files is made anew at every boot. It has no files, and the site can
+  // write to it anyway.
+  const bool is_made_anew =
+      is_same_owner && found.gid == known.gid && found.mode == known.mode && found.was_shared;
+  if (is_empty && (consent.is_command || is_made_anew)) return {};
   const Status accepted =
-      has_same_owner(known, found)
-          ? check_roots_directory(fs, directory, known, folder, identity, consent)
-          : fail(Error::Code::refused,
-                 fmt::format("{} belongs to {}, but the folder belongs to {}; either its disk is "
-                             "not mounted, or a hacked site may have put another directory there; "
-                             "mount the disk or put the folder back, or, if you have checked that "
-                             "this directory holds the folder's files, run `{}`",
-                             located_text(folder.settings.path, directory), found.user, known.user,
-                             command_in(directory.location,
-                                        fmt::format("chown -h {} .", shell_word(known.user)))));
+      is_same_owner ? check_roots_directory(fs, directory, known, folder, identity, consent)
+                    : refuse_other_owner(directory, known, folder.settings.path);
   if (accepted || !is_empty) return accepted;
   // The usual cause is a disk that is not mounted, and the missing marker says that better.
   const auto marker = read_marker(fs, identity);
@@ -170,6 +183,11 @@ std::string directory_file(const std::string& home, FolderId folder) {
   return fmt::format("{}/directory-{:08x}", home, folder);
 }
 
+std::string command_for(const RootDirectory& directory, std::string_view command) {
+  return command_in(directory.location, fmt::format("test $(stat -c %i .) = {} && {}",
+                                                    directory.stat.fingerprint.inode, command));
+}
+
 bool only_root_writes(const FileStat& directory) {
   return directory.uid == 0 && (directory.mode & (directory.gid == 0 ? 002 : 022)) == 0;
 }
@@ -203,9 +221,13 @@ Status check_new_directory(FileSystem& fs, const std::string& owner) {
 Status record_directory(const std::string& home, FolderId folder, FileSystem& fs) {
   const auto root = describe_root(fs);
   if (!root) return without_owners(root.error());
-  const std::string file = directory_file(home, folder), text = record_text(record_of(*root));
-  if (read_private(file, limits::home_file_bytes).value_or("") == text) return {};
-  return write_private(file, text);
+  const std::string file = directory_file(home, folder);
+  const auto known = read_directory_record(file);
+  DirectoryRecord record = record_of(*root);
+  record.was_shared |= record.uid == 0 && known && known->was_shared;
+  set_shared_with_site(fs, record.was_shared);
+  if (known && record_text(*known) == record_text(record)) return {};
+  return write_private(file, record_text(record));
 }
 
 Status record_earlier_directory(const std::string& home, const HomeFolder& folder,
@@ -213,10 +235,14 @@ Status record_earlier_directory(const std::string& home, const HomeFolder& folde
   const std::string file = directory_file(home, folder.id);
   const auto known = read_directory_record(file);
   if (known || known.error().code != Error::Code::not_found || !root.local) return {};
-  const LocalAttributes& local = *root.local;
-  return write_private(file,
-                       record_text({local.uid, local.gid, local.mode, root.fingerprint.inode, 0,
-                                    user_name(local.uid), printable(folder.settings.path)}));
+  RootDirectory directory;
+  directory.stat.uid = root.local->uid;
+  directory.stat.gid = root.local->gid;
+  directory.stat.mode = root.local->mode;
+  directory.stat.fingerprint = root.fingerprint;
+  directory.has_acl = root.local->acls != 0;
+  directory.location = folder.settings.path;
+  return write_private(file, record_text(record_of(directory)));
 }
 
 Result<std::unique_ptr<FileSystem>> open_folder_directory(const Home& home,
@@ -230,6 +256,7 @@ Result<std::unique_ptr<FileSystem>> open_folder_directory(const Home& home,
     const auto known = read_directory_record(directory_file(home.path, folder.id));
     if (!known && known.error().code == Error::Code::not_found) return {};
     if (!known) return tl::unexpected(known.error());
+    set_shared_with_site(**fs, known->was_shared);
     return check_directory(**fs, *root, *known, folder, {home.cluster.cluster, folder.id}, consent);
   };
   if (const Status accepted = check(); !accepted) return tl::unexpected(accepted.error());

@@ -1,6 +1,6 @@
 #pragma once
 #include "node/home/home.h"
-#include "storage/disk/file_system.h"
+#include "storage/disk/root_access.h"
 
 // Decides which directory may be a folder. A hacked site can make the folder's path lead to another
 // directory, for example by renaming one, and can put a marker and the known files there. So those
@@ -40,6 +40,10 @@ Status record_earlier_directory(const std::string& home, const HomeFolder& folde
 Result<std::unique_ptr<FileSystem>> open_folder_directory(const Home& home,
                                                           const HomeFolder& folder,
                                                           const Consent& consent = {});
+
+// Returns an advised command for sh that runs `command` in the directory. It runs nothing if the
+// site has put another directory in its place before the command is pasted.
+std::string command_for(const RootDirectory& directory, std::string_view command);
 
 // True if the directory has nothing but what Syncline and mkfs put there.
 bool has_no_files(FileSystem& fs);

@@ -64,26 +64,34 @@ void adopt_folder_owner(const Home& home, const HomeFolder& folder, const Folder
       fmt::format("{}\n{}\n{:o}\n", printable(wanted.user), printable(wanted.group), mode));
 }
 
-std::string folder_owner_warning(const std::string& home, const HomeFolder& folder) {
-  const auto text = read_private(owner_file(home, folder), limits::home_file_bytes);
+std::string folder_owner_warning(const Home& home, const HomeFolder& folder) {
+  const auto text = read_private(owner_file(home.path, folder), limits::home_file_bytes);
   if (!text) return "";
   std::istringstream lines(*text);
   FolderOwner wanted;
   std::getline(lines, wanted.user);
   std::getline(lines, wanted.group);
   lines >> std::oct >> wanted.mode;
-  const auto root = stat_root(open_file_system(folder.settings.path));
-  if (!lines || !root || site_can_write(*root, wanted)) return "";
+  const auto root = open_folder_directory(home, folder).and_then([](const auto& files) {
+    return describe_root(*files);
+  });
+  if (!lines || !root) return "";
+  if (site_can_write(root->stat, wanted)) {
+    // The site could otherwise have this advice printed again, after it has filled the folder.
+    std::error_code ignored;
+    std::filesystem::remove(owner_file(home.path, folder), ignored);
+    return "";
+  }
   const bool exists = user_id(wanted.user) && group_id(wanted.group);
   // chmod follows a symlink that the site puts in the folder's place, so root must not run it.
   const bool is_sites = exists && user_id(wanted.user) != 0u;
   const std::string owner = shell_word(wanted.user + ":" + wanted.group);
-  const std::string path = trusted_real_path(folder.settings.path).value_or(folder.settings.path);
+  const std::string& path = root->location;
   return fmt::format(
       "the site may not be able to write to {0}, because on the other server it belongs to {1}{2}; "
       "run: {3} && runuser -u {4} -- chmod {5:o} {0}",
       shell_word(path), owner, exists ? "" : ", unknown here",
-      command_in(path, fmt::format("chown -hR {} .", is_sites ? owner : "USER:GROUP")),
+      command_for(*root, fmt::format("chown -hR {} .", is_sites ? owner : "USER:GROUP")),
       is_sites ? shell_word(wanted.user) : "USER", wanted.mode);
 }
 

@@ -18,6 +18,7 @@ FolderOwner read_folder_owner(const Home& home, const HomeFolder& folder);
 void adopt_folder_owner(const Home& home, const HomeFolder& folder, const FolderOwner& wanted);
 
 // Returns one line with the cure while that saved owner cannot write to `folder`, otherwise "".
-std::string folder_owner_warning(const std::string& home, const HomeFolder& folder);
+// Forgets the saved owner once the cure has worked.
+std::string folder_owner_warning(const Home& home, const HomeFolder& folder);
 
 }  // namespace syncline

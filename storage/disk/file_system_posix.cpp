@@ -112,6 +112,7 @@ class PosixFileSystem : public FileSystem {
   std::string private_directory_at(std::string_view path) override;
   int root() const { return paths_.root(); }
   Result<RootDirectory> describe() const;
+  void set_shared(bool is_shared) { paths_.set_shared(is_shared); }
 
  private:
   Result<std::unique_ptr<File>> open_write(std::string_view path, std::uint32_t mode,
@@ -623,6 +624,10 @@ static Result<std::unique_ptr<FileSystem>> open_root(const std::string& root, bo
     replaceable.push_back({posix::to_file_stat(step.status), posix::has_acl(step.place.get())});
   return std::make_unique<PosixFileSystem>(*std::move(fd), root, std::move(replaceable),
                                            use_openat2);
+}
+
+void set_shared_with_site(FileSystem& fs, bool is_shared) {
+  dynamic_cast<PosixFileSystem&>(fs).set_shared(is_shared);
 }
 
 Result<RootDirectory> describe_root(const FileSystem& fs) {

@@ -130,7 +130,8 @@ bool Resolver::is_roots_private(int parent, const char* name, const struct stat&
     return false;
   struct stat folder;
   return ::fstat(root(), &folder) != 0 ||
-         (folder.st_ino != entry.st_ino && !only_root_has(S_IWOTH, root(), ".", folder));
+         (folder.st_ino != entry.st_ino &&
+          (is_shared_ || !only_root_has(S_IWOTH, root(), ".", folder)));
 }
 
 // The application can give any name to a store inside the folder, and can move a private directory

@@ -54,6 +54,7 @@ class Resolver {
   // True if the entry `name` of `parent`, whose status is `entry`, is a private directory of root's
   // (see FileSystem). The caller must know that it is not one of the node's own directories.
   bool is_roots_private(int parent, const char* name, const struct stat& entry) const;
+  void set_shared(bool is_shared) { is_shared_ = is_shared; }  // see set_shared_with_site()
 
   // Opens `path` with the flags of open(2). An error reads "cannot VERB 'PATH': ...".
   Result<Fd> open(std::string_view path, int flags, std::string_view verb);
@@ -85,6 +86,7 @@ class Resolver {
   const uid_t user_;
   const bool reads_private_files_;  // see Privileges
   std::atomic<bool> has_openat2_;
+  std::atomic<bool> is_shared_ = false;
   std::string root_path_, store_in_home_;  // empty before open_store()
   std::atomic<ino_t> inner_store_ = 0;
   mutable std::mutex store_mutex_;

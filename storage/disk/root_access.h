@@ -1,7 +1,7 @@
 #pragma once
 #include "storage/disk/file_system.h"
 
-// About the directory that open_file_system() has opened. `fs` must be on the real disk. Both
+// About the directory that open_file_system() has opened. `fs` must be on the real disk. All
 // functions are thread-safe.
 namespace syncline {
 
@@ -28,5 +28,10 @@ struct RootDirectory : PathDirectory {
 // Describes the directory as it is now. Fails with Error::unsupported on Windows, where Syncline
 // does not read owners. Blocks on the disk.
 Result<RootDirectory> describe_root(const FileSystem& fs);
+
+// With `is_shared`, root's private directories (see FileSystem) stay closed even while only root
+// can write to the folder. The site can change the folder's mode on another server, and that change
+// is replicated, so the present mode alone must not open them.
+void set_shared_with_site(FileSystem& fs, bool is_shared);
 
 }  // namespace syncline

@@ -164,7 +164,7 @@ class Machine(DoctorTest):
         self.assertRegex(line(), "^ok ")
         shutil.rmtree(folder)
         folder.symlink_to(outside)
-        self.assertIn(f"= {outside} && chown -hR nobody .)", line())
+        self.assertIn(f"= {outside} && find . ", line())
 
     def test_the_workers_of_php_count_first_and_nobody_can_pose_as_them(self):
         self.found()

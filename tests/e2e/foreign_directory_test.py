@@ -83,7 +83,28 @@ class TheOwner(Decoys):
         self.make_decoy("decoy", "-m 1777")
         self.site(f"cp -a {CONTENT}/real/.syncline decoy; ln -s {self.top}/decoy {UPLOADS}")
         self.root("chown -R root: www")
-        self.assert_never_adopted("decoy", f"leads to {self.top}/decoy", "belongs to root")
+        self.assertNotIn("chown", self.assert_never_adopted("decoy", f"leads to {self.top}/decoy", "belongs to root"))
+
+    def test_the_advised_chown_is_for_the_directory_that_the_administrator_has_checked(self):
+        self.take_the_folder_away()
+        self.root(f"cd {CONTENT}; cp -r real uploads")
+        advice = self.wait_for_status("belongs to root").split("run `")[1].split("`")[0]
+        self.make_decoy(f"{CONTENT}/other", "")
+        self.site(f"cd {CONTENT}; mv uploads checked; mv other uploads")
+        self.root(f"{advice} || true")
+        self.assertEqual("root", self.two.folder.owner())
+
+    def test_the_advice_after_a_join_is_not_repeated_for_another_directory(self):
+        self.lay_out(WORDPRESS, UPLOADS)
+        self.root(f"chown root: {UPLOADS}; touch {UPLOADS}/index.html")
+        self.one.found()
+        self.one.start()
+        self.one.wait_ready(self.deadline(30))
+        self.two.join(self.one.invite())
+        self.root(f"mkdir -m 700 {CONTENT}/other; touch {CONTENT}/other/key")
+        self.site(f"cd {CONTENT}; mv uploads real; mv other uploads")
+        self.two.start()
+        self.assertNotIn("chown", self.wait_for_status("another directory of root's"))
 
     def test_the_administrator_configures_the_target_of_a_planted_symlink(self):
         self.take_the_folder_away()

@@ -75,7 +75,7 @@ def thaw(sample, node):
     if os.geteuid() != 0:  # the sample's folder was root's, so tell the node of its new owner
         record = node.home / "directory-00000001"
         record.touch(0o600)
-        record.write_text(f"{os.geteuid()} {os.getegid()} 755 0 0 {node.folder.owner()}\n\n")
+        record.write_text(f"{os.geteuid()} {os.getegid()} 755 0 0 0 {node.folder.owner()}\n\n")
     (node.home / "index").mkdir(0o700)
     subprocess.run(["mdb_load", node.home / "index"], input="\n".join(sample["index"]) + "\n",
                    text=True, check=True, umask=0o077)

@@ -183,6 +183,14 @@ class Events(SiteTest):
         self.two.command("folder", "resume", "uploads", "--restored", "--owner", "root")
         self.assert_syncs()
 
+    def test_roots_directory_for_sessions_is_made_anew_at_a_boot(self):
+        make = "install -d -m 1733 shm/sessions"
+        self.begin(f"mkdir -m 1777 shm; {make}", "shm/sessions")
+        self.one.command("config", "set", "disposable", "true", "--folder", "sessions")
+        self.until(lambda: self.two.status()["folders"][0]["disposable"], "the setting arrives")
+        self.restart(f"rm -r shm/sessions; {make}")
+        self.until((self.two.folder / "2026/1.jpg").exists, "the sessions are fetched")
+
     def test_a_copy_of_roots_folder_that_only_root_can_have_put_there(self):
         self.begin("install -d -g www-data -m 2775 uploads", "uploads")
         self.restart("mv uploads old; cp -a old uploads")

@@ -1,4 +1,6 @@
 """A directory that only root may enter is not synced, because the site may have moved it there."""
+import re
+
 import e2e_case
 import needs
 from farm import tree
@@ -45,6 +47,22 @@ class PrivateDirectories(SiteTest):
 
     def test_the_site_moves_one_into_a_folder_that_it_writes_through_its_group(self):
         self.assert_a_moved_directory_stays_private(f"{LAYOUT}; chown root uploads; chmod 775 uploads")
+        self.say("the site may be able to change the folder's mode on another server")
+        self.root("chmod 755 uploads", self.one.folder.parent)
+        self.until(lambda: self.two.folder.stat().st_mode & 0o777 == 0o755, "the mode arrives")
+        self.restart()
+        self.two.wait_ready(self.deadline(30))
+        self.two.command("wait", self.two.folder)
+        self.wait_reported(self.two, "app/backups")
+        self.assertFalse((self.one.folder / "app/backups").exists())
+
+    def test_doctors_advice_does_not_give_one_to_the_site(self):
+        self.assert_a_moved_directory_stays_private(LAYOUT)
+        self.root("mkdir uploads/a-checkout")
+        advice = re.search(r"-> (\(cd .*chown.*)", self.two.cli("doctor", "--user", "www-data").stdout)[1]
+        self.root(f"{advice} 2>/dev/null || true")
+        self.assertEqual("www-data", (self.two.folder / "a-checkout").owner())
+        self.assertFalse(self.site_can_read(self.two.folder / "app/backups/dump.sql"))
 
     def test_copies_that_exist_already_stay_and_stay_closed(self):
         self.begin(LAYOUT, "uploads", "mkdir -p app/backups; echo secret >app/backups/dump.sql")

@@ -123,12 +123,17 @@ Diagnostic describe_obstacle(const Obstacle& obstacle, const std::string& folder
             fmt::format("{} cannot enter {}", user, obstacle.directory),
             {command_in(obstacle.directory, fmt::format("setfacl -m u:{}:x .", shell_word(user)))}};
   }
+  // `chown -R` would also give away a private directory that the site has moved into the folder.
+  const std::string give =
+      fmt::format("find . -xdev -user root ! -perm -o=r -prune -o -execdir chown -h {} {{}} +",
+                  shell_word(user));
   return {obstacle.kind == Obstacle::Kind::folder ? bad : note,
           kSiteUser,
           fmt::format("{} cannot write to {}", user, obstacle.directory),
-          {command_in(folder, fmt::format("chown -hR {0} .", shell_word(user))) +
-           fmt::format(" && runuser -u {} -- chmod -R u+rwX {}", shell_word(user),
-                       shell_word(folder))}};
+          {command_in(folder, give) + fmt::format(" && runuser -u {} -- chmod -R u+rwX {}",
+                                                  shell_word(user), shell_word(folder)),
+           "this leaves out what only root may read, because a hacked site may have moved it "
+           "there"}};
 }
 
 // Takes the owner and the group of the folder for the site's.

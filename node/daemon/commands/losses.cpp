@@ -1,6 +1,7 @@
 #include "node/daemon/commands/losses.h"
 
 #include <fmt/format.h>
+#include <sodium.h>
 #include <spdlog/spdlog.h>
 
 #include "node/daemon/folders/command_paths.h"
@@ -71,7 +72,9 @@ class LossSurvey : public std::enable_shared_from_this<LossSurvey> {
   ReplicaDriver& driver_;
   WorkScheduler& scheduler_;
   const ControlAnswer answer_;
-  const SetAside aside_{fmt::format("replaced-{}", current_time().wall_ms)};
+  // The site must not guess this name, or it could plant a directory that discard() would empty.
+  const SetAside aside_{
+      fmt::format("replaced-{}{:09}", current_time().wall_ms, randombytes_uniform(1'000'000'000))};
   IgnoreRules rules_;
   std::optional<TreeWalk> walk_;
   std::vector<WalkEntry> page_;

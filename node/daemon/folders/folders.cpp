@@ -364,7 +364,7 @@ Result<ControlReply> Folders::add(const FolderAddRequest& request, const ChooseG
     if (other.id == f.id()) known = other;
   adopt_folder_owner(home_, f.home, known.owner);
   FolderReply reply{f.home.name, f.path(), !has_record(f.id()),
-                    folder_owner_warning(home_.path, f.home)};
+                    folder_owner_warning(home_, f.home)};
   // An existing record stays as it is: it may have fields of a later release.
   if (reply.founded)
     driver_.replica().put_value(folder_path(f.id()), encode_folder(known), current_time());

@@ -296,7 +296,7 @@ void StatusReporter::add_folder_problems(StatusReply& s, LocalFolder& folder, bo
   add(ProblemKind::ignore_rules, std::string(kIgnoreFile), runner.ignore_problem());
   const auto [warning, is_first] = owner_warnings_.try_emplace(folder.id());
   if (thorough || is_first || !warning->second.empty())
-    warning->second = folder_owner_warning(home_.path, folder.home);
+    warning->second = folder_owner_warning(home_, folder.home);
   add(ProblemKind::folder_owner, "", warning->second);
   for (UnsetOwners::Problem& unset : owners_.problems(folder.id()))
     add(ProblemKind::unknown_owner, std::move(unset.path), std::move(unset.text));
