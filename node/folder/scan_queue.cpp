@@ -22,16 +22,19 @@ struct ScanQueue::Scan {
 void ScanQueue::add(Request request) {
   if (waiting_.size() >= context_.options.queues.queued_scans)
     request.subtree = request.moved_from = "";
-  for (const Request& waiting : waiting_) {
-    const bool covers = waiting.subtree.empty() || waiting.subtree == request.subtree;
-    if (covers && waiting.accept_deletions == request.accept_deletions) return;
-  }
+  const bool is_covered = std::ranges::any_of(waiting_, [&](const Request& waiting) {
+    return (waiting.subtree.empty() || waiting.subtree == request.subtree) &&
+           waiting.accept_deletions == request.accept_deletions;
+  });
   const std::string old_name = request.moved_from;
-  waiting_.push_back(std::move(request));
-  // Scan a renamed directory's new name before its old one. Otherwise its files would be published
-  // as deleted first, and the peers could not move their copies.
+  if (is_covered && old_name.empty()) return;
+  if (!is_covered) waiting_.push_back(std::move(request));
+  // Scan a renamed directory's new name before its old name and its old parents. Otherwise its
+  // files would be published as deleted first, and the peers could not move their copies.
   const auto may_stay_ahead = [&](const Request& r) {
-    return !is_at_or_below(r.subtree, old_name);
+    const bool is_old_parent =
+        !r.subtree.empty() && r.moved_from.empty() && is_below(old_name, r.subtree);
+    return !is_at_or_below(r.subtree, old_name) && !is_old_parent;
   };
   if (!old_name.empty()) {
     if (current_ && !may_stay_ahead(current_->request))

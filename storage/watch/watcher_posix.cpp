@@ -12,9 +12,11 @@
 #include <map>
 #include <optional>
 #include <system_error>
+#include <utility>
 #include <vector>
 
 #include "protocol/limits.h"
+#include "protocol/subtree.h"
 #include "protocol/text/plural.h"
 #include "storage/watch/tracking_inotify.h"
 #include "storage/watch/watcher_directories.h"
@@ -132,6 +134,7 @@ class InotifyWatcher final : public Watcher {
   void handle_name(Id parent, const Raw& raw, const Sink& sink);
   void handle_moved_to(Id parent, const Raw& raw, std::string path, const Sink& sink);
   void handle_root(const Raw& raw, const Sink& sink);
+  bool has_open_rename_below(const std::string& directory) const;
   void search_new_directories(const Sink& sink);
   void end_of_events(const Sink& sink);
   void recheck_if_directory(Id parent, const Raw& raw, const Sink& sink);
@@ -144,7 +147,8 @@ class InotifyWatcher final : public Watcher {
   bool has_read_all_ = false;                     // the last drain() has emptied the kernel's queue
   std::map<std::uint32_t, Origin> open_renames_;  // by cookie; in the order of the renames
   std::vector<Later> later_;
-  std::size_t searched_ = 0;  // by search_new_directories(), in this drain()
+  std::vector<std::string> removed_parents_;  // of open renames; each has an entry in later_
+  std::size_t searched_ = 0;                  // by search_new_directories(), in this drain()
 };
 
 WatchHealth InotifyWatcher::health() const {
@@ -276,6 +280,11 @@ void InotifyWatcher::handle_name(Id parent, const Raw& raw, const Sink& sink) {
     return;
   }
   if (!(raw.mask & (IN_CREATE | IN_DELETE))) return;
+  // Forgetting this directory now would end the watch by which the moved one is recognised.
+  if ((raw.mask & IN_DELETE) && directory && has_open_rename_below(path)) {
+    removed_parents_.push_back(std::move(path));
+    return later_.push_back({parent, raw.watch, std::string(raw.name)});
+  }
   const EventKind kind = raw.mask & IN_CREATE ? EventKind::created : EventKind::vanished;
   sink({kind, std::move(path), {}, directory, false, {}});
   recheck_if_directory(parent, raw, sink);
@@ -305,6 +314,15 @@ void InotifyWatcher::handle_moved_to(Id parent, const Raw& raw, std::string path
   later_.push_back({origin.parent, origin.parent_watch, std::move(origin.name)});
 }
 
+bool InotifyWatcher::has_open_rename_below(const std::string& directory) const {
+  const WatchTree& tree = directories_.tree();
+  return std::ranges::any_of(open_renames_, [&](const auto& rename) {
+    const Id moved =
+        rename.second.watch < 0 ? WatchTree::none : tree.find_watch(rename.second.watch);
+    return moved != WatchTree::none && is_below(tree.path(moved), directory);
+  });
+}
+
 // A rename has no second half if its target was not watched yet, as after `mkdir a && mv b a/`. So
 // the new directories are listed before b is given up, or another directory takes its name. The
 // listing recognizes b by its watch descriptor, and reports the rename.
@@ -324,6 +342,8 @@ void InotifyWatcher::end_of_events(const Sink& sink) {
       later_.push_back({origin.parent, origin.parent_watch, std::move(origin.name)});
   }
   open_renames_.clear();
+  for (std::string& path : std::exchange(removed_parents_, {}))
+    sink({EventKind::vanished, std::move(path), {}, true, false, {}});
   const WatchTree& tree = directories_.tree();
   for (const Later& name : later_) {
     if (tree.find_watch(name.parent_watch) == name.parent)

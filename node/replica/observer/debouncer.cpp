@@ -62,9 +62,12 @@ ReadRequest request_for(const WatchEvent& event) {
 }  // namespace
 
 void Debouncer::on(const std::vector<WatchEvent>& events) {
+  forget_published_moves();
   for (const WatchEvent& event : events) {
     on(event);
-    if (!event.directory && may_have_moved_away(event.path))
+    const bool removes_old_parent =
+        event.kind == EventKind::vanished && !event.subtree && moves_.has_moved_from(event.path);
+    if ((!event.directory || removes_old_parent) && may_have_moved_away(event.path))
       add_scan(event.path, "", size_of_event(event));
   }
   order_scans();
@@ -158,8 +161,7 @@ void Debouncer::on_moved(const WatchEvent& event) {
   const bool has_origin =
       passed && !passed->request.moved_from.empty() && passed->request.moved_from != event.path;
   request.moved_from = has_origin ? passed->request.moved_from : event.from;
-  const PathEntry* origin = env_.index.peek(folder_, request.moved_from);
-  const bool is_known = origin && is_on_disk(*origin);
+  const bool is_known = is_known_on_disk(request.moved_from);
   if (!is_known) request.moved_from.clear();
   mark(std::move(request));
   follow_writes(event.from, event.path);
@@ -191,35 +193,79 @@ void Debouncer::on_subtree(const WatchEvent& event) {
   if (event.kind != EventKind::moved)
     return add_scan(event.path, "", is_rescan ? ChangeSize::large : ChangeSize::small);
   follow_writes(event.from, event.path);
-  // An earlier scan may have found paths missing under the old name. Leave those to the scans
-  // below, so that their deletion is published after the new names, and the peers can move their
-  // files.
+  on_directory_moved(event.from, event.path);
+}
+
+// Scans all new names before the old ones, so that the peers can move their files.
+void Debouncer::on_directory_moved(const std::string& from, const std::string& to) {
+  std::vector<DirectoryMoves::Move> moves = moves_.add(from, to);
+  if (moves.empty() || moves.front().to != to) moves.insert(moves.begin(), {from, to});
+  // An old name that the index lacks needs no scan of its own, but `to` needs one in any case.
+  const DirectoryMoves::Move outermost = moves.front();
+  std::erase_if(moves, [&](const auto& move) { return !is_known_on_disk(move.from); });
+  if (moves.empty() || moves.front().to != to) moves.insert(moves.begin(), outermost);
+  for (Scan& scan : scans_) {
+    if (scan.directory == from) scan.moved_from.clear();  // that move has gone on to `to`
+  }
+  for (const auto& move : moves) add_scan(move.to, move.from, ChangeSize::small);
+  for (const auto& move : moves) {
+    if (move.from != from) scan_old_name(move.from);
+  }
+  scan_old_name(from);
+}
+
+// An earlier scan may have found the directory missing already, or paths below or above it. Their
+// reads would publish the deletion too early, so they are left to new scans.
+void Debouncer::scan_old_name(const std::string& directory) {
   std::vector<std::string> missed;
-  for (const PendingRead* read : table_.reads_below(event.from)) {
+  for (const PendingRead* read : table_.reads_below(directory)) {
     if (read->cause == ReadCause::scan && read->request.missing)
       missed.push_back(read->request.path);
   }
   for (const std::string& path : missed) table_.leave_to_scan(path);
-  std::string origin = event.from;
-  const auto passed = std::ranges::find(scans_, event.from, &Scan::directory);
-  if (passed != scans_.end() && !passed->moved_from.empty()) {
-    origin = std::exchange(passed->moved_from, {});
-    if (origin == event.path) origin = event.from;  // it was renamed back to its first name
+  add_scan(directory, "", ChangeSize::small);
+  for (auto above = parent_path(directory); !above.empty(); above = parent_path(above)) {
+    const PendingRead* read = table_.waiting(above);
+    if (read && read->request.missing) add_scan(std::string(above), "", ChangeSize::small);
   }
-  add_scan(event.path, origin, ChangeSize::small);
-  if (origin != event.from) add_scan(origin, "", ChangeSize::small);
-  add_scan(event.from, "", ChangeSize::small);
 }
 
-// True if the index has a directory at `path` whose scan has not ended. That is the case just after
-// `mv photos archive`, when `mkdir photos` or `ln -s archive photos` reuses the name. A prompt read
-// would publish the photos as deleted before their new names are known. So they are left to another
-// scan, which runs after that of the new name.
+void Debouncer::forget_published_moves() {
+  moves_.forget([this](const std::string& from) {
+    return !table_.is_being_scanned(from) &&
+           std::ranges::find(scans_, from, &Scan::directory) == scans_.end();
+  });
+}
+
+bool Debouncer::is_known_on_disk(const std::string& path) const {
+  const PathEntry* entry = env_.index.peek(folder_, path);
+  return entry && is_on_disk(*entry);
+}
+
+// A scan knows at most one old name for its directory, but parts of it may have come from others.
+void Debouncer::on_scan_found(const std::vector<ReadRequest>& reads) {
+  forget_published_moves();
+  for (ReadRequest request : reads) {
+    for (std::string& old_name : moves_.old_names(request.path)) {
+      if (request.missing || (!request.moved_from.empty() && is_known_on_disk(request.moved_from)))
+        break;
+      if (is_known_on_disk(old_name)) request.moved_from = std::move(old_name);
+    }
+    table_.mark({std::move(request), ReadCause::scan});
+  }
+}
+
+// True if the index has a directory at `path` whose scan has not ended, or from which another one
+// has just moved away. That is the case after `mv ann/photos bob`, when `mkdir ann/photos` reuses
+// the name, or `rmdir ann` removes the parent. A prompt read would publish the photos as deleted
+// before their new names are known. So they are left to a scan that follows that of the new name.
 bool Debouncer::may_have_moved_away(const std::string& path) const {
   const auto covers = [&](const Scan& scan) {
     return !scan.directory.empty() && is_at_or_below(path, scan.directory);
   };
-  if (!table_.is_being_scanned(path) && std::ranges::none_of(scans_, covers)) return false;
+  if (!table_.is_being_scanned(path) && std::ranges::none_of(scans_, covers) &&
+      !moves_.has_moved_from(path))
+    return false;
   const PathEntry* entry = env_.index.peek(folder_, path);
   return RULE(reused_name_is_left_to_scan, entry && disk_kind(*entry) == Kind::directory);
 }
@@ -231,8 +277,11 @@ void Debouncer::add_scan(const std::string& directory, const std::string& moved_
   table_.leave_to_scan(directory);
   table_.add_change(directory, size, ChangeKind::scan);
   Scan scan{directory, moved_from, ++env_.last_change};
-  if (const auto same = std::ranges::find(scans_, directory, &Scan::directory);
-      same != scans_.end()) {
+  const auto is_same = [&](const Scan& other) {
+    return other.directory == directory &&
+           (other.moved_from == moved_from || other.moved_from.empty() || moved_from.empty());
+  };
+  if (const auto same = std::ranges::find_if(scans_, is_same); same != scans_.end()) {
     if (moved_from.empty()) scan.moved_from = same->moved_from;
     scans_.erase(same);
   }

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "node/replica/base/path_table.h"
+#include "node/replica/observer/directory_moves.h"
 #include "storage/watch/read_backoff.h"
 
 namespace syncline::core {
@@ -19,6 +20,8 @@ class Debouncer {
 
   // Takes one batch of the watcher's events.
   void on(const std::vector<WatchEvent>& events);
+  // Queues the reads that a scan has asked for.
+  void on_scan_found(const std::vector<ReadRequest>& reads);
   // Call after each read has ended. `is_skipped` says that the file was open again, so that its
   // last change could not be published (the result of PathTable::end_read()).
   void on_read(const ReadRequest& request, const Observation& seen, bool is_skipped);
@@ -42,6 +45,10 @@ class Debouncer {
   void on_entry(const WatchEvent& event);
   void on_moved(const WatchEvent& event);
   void on_subtree(const WatchEvent& event);
+  void on_directory_moved(const std::string& from, const std::string& to);
+  void scan_old_name(const std::string& directory);
+  void forget_published_moves();
+  bool is_known_on_disk(const std::string& path) const;
   void add_scan(const std::string& directory, const std::string& moved_from, ChangeSize size);
   bool may_have_moved_away(const std::string& path) const;
   void follow_writes(const std::string& from, const std::string& to);
@@ -55,6 +62,7 @@ class Debouncer {
   const FolderId folder_;
   PathTable& table_;
   ReadBackoff backoff_;
+  DirectoryMoves moves_;
   std::deque<Scan> scans_;  // scans that wait for running jobs below their directory
   std::map<std::string, std::uint64_t> growing_ms_;  // when each growing file last changed
   // Whether file leases (F_SETLEASE) work, which tell if a file is open for writing. Assumed until

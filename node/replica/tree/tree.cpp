@@ -75,7 +75,7 @@ void Tree::on(const ScanFound& event) {
   for (const Observation& problem : event.problems) {
     if (!is_out_of_service()) observer_.observe(problem);
   }
-  for (const ReadRequest& request : event.reads) folder_.table.mark({request, ReadCause::scan});
+  reader_.debouncer.on_scan_found(event.reads);
 }
 
 void Tree::on(const Observed& event) {

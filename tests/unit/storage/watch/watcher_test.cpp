@@ -210,6 +210,11 @@ TEST(Watcher, ADirectoryMovedIntoOneThatIsNotWatchedYetIsFollowed) {
       {"new/year/s", [](WatchedFolder& folder) { folder.make("x/s"); }},
       {"new/year/s", [](WatchedFolder& folder) { fs::remove(folder.path("x")); }},
       {"newer/year/s", [](WatchedFolder& folder) { folder.rename("new", "newer"); }},
+      {"newer/year/s",
+       [](WatchedFolder& folder) {
+         fs::remove(folder.path("x"));
+         folder.rename("new", "newer");
+       }},
   };
   for (const auto& [target, sequel] : sequels) {
     WatchedFolder folder;
