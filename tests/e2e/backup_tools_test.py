@@ -69,6 +69,44 @@ class BackupTools(e2e_case.ClusterTest):
             self.assert_contents(expected, first)
             self.say(f"{tool}: none of {len(expected)} files is lost or reverted")
 
+    def cut_times(self):
+        """Runs a backup that cuts all mtimes to whole seconds."""
+        self.shell("cpio", "find . | cpio -oa > $B")
+
+    def restart(self, node):
+        """A start gives the marker a time with a fraction, which it keeps until the next change."""
+        node.stop()
+        node.start()
+        node.wait_ready(self.deadline(30))
+        mtime = (node.folder / ".syncline/folder").stat().st_mtime
+        self.assertNotEqual(int(mtime), mtime)
+        e2e_case.wait_until(lambda: time.time() > mtime + 0.1, "that time has passed", self.deadline(30))
+
+    def test_a_backup_that_resets_times_is_no_restore(self):
+        needs.program("cpio")
+        second = self.farm.nodes[1]
+        marker = second.folder / ".syncline/folder"
+        self.fill()
+        self.restart(second)
+        second.kill9()
+        self.cut_times()
+        second.start()
+        second.wait_ready(self.deadline(30))
+        self.wait_equal()
+        self.restart(second)
+        self.cut_times()
+        cut_ns = marker.stat().st_mtime_ns
+        e2e_case.wait_until(lambda: marker.stat().st_mtime_ns > cut_ns, "the marker is repaired", self.deadline(30))
+        self.wait_equal()
+        self.assertNotIn("older marker", second.log.read_text())
+        self.assertNotIn("has stopped", second.log.read_text())
+
+        e2e_case.wait_until(lambda: time.time() > cut_ns / 1e9 + 2, "the backup is no longer new", self.deadline(30))
+        (second.folder / "2026/prices.txt").write_text("newer")
+        self.wait_equal(also=lambda: marker.stat().st_mtime > cut_ns / 1e9 + 1)
+        self.shell("cpio", "cpio -idmu < $B")
+        e2e_case.wait_until(lambda: "an older marker" in second.cli("status").stdout, "the restore is reported", self.deadline(40))
+
 
 if __name__ == "__main__":
     e2e_case.main()

@@ -10,6 +10,8 @@ namespace {
 // Some file systems and archive formats store times in steps of one or two seconds.
 constexpr std::chrono::seconds kCoarsestTime{2};
 constexpr std::chrono::milliseconds kGenerationStep{1};
+// How long a backup program may take from reading the marker's times to setting them again.
+constexpr std::chrono::milliseconds kLongestBackupRead{250};
 constexpr std::int64_t kLatestGenerationNs = INT64_MAX / 2;
 
 std::int64_t step_after(std::int64_t ns, std::int64_t step_ns) {
@@ -97,6 +99,20 @@ std::optional<Generations> known_generations(const Index& index, FolderId id) {
 bool has_generation(const Marker& marker) {
   return marker.fingerprint.mtime_ns % to_ns(kGenerationStep) == 0 &&
          marker.fingerprint.mtime_ns < kLatestGenerationNs;
+}
+
+std::int64_t whole_seconds_of(std::int64_t ns) { return ns - ns % to_ns(std::chrono::seconds(1)); }
+
+// A restore sets a time that was outdated long before. A snapshot also brings back an old ctime.
+bool is_reset_by_backup(const Marker& marker, const Generations& known) {
+  const Fingerprint& found = marker.fingerprint;
+  if (found.inode != known.inode || found.mtime_ns >= known.last_ns ||
+      found.ctime_ns < known.last_ns)
+    return false;
+  // On a busy site, the generation may advance while the program reads the marker.
+  const std::int64_t seen_ns = std::min(known.last_ns, found.ctime_ns - to_ns(kLongestBackupRead));
+  return found.mtime_ns >= seen_ns || (found.mtime_ns == whole_seconds_of(found.mtime_ns) &&
+                                       found.mtime_ns >= whole_seconds_of(seen_ns));
 }
 
 std::optional<CommittedGeneration> CommittedGeneration::take(const Index& index, FolderId id) {

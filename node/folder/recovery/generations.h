@@ -41,6 +41,12 @@ std::optional<Generations> known_generations(const Index& index, FolderId id);
 // True if the marker's mtime looks like a generation, which is a whole number of milliseconds. The
 // times that `touch` and `cp` set almost never are.
 bool has_generation(const Marker& marker);
+// True if the marker is older than the last generation only because a backup program has read it.
+// To hide that access, `cpio -oa`, `tar --atime-preserve` and others set a file's times to those
+// that they have seen a moment before, and some cut them to whole seconds.
+bool is_reset_by_backup(const Marker& marker, const Generations& known);
+// Returns `ns` without its fraction of a second.
+std::int64_t whole_seconds_of(std::int64_t ns);
 
 // A generation that the index has committed as the next one. It is safe to write to the marker,
 // because the node will expect it at its next start, even after kill -9.

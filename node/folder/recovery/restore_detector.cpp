@@ -64,7 +64,8 @@ void RestoreDetector::on_marker(const Marker& marker) {
   // An older mtime on the same inode means no restore if the node cannot have set that time
   // (has_generation()). Somebody has then merely run `touch -d` on the marker.
   if (!known || marker.fingerprint.mtime_ns >= known->last_ns || options.is_disposable() ||
-      (marker.fingerprint.inode == known->inode && !has_generation(marker)))
+      (marker.fingerprint.inode == known->inode && !has_generation(marker)) ||
+      is_reset_by_backup(marker, *known))
     return;
   const auto put_ms = static_cast<std::uint64_t>(
       std::max<std::int64_t>(marker.fingerprint.ctime_ns, 0) / 1'000'000);

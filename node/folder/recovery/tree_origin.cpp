@@ -24,7 +24,9 @@ struct FileCounts {
   std::size_t older = 0;      // their mtime is earlier than the one in the index
 };
 
-FileCounts compare_files(const Index& index, FileSystem& fs, FolderId id) {
+// `were_times_cut` says that a backup program may have cut the files' mtimes to whole seconds.
+FileCounts compare_files(const Index& index, FileSystem& fs, FolderId id,
+                         bool were_times_cut = false) {
   FileCounts files;
   for (std::string after; files.present > 0 || files.known < kMaxMissingFilesCompared;) {
     const auto page = index.below(id, "", after, kComparedAtOnce);
@@ -34,8 +36,10 @@ FileCounts compare_files(const Index& index, FileSystem& fs, FolderId id) {
       if (!entry.disk || entry.disk->state.content.kind != Kind::file) continue;
       const Fingerprint& known = entry.disk->state.fingerprint;
       ++files.known;
-      const auto stat = fs.stat(path);
+      auto stat = fs.stat(path);
       if (!stat) continue;
+      if (were_times_cut && stat->fingerprint.mtime_ns == whole_seconds_of(known.mtime_ns))
+        stat->fingerprint.mtime_ns = known.mtime_ns;
       ++files.present;
       files.untouched += known.same_but_for_ctime(stat->fingerprint);
       files.older += stat->fingerprint.mtime_ns < known.mtime_ns && !entry.pending();
@@ -49,8 +53,8 @@ FileCounts compare_files(const Index& index, FileSystem& fs, FolderId id) {
 // files are fetched again instead of being deleted everywhere, because a backup without a marker
 // would lack the latest uploads in just the same way.
 Result<TreeOrigin> origin_by_files(const Index& index, FileSystem& fs, FolderId id,
-                                   const Result<Marker>& found) {
-  const FileCounts files = compare_files(index, fs, id);
+                                   const Result<Marker>& found, bool were_times_cut) {
+  const FileCounts files = compare_files(index, fs, id, were_times_cut);
   if (files.known == 0 && fs.stat(kOwnDirectory)) return TreeOrigin::known;
   if (files.present == 0 && !found) return tl::unexpected(found.error());
   if (files.older > 0 || 2 * files.untouched <= files.known) return TreeOrigin::unverified;
@@ -77,13 +81,16 @@ TreeOrigin origin_by_other_marker(const Index& index, FileSystem& fs, FolderId i
 Result<TreeOrigin> origin_of_known_tree(const Index& index, FileSystem& fs, FolderId id,
                                         const Result<Marker>& found) {
   const Generations known = known_generations(index, id).value();
+  // A restore of a backup from the same second looks alike, so the files have to confirm this.
+  if (found && is_reset_by_backup(*found, known) && !index.meta(unverified_name(id)))
+    return origin_by_files(index, fs, id, found, true);
   if (found && found->fingerprint.mtime_ns < known.last_ns) return TreeOrigin::unverified;
   const bool is_same_file = found && found->fingerprint.inode == known.inode;
   const bool is_current = found && found->fingerprint.mtime_ns <= known.next_ns;
   if (is_same_file && is_current) return TreeOrigin::known;
   if (index.meta(unverified_name(id))) return TreeOrigin::unverified;
   if (!found || !(is_current || has_generation(*found)))
-    return origin_by_files(index, fs, id, found);
+    return origin_by_files(index, fs, id, found, false);
   if (!is_same_file) return origin_by_other_marker(index, fs, id, *found, known);
   // It is the node's own marker, but newer than the index expects. So the index has gone back in
   // time, and the files that it does not know must not be published as new edits.
