@@ -72,7 +72,8 @@ ChangeDetector::ChangeDetector(FolderContext context, FolderPlatform& platform)
                   [this] {
                     if (drains_planned_ == 0) drain_watcher();
                     return drains_planned_ == 0 || !watcher_ || watcher_->is_only_listing();
-                  }}),
+                  },
+              .accepts_deletions = [this] { return round_.accepts_deletions; }}),
       scans_(context_, exclusions_, events_.removals(),
              std::bind_front(&ChangeDetector::on_slice, this)),
       blind_scans_(context_.scheduler, [this] { return scan_unwatched(); }),
@@ -230,7 +231,6 @@ void ChangeDetector::try_open() {
 // Handles a folder that is newer than the index. An index from a backup lacks the latest changes,
 // just as after a power loss, so the same recovery is used.
 void ChangeDetector::recover_outdated_index() {
-  agenda_.index_is_behind = true;
   context_.index.put_meta(index_behind_key(options().id), "1");
   if (context_.index.is_recovering(options().id)) return;
   spdlog::warn("{} is newer than the index: where files differ, the other servers' versions win",
@@ -361,7 +361,7 @@ void ChangeDetector::check_up() {
   if (folder && !watcher_ && in_service()) start_watching(*folder);
   if (watcher_) watcher_->retry_unwatched();
   if (has_unwatched_paths()) blind_scans_.plan();
-  if (!scanning()) events_.forget_old_removals();
+  if (!scanning() && !context_.index.is_recovering(options().id)) events_.forget_old_removals();
   if (!scanning() && in_service()) {
     for (const auto& [path, problem] : std::exchange(agenda_.unscanned, {})) request_scan(path);
   }
@@ -473,7 +473,8 @@ void ChangeDetector::start_watching(OpenFolder& folder) {
 void ChangeDetector::stop_watching() {
   if (std::exchange(watcher_, nullptr)) platform_.stop_watching();
   watcher_starting_ = false;
-  events_.forget_removals();
+  // After a power loss, only these events prove that a missing file was deleted.
+  if (!context_.index.is_recovering(options().id)) events_.forget_removals();
   answer_flushes(false);
 }
 
@@ -632,12 +633,6 @@ void ChangeDetector::on_files_missing(const ScanSlice& slice) {
   if (in_service() && !condition_.absences_unverified &&
       !std::exchange(agenda_.has_missed_files, true))
     return queue_scan("", "");
-  // An index from a backup may simply not know that these files were deleted. No administrator is
-  // needed: the folder is reopened as an outdated copy, and the other servers' versions decide.
-  if (RULE(restored_index_asks_nobody, std::exchange(agenda_.index_is_behind, false))) {
-    set_tree_mark(context_.index, options().id, TreeMark::old);
-    return stop("the index is older than the folder; comparing with the other servers");
-  }
   stop(slice.reason + "; if that was intended, run: " + resume_command() + " --accept-deletions",
        true);
 }
@@ -659,7 +654,6 @@ void ChangeDetector::on_events_taken() {
 
 void ChangeDetector::end_scans() {
   round_ = {};
-  agenda_.index_is_behind = false;
   condition_.unverified.clear();
   reads_.missed.end_scan(options());
   blind_scans_.on_scans_ended();

@@ -134,7 +134,8 @@ void ReadRunner::finish(Batch& batch) {
     // the two would not bring the file back.
     if (RULE(removal_awaits_its_event, !is_drained && seen.state == State::absent &&
                                            order.known.present() &&
-                                           removals_->is_time_inferred(seen.path)))
+                                           (removals_->is_time_inferred(seen.path) ||
+                                            context_.index.is_recovering(context_.options.id))))
       is_drained = listener_.drain_events();
     // While the marker is missing, only the full scan that began after its loss may report
     // deletions, because that scan checks that not too many files are gone.
@@ -167,11 +168,22 @@ void ReadRunner::report(const ReadOrder& order, Observation seen, bool is_verifi
       hard_links_.on_changed(seen, known);
   }
   if (seen.state == State::absent)
-    seen.removed_ms = removals_->time_of(seen.path);
+    seen.removed_ms = removal_time(seen.path);
   else if (!seen.vacated.empty())
-    seen.removed_ms = removals_->time_of(seen.vacated);
+    seen.removed_ms = removal_time(seen.vacated);
   if (is_verified) missed.on_read(order, seen);
   context_.tell(Observed{context_.options.id, std::move(seen), !is_verified});
+}
+
+// After a power loss, the replica fetches a missing file again unless its removal has a time. So it
+// gets one only if the deletion is certain. An ended session must never come back.
+std::optional<std::uint64_t> ReadRunner::removal_time(const std::string& path) const {
+  const FolderOptions& options = context_.options;
+  if (!context_.index.is_recovering(options.id) || removals_->contains(path))
+    return removals_->time_of(path);
+  if (!listener_.accepts_deletions() && !options.is_disposable()) return std::nullopt;
+  const std::int64_t now_ns = options.slot->get()->fs->now_ns();
+  return static_cast<std::uint64_t>(std::max<std::int64_t>(now_ns, 0) / 1'000'000);
 }
 
 void ReadRunner::note_step_back(const DiskState& known, const Observation& seen) {

@@ -37,6 +37,8 @@ class ReadRunner {
     std::function<void(const std::string& path)> met_private_directory;
     // Passes the watcher's waiting events to the replica. Returns false if more are left.
     std::function<bool()> drain_events;
+    // True if an administrator has said that whatever is missing was deleted on purpose.
+    std::function<bool()> accepts_deletions = [] { return false; };
   };
 
   // `context` and `condition` must outlive the runner.
@@ -58,6 +60,7 @@ class ReadRunner {
   static void run(Batch& batch);
   void finish(Batch& batch);
   void report(const ReadOrder& order, Observation seen, bool is_verified);
+  std::optional<std::uint64_t> removal_time(const std::string& path) const;
   void note_problem(const Observation& seen);
   void note_step_back(const DiskState& known, const Observation& seen);
   void do_without_leases();

@@ -69,10 +69,11 @@ ScanOptions ScanQueue::options_for(const Request& request) const {
   options.moved_from = request.moved_from;
   // A scan normally stops the folder if too many files are missing. It does not if the folder was
   // watched all along, because then the site has deleted them. Nor does it in a folder of session
-  // files, where that is normal.
-  options.accept_deletions = request.accept_deletions ||
-                             RULE(watched_deletions_are_believed, request.was_watched) ||
-                             RULE(disposable_folder_never_asks, context_.options.is_disposable());
+  // files, where that is normal, or after a power loss, when missing files are fetched again.
+  options.accept_deletions =
+      request.accept_deletions || RULE(watched_deletions_are_believed, request.was_watched) ||
+      RULE(recovery_asks_nobody, context_.index.is_recovering(options.folder)) ||
+      RULE(disposable_folder_never_asks, context_.options.is_disposable());
   options.missing_percent = context_.options.missing_percent;
   // Deletions that the watcher has reported do not count as missing files. That does not hold if
   // the marker file is gone, too, because they may then be part of an `rm -rf` of the whole folder.

@@ -21,7 +21,6 @@ struct ScanRound {
 // What the coming rounds have to settle. It outlasts a round that is cut short.
 struct ScanAgenda {
   bool is_awaited = true;         // the replica waits for a ScanFinished
-  bool index_is_behind = false;   // the folder is newer than the index
   bool has_missed_files = false;  // since it was opened, a scan has found too many files missing
   bool has_missed_reads = false;  // a read was refused while the folder was out of service
   std::uint64_t ticket = 0;       // the highest ScanSubtree::ticket so far

@@ -1,4 +1,5 @@
 """What a test needs from the machine. Without it the test is skipped; with CI=true it fails."""
+import ctypes
 import os
 import shutil
 import subprocess
@@ -34,6 +35,14 @@ def _can_mount(prefix):
 def mounts():
     """For `unshare --mount`."""
     that(_can_mount(["unshare", "--mount"]), "root with the right to mount")
+
+
+def own_mounts():
+    """Gives this process, and those that it starts from now on, a mount namespace of their own."""
+    mounts()
+    clone_newns = 0x20000
+    that(ctypes.CDLL(None).unshare(clone_newns) == 0, "a mount namespace")
+    subprocess.run(["mount", "--make-rprivate", "/"], check=True)
 
 
 def machines():

@@ -101,7 +101,11 @@ bool Node::is_unknown_removal(const Index& index, const Write& w) const {
   if (w.after || !w.before) return false;
   const auto entry = index.get(1, w.path);
   if (!entry || !entry->live) return true;  // a power loss erased the record too
-  if (entry->disk && entry->disk->state.present()) return false;
+  if (entry->disk && entry->disk->state.present()) {
+    // The index has not recorded this removal, and the recovery takes it for damage.
+    const bool recovers = index.after_power_loss() || index.is_recovering(1);
+    return recovers && !disk_->app_stat(w.path);
+  }
   const auto is_live = [&, &live = entry->live->content](const std::optional<State>& state) {
     if (!state) return false;
     if (state->type == FileType::symlink)

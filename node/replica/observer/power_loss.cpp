@@ -2,6 +2,7 @@
 
 #include "node/replica/api/rollback_keys.h"
 #include "protocol/rule.h"
+#include "protocol/text/plural.h"
 
 namespace syncline::core {
 
@@ -59,6 +60,12 @@ Draft PowerLoss::draft_of(const PathObservation& observation) const {
   return draft;
 }
 
+// During the recovery, a removal has a time only if it is certain; see ReadRunner::removal_time().
+bool PowerLoss::may_be_lost(const PathObservation& observation) const {
+  return folder_.recovering && observation.is_absent() && !observation.seen.removed_ms &&
+         folder_.ledger.members.has_others();
+}
+
 void PowerLoss::on_observed(const PathObservation& observation) {
   if (observation.seen.state == Seen::busy || observation.seen.state == Seen::failed) {
     // The file could not be read during the recovery. Whenever it is read, it must still be treated
@@ -90,6 +97,9 @@ void PowerLoss::on_scan_finished() {
   }
   end();
   folder_.env.info("the scan after the power loss has ended");
+  if (const std::uint64_t files = std::exchange(lost_files_, 0); files > 0)
+    folder_.env.warn("fetching " + counted(files, "missing file") +
+                     " again, unless the other servers know of a deletion");
 }
 
 void PowerLoss::forget_all() {

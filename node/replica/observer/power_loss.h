@@ -17,6 +17,9 @@ namespace syncline::core {
 // which lacks some of its data. The node does not guess which. It publishes the file as a version
 // that is normally dated just after the one that the index remembers on this disk. So if a peer has
 // a later version, that one wins, and the file found here is kept as a conflict.
+//
+// A missing file may have been deleted, but the file system or fsck may also have lost it, however
+// old it was. So it is fetched again, unless the watcher has seen it go.
 class PowerLoss {
  public:
   explicit PowerLoss(FolderScope& folder);
@@ -27,6 +30,10 @@ class PowerLoss {
   }
   // Returns the version to publish for an observation at a path for which covers() is true.
   Draft draft_of(const PathObservation& observation) const;
+  // True if the path is missing, and must be fetched again instead of being published as deleted.
+  bool may_be_lost(const PathObservation& observation) const;
+  // Call for each file that is fetched again for that reason. The log gets their number.
+  void count_lost_file() { ++lost_files_; }
 
   // Call when the folder has been opened. A recovery also begins if the folder has turned out to be
   // newer than the index.
@@ -49,6 +56,7 @@ class PowerLoss {
   // value in the index that remembers it across restarts.
   std::map<std::string, std::string> unread_;
   std::size_t next_slot_ = 0;
+  std::uint64_t lost_files_ = 0;
 };
 
 }  // namespace syncline::core

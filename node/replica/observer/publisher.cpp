@@ -166,6 +166,9 @@ void Publisher::remove(const std::string& path, const PathEntry& entry, const Re
   const Observation absence = observation_of(path);
   PathObservation observation{.seen = absence, .entry = entry, .interrupted = interrupted};
   if (crash_.explain(observation)) return folder_.post(path, PathChanged{});
+  if (RULE(lost_file_is_fetched_again,
+           time.may_be_lost && shows_version(entry) && entry.held == Held::no))
+    return fetch_again(path, entry);
   // A local deletion in a receive-only folder is listed, but never sent to the peers.
   if (RULE(receiver_holds_removal, folder_.policy.receive_only()))
     return hold_unpublished(observation);
@@ -192,6 +195,14 @@ void Publisher::remove(const std::string& path, const PathEntry& entry, const Re
   folder_.ledger.write(std::move(draft), std::move(observation.entry));
 }
 
+// Makes the path pending, so that its live version is applied again.
+void Publisher::fetch_again(const std::string& path, const PathEntry& entry) {
+  if (is_leaf_on_disk(entry) && exists(entry)) power_loss_.count_lost_file();
+  folder_.ledger.replace_signature(folder_.id, path, disk_state(entry).content, {}, nullptr);
+  folder_.paths.vacate(path);
+  folder_.post(path, PathChanged{});
+}
+
 // Deletes children before their parents, because the Ledger would bring a deleted directory back
 // while the index has an existing path below it.
 void Publisher::remove_below(const std::string& directory, const RemovalTime& time) {
@@ -210,7 +221,8 @@ void Publisher::remove_below(const std::string& directory, const RemovalTime& ti
 
 void Publisher::remove_tree(const PathObservation& observation) {
   const RemovalTime time{observation.offline,
-                         observation.is_absent() ? observation.seen.removed_ms : std::nullopt};
+                         observation.is_absent() ? observation.seen.removed_ms : std::nullopt,
+                         power_loss_.may_be_lost(observation)};
   if (disk_kind(observation.entry) == Kind::directory) remove_below(observation.path(), time);
   remove(observation.path(), observation.entry, time, observation.interrupted);
   discard_if_unused(parent_of(observation.path()));

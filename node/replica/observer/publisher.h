@@ -9,13 +9,14 @@ namespace syncline::core {
 struct RemovalTime {
   bool offline = false;  // the first scan has found it, so the time is unknown
   std::optional<std::uint64_t> reported_ms{};  // when the watcher reported it, in ms since 1970
+  bool may_be_lost = false;  // perhaps no application has removed it; see PowerLoss::may_be_lost()
 };
 
 // Turns an application's changes into versions: decides their dates, and which earlier versions
 // their writer had seen. In a receive-only folder, it only records the changes in the index.
 class Publisher {
  public:
-  Publisher(FolderScope& folder, CrashRecovery& crash, const PowerLoss& power_loss)
+  Publisher(FolderScope& folder, CrashRecovery& crash, PowerLoss& power_loss)
       : folder_(folder), crash_(crash), power_loss_(power_loss) {}
 
   // Publishes a file, link or directory.
@@ -42,12 +43,13 @@ class Publisher {
   Draft draft_of(const PathObservation& observation) const;
   std::optional<std::uint64_t> written_ms(const PathObservation& observation,
                                           bool is_preexisting) const;
+  void fetch_again(const std::string& path, const PathEntry& entry);
   void publish_parents(const std::string& child);
   void hold_unpublished(const PathObservation& observation);
 
   FolderScope& folder_;
   CrashRecovery& crash_;
-  const PowerLoss& power_loss_;
+  PowerLoss& power_loss_;
 };
 
 }  // namespace syncline::core

@@ -237,6 +237,28 @@ TEST_F(PowerLossTest, AnEmptiedFileDoesNotStandInForBytesThatAreLostEverywhere) 
   EXPECT_FALSE(disk(0).app_stat("new") || disk(1).app_stat("new"));
 }
 
+TEST_F(PowerLossTest, ADirectoryThatFsckHasTakenIsFetchedAgain) {
+  disk(1).app_make_directory("2019");
+  farm_.observe(1, "2019");
+  upload(1, "2019/photo", "bytes");
+  farm_.machines[1].kv->make_durable();
+  disk(1).app_remove("2019/photo");
+  disk(1).app_remove("2019");
+  restart_and_undo();
+  scan("2019");
+  expect_everywhere("2019/photo", "bytes", 0);
+}
+
+TEST_F(PowerLossTest, ADeletionThatTheWatcherSeesDuringTheRecoveryIsPublished) {
+  restart_and_undo();
+  disk(1).app_remove("old");
+  Observation seen = farm_.machines[1].folder->observe("old", {}, Reading::always);
+  seen.removed_ms = farm_.now_ms;
+  farm_.tell(1, seen);
+  scan("old");
+  for (std::size_t n : {0u, 1u}) EXPECT_FALSE(disk(n).app_stat("old")) << "node " << n;
+}
+
 TEST_F(PowerLossTest, TheRecoveryOutlivesAKill) {
   upload(0, "new", "whole");
   tear("new", "");
