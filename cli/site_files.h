@@ -19,6 +19,11 @@ std::optional<std::string> read_file_below(const std::string& root, const std::s
 // Returns false on failure.
 bool remove_file_below(const std::string& root, const std::string& path);
 
+// True if `entry`, a path that begins with `root`, is a directory of another file system. A walk
+// through the folder must leave it out: it is not synced, and its server may hang. This function
+// does not wait for that server. Always false on Windows, where such a directory is a link.
+bool is_mount_below(const std::string& root, const std::string& entry);
+
 // The next two functions are for a path that the administrator has named. It may lead through the
 // site's directories, so they fail with Error::refused at a link of another user. Windows looks for
 // such links before it opens the file, and not in the same step.

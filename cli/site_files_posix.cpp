@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cli/regular_file_posix.h"
+#include "storage/posix/foreign_mount.h"
 #include "storage/posix/trusted_path.h"
 
 namespace syncline {
@@ -82,6 +83,12 @@ std::optional<std::string> read_file_below(const std::string& root, const std::s
 bool remove_file_below(const std::string& root, const std::string& path) {
   const SiteEntry entry = find_site_entry(root, path);
   return ::unlinkat(entry.directory.get(), entry.name.c_str(), 0) == 0;
+}
+
+bool is_mount_below(const std::string& root, const std::string& entry) {
+  struct stat top {};
+  return ::stat(root.c_str(), &top) == 0 &&
+         posix::is_foreign_directory(AT_FDCWD, entry.c_str(), top.st_dev);
 }
 
 Result<std::string> read_trusted_file(const std::string& path, std::size_t max_bytes) {

@@ -48,6 +48,8 @@ bool remove_file_below(const std::string& root, const std::string& path) {
   return ::SetFileInformationByHandle(file->get(), FileDispositionInfo, &removal, sizeof removal);
 }
 
+bool is_mount_below(const std::string&, const std::string&) { return false; }
+
 Result<std::string> read_trusted_file(const std::string& path, std::size_t max_bytes) {
   std::string text(max_bytes, '\0');
   return win32::check_no_foreign_link(path)

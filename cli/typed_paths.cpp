@@ -10,9 +10,13 @@
 
 namespace syncline {
 
+// Goes from the top down, so that it touches nothing inside the folder, where a mount may hang.
 const FolderStatus* TypedPaths::folder_around(const std::string& path) const {
   std::error_code error;
-  for (std::filesystem::path at = path; at.has_relative_path(); at = at.parent_path()) {
+  std::filesystem::path at;
+  for (const std::filesystem::path& name : std::filesystem::path(path)) {
+    at /= name;
+    if (!at.has_relative_path()) continue;
     for (const FolderStatus& folder : *folders_) {
       if ((folder_.empty() || folder.name == folder_) &&
           std::filesystem::equivalent(at, folder.path, error))

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "storage/disk/xattr_posix.h"
+#include "storage/posix/foreign_mount.h"
 
 namespace syncline::posix {
 
@@ -120,6 +121,8 @@ FileType type_of(int directory, const dirent& item) {
     default:
       return FileType::other;
   }
+  if (is_foreign_directory(directory, item.d_name, device_of(directory)))
+    return FileType::directory;
   struct stat raw;
   if (::fstatat(directory, item.d_name, &raw, AT_SYMLINK_NOFOLLOW) != 0) return FileType::other;
   return to_file_stat(raw).type;

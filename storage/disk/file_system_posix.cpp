@@ -24,6 +24,7 @@
 #include "storage/disk/privileges.h"
 #include "storage/disk/resolver_posix.h"
 #include "storage/disk/root_access.h"
+#include "storage/posix/foreign_mount.h"
 #include "storage/posix/trusted_path.h"
 
 namespace syncline {
@@ -123,6 +124,9 @@ class PosixFileSystem : public FileSystem {
   bool is_site_file(const struct stat& file) const;
   Result<Fd> open_directory_or_symlink(const Place& at, std::string_view path, int flags,
                                        struct stat& raw);
+  bool is_foreign(int directory, const std::string& name) const {
+    return posix::is_foreign_directory(directory, name.c_str(), paths_.device());
+  }
   Result<FileStat> to_file_stat(const struct stat& raw, std::string_view path) const;
   Status rename(std::string_view from, std::string_view to, unsigned flags, std::string_view verb);
   Status make_copy(std::string_view from, std::string_view to,
@@ -176,6 +180,8 @@ Result<FileStat> PosixFileSystem::to_file_stat(const struct stat& raw,
 Result<FileStat> PosixFileSystem::stat(std::string_view path) {
   auto at = place(path);
   if (!at) return tl::unexpected(at.error());
+  if (!posix::is_private_path(path) && is_foreign(at->fd(), at->name))
+    return os_error(EXDEV, "look into", path);
   struct stat raw;
   if (::fstatat(at->fd(), at->c_name(), &raw, AT_SYMLINK_NOFOLLOW) != 0)
     return os_error(errno, "look at", path);
@@ -244,6 +250,10 @@ std::vector<Result<FileStat>> PosixFileSystem::stat_many(std::string_view direct
   std::vector<Result<FileStat>> out;
   out.reserve(items.size());
   for (const DirectoryItem& item : items) {
+    if (item.type == FileType::directory && is_foreign(fd->get(), item.name)) {
+      out.emplace_back(os_error(EXDEV, "look into", item.name));
+      continue;
+    }
     struct stat raw;
     if (::fstatat(fd->get(), item.name.c_str(), &raw, AT_SYMLINK_NOFOLLOW) != 0) {
       out.emplace_back(listing_error(os_error(errno, "look at", item.name).value(), fd->get(), ""));
@@ -429,6 +439,7 @@ Status PosixFileSystem::remove_directory(std::string_view path) {
 // name.
 Result<Fd> PosixFileSystem::open_directory_or_symlink(const Place& at, std::string_view path,
                                                       int flags, struct stat& raw) {
+  if (is_foreign(at.fd(), at.name)) return os_error(EXDEV, "change", path);
   Fd fd(::openat(at.fd(), at.c_name(), flags | O_NOFOLLOW | O_CLOEXEC));
   if (!fd.valid() || ::fstat(fd.get(), &raw) != 0) return os_error(errno, "change", path);
   if (S_ISLNK(raw.st_mode)) return fd;

@@ -14,6 +14,7 @@
 #include "protocol/record.h"
 #include "storage/disk/privileges.h"
 #include "storage/posix/access.h"
+#include "storage/posix/foreign_mount.h"
 
 namespace syncline::posix {
 namespace {
@@ -201,6 +202,10 @@ int Resolver::open_step_by_step(int base, std::string_view path, int flags) cons
   while (true) {
     const std::size_t slash = path.find('/');
     const std::string name(path.substr(0, slash));
+    if (is_foreign_directory(base, name.c_str(), device_)) {
+      errno = EXDEV;
+      return -1;
+    }
     if (slash == std::string_view::npos) return ::openat(base, name.c_str(), flags);
     Fd next(::openat(base, name.c_str(), O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
     if (!next.valid()) return -1;

@@ -14,6 +14,7 @@
 #include <cerrno>
 #include <cstdio>
 #include <filesystem>
+#include "storage/posix/foreign_mount.h"
 #include "storage/posix/trusted_path.h"
 
 namespace syncline::posix {
@@ -83,16 +84,18 @@ void sign_store(int directory) {
   if (file.valid()) std::ignore = ::write(file.get(), text.data(), text.size());
 }
 
-// Returns the name of the first subdirectory that `fits`, or "".
+// Returns the name of the first subdirectory that `fits`, or "". Leaves mount points out.
 template <class Fits>
 std::string find_subdirectory(int parent, Fits fits) {
   Fd fd = open_subdirectory(parent, ".");
   const std::unique_ptr<DIR, int (*)(DIR*)> stream(::fdopendir(fd.get()), ::closedir);
   if (!stream) return "";
   fd.release();
+  const dev_t device = device_of(parent);
   while (const dirent* item = ::readdir(stream.get())) {
     const std::string name = item->d_name;
-    if (name != "." && name != ".." && type_of(parent, *item) == FileType::directory && fits(name))
+    if (name != "." && name != ".." && type_of(parent, *item) == FileType::directory &&
+        !is_foreign_directory(parent, item->d_name, device) && fits(name))
       return name;
   }
   return "";

@@ -16,6 +16,7 @@
 
 #include "protocol/limits.h"
 #include "protocol/record.h"
+#include "storage/posix/foreign_mount.h"
 
 namespace syncline {
 namespace {
@@ -30,29 +31,35 @@ constexpr std::size_t kDirectoryCost = 8;
 constexpr std::size_t kRetriedDirectories = 64;
 constexpr int kMountedTwice = -1;  // in the place of an errno
 
-bool is_gone(int error) { return error == ENOENT || error == ENOTDIR || error == ELOOP; }
-bool will_pass(int error) { return error == EMFILE || error == ENFILE || error == ENOMEM; }
-
-Fd open_name(int parent, const std::string& name) {
-  return Fd(openat(parent, name.c_str(), kOpenDirectory));
+// A directory with a mount on it counts as gone, because it is not synced.
+bool is_gone(int error) {
+  return error == ENOENT || error == EXDEV || error == ENOTDIR || error == ELOOP;
 }
+bool will_pass(int error) { return error == EMFILE || error == ENFILE || error == ENOMEM; }
 
 // Where openat2 is missing (Linux < 5.6) or filtered: the same, component by component.
 Fd open_stepwise(int root, const std::string& path) {
+  const dev_t device = posix::device_of(root);
   Fd at(openat(root, ".", kOpenDirectory));
   for (std::size_t begin = 0; at.valid() && begin <= path.size();) {
     const std::size_t end = std::min(path.find('/', begin), path.size());
-    at = open_name(at.get(), path.substr(begin, end - begin));
+    const std::string name = path.substr(begin, end - begin);
+    if (posix::is_foreign_directory(at.get(), name.c_str(), device)) {
+      errno = EXDEV;
+      return Fd();
+    }
+    at = Fd(openat(at.get(), name.c_str(), kOpenDirectory));
     begin = end + 1;
   }
   return at;
 }
 
+// Fails with EXDEV at a mount point, because a mount that hangs would block the event loop.
 Fd open_path(int root, const std::string& path) {
   if (path.empty()) return Fd(openat(root, ".", kOpenDirectory));
   open_how how{};
   how.flags = static_cast<decltype(how.flags)>(kOpenDirectory);
-  how.resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_MAGICLINKS;
+  how.resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_MAGICLINKS | RESOLVE_NO_XDEV;
   Fd fd(static_cast<int>(syscall(SYS_openat2, root, path.c_str(), &how, sizeof how)));
   if (!fd.valid() && (errno == ENOSYS || errno == EPERM)) return open_stepwise(root, path);
   return fd;
@@ -172,7 +179,7 @@ void DirectoryWatches::recheck(Id parent, std::string_view name, const Sink& sin
 }
 
 void DirectoryWatches::recheck_in(const Name& at, Walk walk, const Sink& sink) {
-  const Fd directory = open_name(at.parent_fd, at.name);
+  const Fd directory = open_path(at.parent_fd, at.name);
   if (directory.valid()) return attach(at, directory, walk, sink);
   if (will_pass(errno)) return starve(at.parent, Walk::again, errno);
   if (!is_gone(errno)) return cannot_watch(at, errno, walk, sink);
@@ -309,7 +316,7 @@ bool DirectoryWatches::moved(int watch, Id parent, std::string_view name, const 
   const Id id = tree_.find_watch(watch);
   if (id == WatchTree::none) return false;
   if (const Fd directory = open_verified(parent); directory.valid()) {
-    if (const Fd now = open_name(directory.get(), std::string(name)); now.valid()) {
+    if (const Fd now = open_path(directory.get(), std::string(name)); now.valid()) {
       const int found = calls_.add(now.get(), false);
       if (found >= 0 && tree_.find_watch(found) == WatchTree::none) calls_.remove(found);
       if (found != watch) return false;
@@ -428,15 +435,7 @@ std::size_t DirectoryWatches::list_some(std::size_t budget, const Sink& sink) {
     }
     const std::string_view name = entry->d_name;
     if (name == "." || name == "..") continue;
-    FileType type = entry->d_type == DT_DIR   ? FileType::directory
-                    : entry->d_type == DT_REG ? FileType::file
-                                              : FileType::other;
-    if (entry->d_type == DT_UNKNOWN) {
-      struct stat found {};
-      const bool is_there =
-          fstatat(dirfd(active_->dir), entry->d_name, &found, AT_SYMLINK_NOFOLLOW) == 0;
-      if (is_there && S_ISDIR(found.st_mode)) type = FileType::directory;
-    }
+    const FileType type = posix::type_of(dirfd(active_->dir), *entry);
     if (type == FileType::directory) spent += kDirectoryCost;
     list_entry(directory, entry->d_name, type, sink);
   }

@@ -38,7 +38,10 @@ std::map<std::string, LbProbe*> find_probes(const std::string& folder,
            at(folder, fs::directory_options::skip_permission_denied, error),
        end;
        !error && at != end; at.increment(error)) {
-    if (at->path().filename() == ".syncline") at.disable_recursion_pending();
+    if (at->path().filename() == ".syncline" || is_mount_below(folder, at->path().string())) {
+      at.disable_recursion_pending();
+      continue;
+    }
     if (at->is_symlink(ignored) || at->file_size(ignored) != kProbeBytes) continue;
     const std::string path = at->path().lexically_relative(folder).generic_string();
     const auto probe = by_bytes.find(read_file_below(folder, path, kProbeBytes).value_or(""));

@@ -10,6 +10,7 @@
 #include <filesystem>
 #include <set>
 
+#include "cli/site_files.h"
 #include "cli/status/doctor/checks.h"
 #include "cli/status/doctor/web_workers.h"
 #include "protocol/ignore.h"
@@ -82,6 +83,7 @@ Obstacle find_obstacle_below(const std::string& folder) {
       const std::string name = it->path().filename();
       if (it->is_symlink(error) || !it->is_directory(error)) continue;
       if (name.starts_with(kOwnDirectory) || name == "lost+found") continue;
+      if (is_mount_below(folder, it->path())) continue;
       if (is_denied(it->path(), W_OK | X_OK)) return {Obstacle::Kind::below, it->path()};
       waiting.push_back(it->path());
       ++directories;

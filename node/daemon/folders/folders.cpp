@@ -122,10 +122,17 @@ Result<LocalFolder*> Folders::named_or_only(const std::string& name) const {
                           fmt::join(names, ", ")));
 }
 
-// Keeps the last component, which may be a synced symlink.
-static std::string without_symlinks_above(const std::string& path) {
-  const std::size_t slash = path.rfind('/');
-  return real_path(path.substr(0, slash)) + path.substr(slash);
+// Keeps the last component, which may be a synced symlink. Also keeps what follows the directory of
+// a folder, because a mount in there may hang, and would block the event loop.
+template <class IsFolder>
+static std::string without_symlinks_above(const std::string& path, IsFolder is_folder) {
+  const std::size_t last = path.rfind('/');
+  for (std::size_t slash = path.find('/', 1); slash < last; slash = path.find('/', slash + 1)) {
+    const std::string above = real_path(path.substr(0, slash));
+    if (is_folder(above) && is_canonical_path(path.substr(slash + 1)))
+      return above + path.substr(slash);
+  }
+  return real_path(path.substr(0, last)) + path.substr(last);
 }
 
 Result<Folders::Location> Folders::locate(const std::string& name, const std::string& given) const {
@@ -146,7 +153,9 @@ Result<Folders::Location> Folders::locate(const std::string& name, const std::st
     auto it = std::ranges::find_if(folders_, holds);
     if (it == folders_.end()) {
       resolves = true;
-      path = without_symlinks_above(path);
+      path = without_symlinks_above(path, [&](const std::string& above) {
+        return std::ranges::any_of(folders_, [&](const auto& f) { return root_of(*f) == above; });
+      });
       it = std::ranges::find_if(folders_, holds);
     }
     if (name.empty() && it != folders_.end()) place.folder = it->get();

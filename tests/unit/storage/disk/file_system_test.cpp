@@ -339,8 +339,8 @@ int count_wrong_where_something_is_mounted(const std::string& root, const std::s
   const auto watcher = std::move(open_watcher(root).value());
   for (int turns = 0; !watcher->settled() && turns < 1000; ++turns)
     watcher->drain([](WatchEvent&&) {}, 100);
-  wrong +=
-      watcher->health().unwatched != 0 || watcher->health().directories != 3;  // all but "disk"
+  // Only the root and "plain" are watched.
+  wrong += watcher->health().unwatched != 0 || watcher->health().directories != 2;
   return wrong;
 }
 
