@@ -65,7 +65,7 @@ class ReadRunnerTest : public ::testing::Test {
                      condition_,
                      events_.removals(),
                      {[this](bool is_news) { unverified_.push_back(is_news); }, [](auto) {}, [] {},
-                      [this] { return !are_events_waiting_; }}};
+                      [](const std::string&) {}, [this] { return !are_events_waiting_; }}};
 };
 
 TEST_F(ReadRunnerTest, ACloseIsAWriteOnlyAfterAWriteCallOrWithOtherBytes) {
