@@ -129,11 +129,13 @@ Diagnostic describe_obstacle(const Obstacle& obstacle, const std::string& folder
   const std::string give =
       fmt::format("find . -xdev -user root ! -perm -o=r -prune -o -execdir chown -h {} {{}} +",
                   shell_word(user));
+  const std::string allow = fmt::format(
+      "runuser -u {0} -- find . ! -user {0} -prune -o ! -type l -exec chmod u+rwX {{}} +",
+      shell_word(user));
   return {obstacle.kind == Obstacle::Kind::folder ? bad : note,
           kSiteUser,
           fmt::format("{} cannot write to {}", user, obstacle.directory),
-          {command_in(folder, give) + fmt::format(" && runuser -u {} -- chmod -R u+rwX {}",
-                                                  shell_word(user), shell_word(folder)),
+          {command_in(folder, give + " && " + allow),
            "this leaves out what only root may read, because a hacked site may have moved it "
            "there"}};
 }
