@@ -105,6 +105,7 @@ class Addresses(e2e_case.ClusterTest):
         second.stop()
         configure(second, listen="localhost:7440")
         second.start()
+        second.wait_answering()
         self.assertRegex("".join(objections(second)), r"listens on (127.0.0.1|\[::1]):7440")
 
     def test_a_node_remembers_where_it_heard_a_peer(self):

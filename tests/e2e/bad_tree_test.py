@@ -31,7 +31,7 @@ class BadTree(e2e_case.ClusterTest):
         os.symlink(b"nowhere/\xff\n", os.path.join(root, b"dangling"))
         os.symlink(b"/etc/passwd", os.path.join(root, b"outside"))
         os.symlink(b".", os.path.join(root, b"loop"))
-        os.mkdir(os.path.join(root, b"\xe9mpty"), 0o2750)
+        os.mkdir(os.path.join(root, b"\xe9mpty"), 0o2751)
         self.wait_equal(30)
         # The judge must have seen them: rsync would be silent about names that neither side has.
         self.assertEqual(set(os.listdir(root)), set(os.listdir(os.fsencode(second.folder))))

@@ -31,6 +31,7 @@ class Soak:
     def on_a_cluster(self, what, log=None):
         """None, or why `what(farm)` failed."""
         with Cluster(self.binaries, links_can_be_cut=True) as farm:
+            farm.sites_folders = False  # the random trees have directories that only root may enter
             try:
                 farm.form(NODES)
                 what(farm)

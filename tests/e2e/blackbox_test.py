@@ -18,6 +18,7 @@ class Blackbox(e2e_case.ClusterTest):
         run.play(draw(self.seed, 100, len(self.farm.nodes)))
         self.say(run.summary())
 
+    @e2e_case.own_folders  # it makes directories that only root may enter
     def test_any_tree_is_equal_in_the_end(self):
         operations, files, conflicts = garden(self.farm, self.seed, 4, self.deadline)
         self.say(f"{operations} operations, equal: {files} files, {conflicts} conflicts")

@@ -72,6 +72,7 @@ class Conflicts(e2e_case.ClusterTest):
     def test_a_bare_name_stays_beside_the_original(self):
         first, second, _ = self.farm.nodes
         (first.folder / "private").mkdir(0o700)
+        e2e_case.cluster.give_to_site(first.folder / "private")
         self.wait_equal(30)
         for number, (directory, typed, expected) in enumerate((
                 ("/", "a.txt", "private/a.txt"), (second.folder, "b.txt", "private/b.txt"),

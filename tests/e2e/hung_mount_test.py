@@ -46,7 +46,7 @@ class HungMount(e2e_case.ClusterTest):
             e2e_case.wait_until(lambda: ["2026/s3"] == [problem["path"] for problem in second.status()["problems"]],
                                 "status names the mount that is not ignored", self.deadline(30))
             (first.folder / "2026/s3/deep/new").write_text("cannot be applied")
-            (first.folder / "2026/s3").chmod(0o750)
+            (first.folder / "2026/s3").chmod(0o751)
             self.assert_uploads_replicate("running")
             self.assertEqual(0, second.stop())
             second.start()

@@ -184,7 +184,7 @@ class Events(SiteTest):
         self.assert_syncs()
 
     def test_roots_directory_for_sessions_is_made_anew_at_a_boot(self):
-        make = "install -d -m 1733 shm/sessions"
+        make = "install -d -m 1777 shm/sessions"
         self.begin(f"mkdir -m 1777 shm; {make}", "shm/sessions")
         self.one.command("config", "set", "disposable", "true", "--folder", "sessions")
         self.until(lambda: self.two.status()["folders"][0]["disposable"], "the setting arrives")

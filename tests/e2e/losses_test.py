@@ -99,7 +99,7 @@ class MovedFolder(Losses):
 
     def test_directories_are_moved_one_by_one_and_the_marker_stays_behind(self):
         for year in ("2024", "2025", "2026"):
-            self.shell(f"mkdir -p big; mv $F/{year} big")
+            self.shell(f"mkdir -p big; chown --reference=$F big; mv $F/{year} big")
             self.wait_gone(year)
         self.shell("mv $F old; mv big $F")
         self.resume_when_asked()
@@ -126,7 +126,7 @@ class MovedFolder(Losses):
         subprocess.run(["sh", "-ec", "rm -r 2025 2026 2024/1?"], cwd=self.two.folder, check=True)
         self.wait_equal()
         self.photos = tree.contents(self.one.folder)
-        self.shell("mkdir big; mv $F/2024 big")
+        self.shell("mkdir big; chown --reference=$F big; mv $F/2024 big")
         self.wait_gone("2024")
         self.shell("mv $F old; mv big $F")
         self.resume_when_asked()

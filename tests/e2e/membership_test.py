@@ -159,8 +159,10 @@ class MixedUp(e2e_case.ClusterTest):
         port = self.farm.new_node().port
         self.change_config(copy, {copy.port: port})
         copy.start()
+        self.wait_refused(copy)
         self.assertEqual(1, copy.cli("resume").returncode)
         first.start()
+        first.wait_answering()
         self.wait_problem(first, "web2's keys", f"127.0.0.1:{port} is refused")
         self.assertEqual([False], [peer["linked"] for peer in first.status()["peers"]])
         self.assertEqual(503, copy.http("/readyz")[0])

@@ -65,6 +65,7 @@ class SiteTest(e2e_case.ClusterTest):
         self.two.stop()
         self.root(meanwhile)
         self.two.start()
+        self.two.wait_answering()
 
     def configure_path(self, path):
         """Call it while web2 is stopped."""

@@ -183,6 +183,10 @@ class Node:
         # Without the query, the node would take the test for a balancer, and its stop would wait.
         return self.http("/readyz?peek")[0] == 200
 
+    def wait_answering(self, timeout=60):
+        """After start(), for a node that need not become ready."""
+        wait_until(lambda: self.cli("status", "--json").stdout, f"{self.name} answers", timeout)
+
     def wait_ready(self, timeout=30):
         wait_until(self.ready, lambda: f"{self.name} is ready; /readyz says {self.http('/readyz')}", timeout)
 

@@ -116,7 +116,7 @@ TEST_F(MetadataTest, AnAclThatAnOlderIndexLacksIsFoundAndNotRemoved) {
   old.local.reset();
   old.content.metadata.clear();
   EXPECT_FALSE(metadata_of(folder->observe("d", old).disk.content).default_acl.empty());
-  EXPECT_EQ(put("d", directory(0750), old).outcome, ApplyResult::Outcome::applied);
+  EXPECT_EQ(put("d", directory(0751), old).outcome, ApplyResult::Outcome::applied);
   EXPECT_EQ(xattrs("d").size(), 1u);
 }
 
