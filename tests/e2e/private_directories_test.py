@@ -39,7 +39,8 @@ class PrivateDirectories(SiteTest):
         self.two.command("verify")
         for path in ("app/backups", "app/backups/dump.sql"):
             self.assertNotEqual(0, self.two.cli("wait", self.two.folder / path).returncode, path)
-        self.assert_refused(self.two.cli("cluster", "leave"), 1, "app/backups")
+        self.assert_refused(self.two.cli("cluster", "leave"), 1, "app/backups", "`syncline resume`")
+        self.two.command("resume")
         self.restart()
         self.wait_reported(self.two, "app/backups")
         self.site("echo /app/backups/ >uploads/.synclineignore")
