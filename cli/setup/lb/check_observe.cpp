@@ -1,7 +1,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <deque>
 #include <filesystem>
+#include <future>
 #include <random>
 
 #include "cli/ask.h"
@@ -17,6 +19,7 @@ constexpr unsigned kMissAttempts = 64;  // enough for a balancer to pick every s
 constexpr unsigned kReadsPerCheck = 4;  // one of them may reach a server that lacks the probe
 constexpr unsigned kMaxRedirects = 16;
 constexpr std::size_t kProbeBytes = 8 * 1024;
+constexpr std::size_t kConcurrentPurges = 12;  // each waits some seconds for every server's disk
 
 std::string bytes_of(const LbProbe& probe) {
   std::string out;
@@ -115,7 +118,7 @@ class SiteProber {
     seen_.is_served = std::ranges::any_of(seen_.probes, &LbProbe::first_right) ||
                       (!seen_.probes.empty() && is_ever_served(seen_.probes.front()));
     wait_for_all();
-    for (LbProbe& probe : seen_.probes) probe.removed = erase(probe.name);
+    erase_written();
     return is_written;
   }
 
@@ -237,12 +240,19 @@ class SiteProber {
     });
   }
 
-  // Removes a file of the member's folder, and its past: `syncline deleted` would list it. Never
-  // call this for a path that the site has chosen: it could have the past of any file erased.
-  bool erase(const std::string& path) const {
-    if (!remove_file_below(o_.member->folder.path, path)) return false;
-    const auto purged = ask(o_.member->home, PurgeRequest{o_.member->folder.name, path});
-    return purged || purged.error().code == Error::Code::not_found;
+  // Removes the files that probe_by_writing() made, and their past: `syncline deleted` would list
+  // them. Never do this for a path that the site has chosen: it could have the past of any file
+  // erased. A server that cannot confirm a purge now obeys it later, so the answers do not matter.
+  void erase_written() {
+    std::deque<std::future<void>> purges;
+    for (LbProbe& probe : seen_.probes) {
+      probe.removed = remove_file_below(o_.member->folder.path, probe.name);
+      if (!*probe.removed) continue;
+      if (purges.size() == kConcurrentPurges) purges.pop_front();  // waits for it
+      purges.push_back(std::async(std::launch::async, [this, &probe] {
+        (void)ask(o_.member->home, PurgeRequest{o_.member->folder.name, probe.name});
+      }));
+    }
   }
 
   bool is_deleted_at(const LbSite& site, const LbProbe& probe) const {
