@@ -79,12 +79,14 @@ Status Arrivals::await(const std::string& path) {
 
 Result<std::vector<RewindReply::Line>> await_arrivals(const Context& context,
                                                       const std::string& folder,
-                                                      const std::vector<std::string>& paths) {
+                                                      const std::vector<std::string>& paths,
+                                                      const std::vector<std::string>& skipped) {
   const auto status = ask(context.home, StatusRequest{});
   if (!status) return tl::unexpected(status.error());
   const auto members = ask(context.home, MembersRequest{});
   if (!members) return tl::unexpected(members.error());
   Arrivals arrivals(context, folder, *status);
+  for (const std::string& server : skipped) arrivals.ignore(server);
   // An evicted archive has only its own folder to put back.
   const auto is_out = [](const MemberStatus& m) { return m.self && m.state != "joined"; };
   if (std::ranges::any_of(members->members, is_out)) {

@@ -140,12 +140,21 @@ Result<ConflictIds> find_conflicts(const Context& context, const std::string& fo
       fmt::format("no open conflict has the path or ID {}; see: syncline conflicts", typed));
 }
 
+// A server that is down is named, but is no failure: it serves nobody, and catches up when it
+// returns.
 int restore_on_all_servers(const Context& context, const ConflictRestoreRequest& request,
                            const std::string& folder) {
   const auto reply = ask(context.home, request);
   if (!reply) return failed(reply.error());
-  const auto missing = await_arrivals(context, folder, {reply->path});
+  const auto status = ask(context.home, StatusRequest{});
+  if (!status) return failed(status.error());
+  std::vector<std::string> down;
+  for (const PeerStatus& peer : status->peers)
+    if (!peer.linked) down.push_back(peer.name);
+  const auto missing = await_arrivals(context, folder, {reply->path}, down);
   if (!missing) return failed(missing.error());
+  for (const std::string& server : down)
+    fmt::print(stderr, "{} is down, and gets the file when it returns\n", printable(server));
   if (missing->empty()) return tell(context, *reply, render_restored(*reply));
   std::string reasons;
   for (const RewindReply::Line& line : *missing) reasons += line.what + "; ";

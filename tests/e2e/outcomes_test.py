@@ -67,19 +67,26 @@ class Restores(Outcomes):
     def test_conflicts_restore_names_the_server_that_lacks_the_file(self):
         self.two.command("folder", "pause")
         for node in (self.two, self.one):
-            for path in ("a", "b"):
+            for path in "abc":
                 (node.folder / path).write_text(node.name)
         self.one.command("wait", self.one.folder, "--nodes", "1")
         self.two.command("folder", "resume", "--yes")
-        self.until(lambda: len(self.one.conflicts()) == len(self.two.conflicts()) == 2, "both have the conflicts")
+        self.until(lambda: len(self.one.conflicts()) == len(self.two.conflicts()) == 3, "both have the conflicts")
         self.sync()
-        self.until(lambda: all(self.one.json("conflicts", "show", path)["loser_file"] for path in "ab"), "the losers")
+        self.until(lambda: all(self.one.json("conflicts", "show", path)["loser_file"] for path in "abc"), "the losers")
         loser = self.one.json("conflicts", "show", "a")["conflict"]["loser"]["node"]
         self.assertIn("restored a", self.one.command("conflicts", "restore", "a"))
         self.assertEqual([loser, loser], [(node.folder / "a").read_text() for node in self.farm.nodes])
         self.two.command("folder", "pause")
         self.assert_refused(self.two.cli("conflicts", "restore", "b"), 1, "not in service")
         self.assert_refused(self.one.cli("conflicts", "restore", "b"), 1, "not restored yet on web2: the folder is paused")
+        self.say("a server that is down is named, but is no failure")
+        self.two.stop()
+        self.until(lambda: not self.one.status()["peers"][0]["linked"], "web2 is missed")
+        done = self.one.cli("conflicts", "restore", "c")
+        self.assertEqual(0, done.returncode, done.stderr)
+        self.assertIn("restored c", done.stdout)
+        self.assertIn("web2 is down", done.stderr)
 
     def test_a_period_brings_back_its_own_files_and_no_later_ones(self):
         def delete(path):
