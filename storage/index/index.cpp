@@ -1,6 +1,7 @@
 #include "storage/index/index.h"
 
 #include <map>
+#include <set>
 
 #include <fmt/format.h>
 
@@ -44,6 +45,7 @@ struct Index::Impl {
   }
 
   void load();
+  void load_lost_deletions();
   void move_log(const Dot& was, const Dot& is, const LogTarget& target);
   void move_content(FolderId folder, std::string_view path, const PathEntry& was,
                     const PathEntry& is);
@@ -66,6 +68,8 @@ struct Index::Impl {
   // Caches each folder's counts, because the replica reads them for every event.
   mutable std::map<FolderId, Counted> counts;
   bool after_power_loss = false;
+  // The keys in Table::dead of the paths for which has_lost_deletion() is true.
+  std::set<Bytes> lost_deletions;
 };
 
 namespace {
@@ -159,6 +163,16 @@ void Index::Impl::load() {
   }
 }
 
+void Index::Impl::load_lost_deletions() {
+  for (const auto& [key, value] : kv.take_lost_changes()) {
+    Reader r(key);
+    if (!value || static_cast<Table>(r.u8()) != Table::dead) continue;
+    const auto folder = static_cast<FolderId>(r.varint());
+    const auto named = r.ok() ? decode_entry(folder, r.raw(r.left()), *value) : std::nullopt;
+    if (named && named->entry.live && !named->entry.disk) lost_deletions.emplace(BytesView(key));
+  }
+}
+
 Index::Impl::Counted& Index::Impl::counted(FolderId folder) const {
   const auto it = counts.find(folder);
   return it != counts.end() ? it->second
@@ -241,6 +255,7 @@ Result<std::unique_ptr<Index>> Index::open(Kv& kv) {
     return fail(Error::Code::invalid, "the database is not a Syncline index");
   }
   index->impl_->load();
+  index->impl_->load_lost_deletions();
   if (schema == 0) index->write_schema();
   if (kv.recovery().power_loss) index->put_meta(kPowerLossName, "1");
   index->impl_->after_power_loss = index->meta(kPowerLossName).has_value();
@@ -431,7 +446,15 @@ std::optional<VersionVector> Index::recovery(FolderId folder) const {
   return read_vector(r, limits::vector_entries);
 }
 
-void Index::end_recovery(FolderId folder) { drop_meta(recovery_name(folder)); }
+void Index::end_recovery(FolderId folder) {
+  drop_meta(recovery_name(folder));
+  const Bytes prefix = folder_key(Table::dead, folder);
+  std::erase_if(impl_->lost_deletions, [&](const Bytes& key) { return key.starts_with(prefix); });
+}
+
+bool Index::has_lost_deletion(FolderId folder, std::string_view path) const {
+  return impl_->lost_deletions.contains(entry_key(Table::dead, folder, path));
+}
 
 bool Index::is_old_copy(FolderId folder) const { return meta(old_copy_name(folder)).has_value(); }
 

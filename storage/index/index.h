@@ -170,6 +170,9 @@ class Index {
   std::optional<VersionVector> recovery(FolderId folder) const;
   bool is_recovering(FolderId folder) const { return recovery(folder).has_value(); }
   void end_recovery(FolderId folder);
+  // True if the index had recorded the path as deleted and gone from the disk, but the power loss
+  // before this run has undone that. False proves nothing, because the evidence is not synced.
+  bool has_lost_deletion(FolderId folder, std::string_view path) const;
   // True if the folder's files are older than this index, as after restoring a backup, and have not
   // been scanned yet. What that scan finds loses against the cluster's versions.
   bool is_old_copy(FolderId folder) const;

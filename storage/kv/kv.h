@@ -82,6 +82,9 @@ class Kv {
   // Blocks until all batches applied so far are durable, or the attempt has failed.
   virtual Status flush_wait() = 0;
   virtual const KvRecovery& recovery() const = 0;
+  // After a power loss, hands over the changes of the first few lost batches, as far as the disk
+  // happens to have kept their log. The store does not contain them. Later calls return nothing.
+  virtual KvOverlay take_lost_changes() { return {}; }
   // Reports corrupt data. From then on apply() and the next open fail with Error::invalid, so that
   // no decision rests on a bad read. get() and range() report bad checksums themselves and skip the
   // key. A lasting I/O error also stops apply(), but the next open may succeed.
@@ -120,8 +123,9 @@ Result<std::string> set_aside(const std::string& directory);
 // The in-memory store for tests. Only make_durable(), flush() and flush_wait() commit a group.
 class MemoryKv : public Kv {
  public:
-  // Updates recovery(). With `power_loss`, drops the batches that are not durable.
-  virtual void crash(bool power_loss) = 0;
+  // Updates recovery(). With `power_loss`, drops the batches that are not durable, and leaves the
+  // first `logged_batches` of them for take_lost_changes().
+  virtual void crash(bool power_loss, std::size_t logged_batches = 0) = 0;
   virtual void make_durable() = 0;
   virtual std::unique_ptr<MemoryKv> copy() = 0;  // as a backup would
 };

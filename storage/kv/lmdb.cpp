@@ -56,7 +56,7 @@ void lay_over(KvOverlay& overlay, KvOverlay& changes) {
 class LmdbKv final : public Kv {
  public:
   LmdbKv(KvOptions options, DirectoryLock lock, std::unique_ptr<LmdbStore> store, Wal wal,
-         KvOverlay replayed, std::uint64_t applied, Bytes boot, KvRecovery recovery)
+         KvOverlay replayed, std::uint64_t applied, Bytes boot, KvRecovery recovery, KvOverlay lost)
       : options_(std::move(options)),
         lock_(std::move(lock)),
         store_(std::move(store)),
@@ -66,6 +66,7 @@ class LmdbKv final : public Kv {
         durable_(store_->state().batch),
         boot_(std::move(boot)),
         recovery_(std::move(recovery)),
+        lost_(std::move(lost)),
         settled_(!recovery_.power_loss),
         committer_([this] { run(); }) {}
   ~LmdbKv() override;
@@ -79,6 +80,10 @@ class LmdbKv final : public Kv {
   void flush() override;
   Status flush_wait() override;
   const KvRecovery& recovery() const override { return recovery_; }
+  KvOverlay take_lost_changes() override {
+    const std::lock_guard lock(mutex_);
+    return std::exchange(lost_, {});
+  }
   void report_damage(const std::string& what) override;
 
  private:
@@ -131,6 +136,7 @@ class LmdbKv final : public Kv {
   std::atomic<bool> has_read_ = false;  // from the database, since its memory was released
   SteadyClock::time_point release_at_ = SteadyClock::now() + kMemoryKept;
   const KvRecovery recovery_;
+  KvOverlay lost_;
   bool settled_;           // false after a power loss, until the first apply or flush
   std::thread committer_;  // last: it uses all of the above
 };
@@ -401,8 +407,9 @@ Result<std::unique_ptr<Kv>> open_lmdb_kv(KvOptions options) {
 
   const Bytes boot = options.boot_id.empty() ? system_boot_id() : options.boot_id;
   const LmdbStore::State state = (*store)->state();
-  KvOverlay replayed;
+  KvOverlay replayed, lost;
   std::uint64_t last = state.batch;
+  Wal::read_lost(directory, boot, last, [&](KvBatch batch) { lay_over(lost, batch); });
   auto wal = Wal::open(directory, boot, last, [&](KvBatch batch) { lay_over(replayed, batch); });
   if (!wal) return tl::unexpected(wal.error());
 
@@ -419,7 +426,7 @@ Result<std::unique_ptr<Kv>> open_lmdb_kv(KvOptions options) {
   }
   return std::make_unique<LmdbKv>(std::move(options), std::move(*lock), std::move(*store),
                                   std::move(*wal), std::move(replayed), last, boot,
-                                  std::move(recovery));
+                                  std::move(recovery), std::move(lost));
 }
 
 Result<std::string> set_aside(const std::string& directory) {

@@ -1,4 +1,5 @@
 #include <mutex>
+#include <ranges>
 
 #include "protocol/limits.h"
 #include "storage/kv/overlay.h"
@@ -61,9 +62,20 @@ class MapKv final : public MemoryKv {
     if (!damage_) damage_ = Error{Error::Code::invalid, what};
   }
 
-  void crash(bool power_loss) override {
+  KvOverlay take_lost_changes() override {
     const std::lock_guard lock(mutex_);
-    for (; power_loss && !undo_.empty(); undo_.pop_back()) swap_in(std::move(undo_.back()));
+    return std::exchange(lost_, {});
+  }
+
+  void crash(bool power_loss, std::size_t logged_batches) override {
+    const std::lock_guard lock(mutex_);
+    for (; power_loss && !undo_.empty(); undo_.pop_back()) {
+      KvBatch lost = swap_in(std::move(undo_.back()));
+      if (undo_.size() > logged_batches) continue;
+      // The batches come newest first, and so do the changes of each.
+      for (auto& [key, value] : std::views::reverse(lost))
+        lost_.try_emplace(key, KvChange(std::move(value)));
+    }
     recovery_ = {.clean = false, .power_loss = power_loss};
   }
 
@@ -107,6 +119,7 @@ class MapKv final : public MemoryKv {
   std::vector<KvBatch> undo_;  // one for each undurable batch
   std::uint64_t durable_ = 0;
   KvRecovery recovery_;
+  KvOverlay lost_;
   std::optional<Error> damage_;
 };
 

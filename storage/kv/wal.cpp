@@ -187,6 +187,22 @@ Result<Frame> frame_of(std::uint64_t number, const Batch& batch) {
 
 bool Wal::any(const std::string& directory) { return !segment_paths(directory).empty(); }
 
+void Wal::read_lost(const std::string& directory, BytesView boot, std::uint64_t last,
+                    const std::function<void(KvBatch)>& sink) {
+  for (const std::string& path : segment_paths(directory)) {
+    SegmentReader reader(path);
+    Bytes written_in;
+    if (!reader.read_header(written_in).value_or(false) || written_in == boot) continue;
+    while (const auto payload = reader.next_payload()) {
+      auto frame = decode_payload(*payload);
+      if (!frame || frame->number > last + 1) return;
+      if (frame->number <= last) continue;
+      ++last;
+      sink(std::move(frame->batch));
+    }
+  }
+}
+
 Result<Wal> Wal::open(std::string directory, Bytes boot, std::uint64_t& last,
                       const std::function<void(KvBatch)>& sink) {
   Wal wal(std::move(directory), std::move(boot));

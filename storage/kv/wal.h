@@ -10,8 +10,8 @@
 namespace syncline {
 
 // The write-ahead log (FORMAT.md, "Log"): a sequence of files, each named after its first batch. It
-// is never synced, and may speak of unsynced files. So it counts only in the boot that wrote it.
-// Not thread-safe.
+// is never synced, and may speak of unsynced files. So it is replayed only in the boot that wrote
+// it. Not thread-safe.
 class Wal {
  public:
   // Passes this boot's consecutive batches above number `last` to `sink`, and advances `last`.
@@ -19,6 +19,10 @@ class Wal {
   // valid checksum, and with Error::unsupported for the log of a newer program.
   static Result<Wal> open(std::string directory, Bytes boot, std::uint64_t& last,
                           const std::function<void(KvBatch)>& sink);
+  // Passes on the consecutive batches above number `last` that an earlier boot has left, as far as
+  // they can be read. Call it before open(), which deletes them.
+  static void read_lost(const std::string& directory, BytesView boot, std::uint64_t last,
+                        const std::function<void(KvBatch)>& sink);
   static bool any(const std::string& directory);  // true if there are log files
 
   // After an error nothing is appended, and `number` can be retried. Fails with Error::refused

@@ -35,11 +35,14 @@ class Fsck(e2e_case.ClusterTest):
         self.crashing.kill9()
         for name in directories:
             shutil.rmtree(self.crashing.folder / name)
+        self.boot_again()
+        self.crashing.start()
+
+    def boot_again(self):
         boot_id = self.farm.directory / "boot_id"
         boot_id.write_text(f"{uuid.uuid4()}\n")
         subprocess.run(["mount", "--bind", boot_id, BOOT_ID], check=True)
         self.addCleanup(subprocess.run, ["umount", BOOT_ID], check=True)
-        self.crashing.start()
 
     def assert_all_have(self, expected):
         self.crashing.wait_ready(self.deadline(60))
@@ -62,6 +65,19 @@ class Fsck(e2e_case.ClusterTest):
         self.crash_and_lose()
         self.assert_all_have(self.expected)
         self.assertNotIn("missing file", self.crashing.log.read_text())
+
+    def test_a_deletion_stays_if_all_servers_crash_before_their_next_sync(self):
+        for node, year in zip(self.farm.nodes, (2019, 2020)):
+            (node.folder / f"{year}/01/1.jpg").unlink()
+            del self.expected[f"{year}/01/1.jpg"]
+        deleted = [node.folder / f"{year}/01/1.jpg" for node in self.farm.nodes for year in (2019, 2020)]
+        e2e_case.wait_until(lambda: not any(path.exists() for path in deleted), "both are deleted", self.deadline(30))
+        for node in self.farm.nodes:
+            node.kill9()
+        self.boot_again()
+        for node in self.farm.nodes:
+            node.start()
+        self.assert_all_have(self.expected)
 
     def test_an_administrator_can_accept_the_deletions(self):
         self.crashing.command("folder", "pause")

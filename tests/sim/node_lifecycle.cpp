@@ -210,7 +210,8 @@ void Node::lose_power() {
         knows(w))
       links.insert(w.id);
   application_->lose_power();
-  kv_->crash(true);
+  // Any part of the index's log may survive. A random number would change all saved schedules.
+  kv_->crash(true, disk_->changes() % (kv_->applied() - kv_->durable() + 1));
   const std::uint64_t first_lost = disk_->crash([this] { return random_.next(); });
   if (session_disk_) session_disk_->crash([this] { return random_.next(); });
   synced_ = disk_->changes();

@@ -19,7 +19,8 @@ namespace syncline::core {
 // a later version, that one wins, and the file found here is kept as a conflict.
 //
 // A missing file may have been deleted, but the file system or fsck may also have lost it, however
-// old it was. So it is fetched again, unless the watcher has seen it go.
+// old it was. So it is fetched again, unless the watcher has seen it go, now or just before the
+// power failed (see Index::has_lost_deletion()).
 class PowerLoss {
  public:
   explicit PowerLoss(FolderScope& folder);

@@ -167,7 +167,8 @@ void Publisher::remove(const std::string& path, const PathEntry& entry, const Re
   PathObservation observation{.seen = absence, .entry = entry, .interrupted = interrupted};
   if (crash_.explain(observation)) return folder_.post(path, PathChanged{});
   if (RULE(lost_file_is_fetched_again,
-           time.may_be_lost && shows_version(entry) && entry.held == Held::no))
+           time.may_be_lost && shows_version(entry) && entry.held == Held::no) &&
+      !RULE(logged_deletion_is_believed, folder_.index.has_lost_deletion(folder_.id, path)))
     return fetch_again(path, entry);
   // A local deletion in a receive-only folder is listed, but never sent to the peers.
   if (RULE(receiver_holds_removal, folder_.policy.receive_only()))

@@ -144,12 +144,13 @@ class ReplicaFarm {
     make_replica(n);
   }
 
-  // The same, but the index is back at its last sync. The disk keeps everything.
-  void restart_after_power_loss(std::size_t n) {
+  // The same, but the index is back at its last sync. The disk keeps everything, except the log of
+  // the index unless `keeps_log`.
+  void restart_after_power_loss(std::size_t n, bool keeps_log = false) {
     restart(n);
     Machine& m = machines[n];
     m.replica.reset();
-    m.kv->crash(true);
+    m.kv->crash(true, keeps_log ? SIZE_MAX : 0);
     m.index = *Index::open(*m.kv);
     make_replica(n);
   }

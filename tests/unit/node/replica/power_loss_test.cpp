@@ -35,9 +35,9 @@ class PowerLossTest : public ::testing::Test {
     disk(1).app_set_mtime(path, mtime_ns);
   }
   // Starts node 1 as after a power loss, up to its first scan.
-  void restart_and_undo() {
+  void restart_and_undo(bool keeps_log = false) {
     farm_.advance(100);
-    farm_.restart_after_power_loss(1);
+    farm_.restart_after_power_loss(1, keeps_log);
     Farm::Machine& m = farm_.machines[1];
     m.folder = *Folder::open(*m.disk, HashKey(Key32{}), {});
     undo_forgotten_applies(*m.index, 1, *m.folder);
@@ -247,6 +247,20 @@ TEST_F(PowerLossTest, ADirectoryThatFsckHasTakenIsFetchedAgain) {
   restart_and_undo();
   scan("2019");
   expect_everywhere("2019/photo", "bytes", 0);
+}
+
+TEST_F(PowerLossTest, ADeletionThatOnlyTheLogRemembersIsPublished) {
+  upload(1, "photo", "bytes");
+  farm_.machines[1].kv->make_durable();
+  farm_.cut(0, 1);
+  disk(1).app_remove("old");
+  farm_.observe(1, "old");
+  disk(1).app_remove("photo");  // by fsck
+  restart_and_undo(true);
+  farm_.observe(1, "photo");
+  scan("old");
+  for (std::size_t n : {0u, 1u}) EXPECT_FALSE(disk(n).app_stat("old")) << "node " << n;
+  expect_everywhere("photo", "bytes", 0);
 }
 
 TEST_F(PowerLossTest, ADeletionThatTheWatcherSeesDuringTheRecoveryIsPublished) {

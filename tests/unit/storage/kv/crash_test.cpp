@@ -42,6 +42,28 @@ TEST(KvLmdb, RecoveryTellsHowTheLastRunEnded) {
   EXPECT_TRUE(must_open(after)->recovery().clean);
 }
 
+TEST(KvLmdb, APowerLossHandsOverWhatIsLeftOfTheLog) {
+  TempDirectory temp;
+  ASSERT_TRUE(must_open(options_for(temp / "index"))->apply({{"a", "durable"}}));
+  {
+    auto kv = must_open(log_only(temp / "index"));
+    ASSERT_TRUE(kv->apply({{"a", "lost"}, {"b", "lost"}}));
+    ASSERT_TRUE(kv->apply({{"b", std::nullopt}}));
+    ASSERT_TRUE(kv->apply({{"c", "torn"}}));
+  }
+  EXPECT_TRUE(must_open(log_only(temp / "index"))->take_lost_changes().empty()) << "only a kill";
+  for (const auto& file : fs::directory_iterator(temp / "index")) {
+    if (file.path().filename().string().starts_with("wal-"))
+      fs::resize_file(file, file.file_size() - 1);
+  }
+  KvOptions after = log_only(temp / "index");
+  after.boot_id = "boot-2";
+  const auto kv = must_open(after);
+  const KvOverlay lost = kv->take_lost_changes();
+  EXPECT_EQ(KvBatch(lost.begin(), lost.end()), (KvBatch{{"a", "lost"}, {"b", std::nullopt}}));
+  EXPECT_EQ(all_of(*kv), (Model{{"a", "durable"}}));
+}
+
 // What kill -9 would leave of an open one.
 std::string killed(TempDirectory& temp, const char* name) {
   std::string copy = temp / name;
