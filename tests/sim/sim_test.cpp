@@ -379,6 +379,11 @@ TEST(ExpectedFailure, AFileReturnsIfItIsRemovedDuringAFailedApply) {
   expect_failure("windows_removal_during_a_failed_apply", "no resurrection");
 }
 
+TEST(ExpectedFailure, ASessionReturnsIfItEndsAfterAnInterruptedApply) {
+  expect_failure("session_ends_after_an_interrupted_apply",
+                 "sessions end only by logging out, and for good");
+}
+
 TEST(ExpectedFailure, AnUploadThatCrossesASplitOfTwoComesOutShort) {
   expect_failure("barrier_upload_crosses_a_split", "no short file");
 }
