@@ -90,6 +90,24 @@ class RetiredFolder(e2e_case.ClusterTest):
                 self.assertEqual([], self.one.json("deleted", "--folder", name))
                 self.assertEqual("7\n", self.one.command("config", "get", "days", "--folder", name))
 
+    def test_a_new_server_that_takes_the_retired_folder_is_not_ready(self):
+        self.remove_everywhere("media")
+        new = self.one.folder.with_name("new-media")
+        new.mkdir()
+        (new / "logo").write_text("logo")
+        self.one.command("folder", "add", new, "--name", "media")
+        three = self.farm.new_node()
+        three.join(self.one.invite())
+        media(three).mkdir()
+        three.variables["SYNCLINE_MORE_FOLDERS"] = str(media(three))
+        three.start()
+        self.until(lambda: "`syncline folder remove media --force`" in three.cli("ready").stdout, "web3 says what to type")
+        self.assertEqual((503, 200), (three.http("/readyz")[0], self.one.http("/readyz")[0]))
+        three.command("folder", "remove", "media", "--force")
+        three.command("folder", "add", media(three))
+        self.until((media(three) / "logo").exists, "web3 has the new folder's file")
+        three.wait_ready(self.deadline(30))
+
     def test_a_folder_that_another_server_still_syncs_is_not_retired(self):
         self.two.command("folder", "remove", "uploads")
         (self.one.folder / "meanwhile").write_text("x")

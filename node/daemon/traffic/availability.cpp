@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include "protocol/limits.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 
@@ -47,12 +48,23 @@ Availability::Availability(Loop& loop, ReplicaDriver& driver, MemberDriver& memb
       leaves_(loop, [this] { poll(); }) {}
 
 // Returns a problem that needs an administrator, or an empty string.
+static std::string retired_folder_text(const std::string& name) {
+  return fmt::format(
+      "this server syncs a retired folder {0}, and not the cluster's new one of that name; run "
+      "`syncline folder remove {0} --force`, and add the folder again",
+      shell_word(name));
+}
+
 std::string Availability::unhealthy() const {
   if (!driver_.problem().empty()) return driver_.problem();
   if (std::string refusal = links_.clone_refusal(); !refusal.empty()) return refusal;
   if (members_.gives_way()) return members_.rivalry();
   for (const auto& f : folders_.all()) {
     if (!f->runner || f->runner->paused()) continue;
+    // The server took the name for the old folder, because it had not heard of the new one yet.
+    if (const ClusterFolder latest = folders_.latest_generation(f->home.name);
+        latest.generation > 0 && latest.id != f->id())
+      return retired_folder_text(f->home.name);
     const std::string stopped = driver_.replica().folder_stopped(f->id());
     if (stopped.empty()) continue;
     return (folders_.all().size() == 1 ? "" : f->home.name + ": ") + "stopped: " + stopped;
