@@ -193,11 +193,16 @@ void Applier::on_fetched(Task& task, const FetchResult& result) {
     on_download_lost(target.path);
     return end(task);
   }
+  // After a power loss in the whole farm, the first server that is up has to serve the site. So a
+  // file that only the others can have must not keep it from becoming ready for seven attempts.
+  const bool is_lone_survivor =
+      folder_.index.after_power_loss() && peers_.empty() && retries.failures(target.path) > 0;
   if (result.disk_error)
     space.on_error(target.path);
   else if (folder_.problems.is_unavailable(target.path) ||
            RULE(unavailable_path_is_reported,
-                retries.failures(target.path) + 1 == kFailuresUntilStuck))
+                retries.failures(target.path) + 1 == kFailuresUntilStuck) ||
+           RULE(lone_survivor_does_not_wait, is_lone_survivor))
     // No peer has delivered the content in several attempts, so `status` lists the path.
     folder_.problems.report_unavailable(target.path, search_of(result));
   retry(task, peers_.empty() || result.disk_error ? kMaxRetryMs : kMinRetryMs);

@@ -249,6 +249,19 @@ TEST_F(PowerLossTest, ADirectoryThatFsckHasTakenIsFetchedAgain) {
   expect_everywhere("2019/photo", "bytes", 0);
 }
 
+TEST_F(PowerLossTest, AMissingFileDoesNotKeepTheOnlyServerOutOfService) {
+  farm_.advance(4'000);
+  farm_.machines[1].kv->make_durable();
+  disk(1).app_remove("old");
+  restart_and_undo();
+  farm_.observe(1, "old");
+  farm_.feed(1, ScanFinished{1});
+  for (int i = 0; i < 7; ++i) farm_.advance(1000);
+  EXPECT_TRUE(farm_.machines[1].replica->readiness().takes_readers());
+  scan("old");
+  expect_everywhere("old", "synced", 0);
+}
+
 TEST_F(PowerLossTest, ADeletionThatOnlyTheLogRemembersIsPublished) {
   upload(1, "photo", "bytes");
   farm_.machines[1].kv->make_durable();
