@@ -138,6 +138,17 @@ class OwnFiles(e2e_case.ClusterTest):
         self.wait_history_has_moved()
         self.assert_history_is_kept_and_private()
 
+    def test_a_purge_names_the_history_that_a_move_has_left_behind(self):
+        self.begin(mount="home")
+        former = self.two.store() / "history"
+        self.move_folder("media")
+        self.wait_history_has_moved()
+        purged = self.two.cli("history", "purge", "scan.txt", "--yes")
+        self.assertEqual(1, purged.returncode)
+        self.assertIn(str(former), purged.stdout + purged.stderr)
+        shutil.rmtree(former)
+        self.two.command("history", "purge", "scan.txt", "--yes")
+
     def test_a_history_that_is_somewhere_else_is_named_or_given_up(self):
         self.begin(mount="home")
         elsewhere = self.two.home / "old disk"

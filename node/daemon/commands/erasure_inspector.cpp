@@ -53,6 +53,17 @@ StoreLeftovers find_leftovers(FileSystem& fs, const std::string& root, const std
   return found;
 }
 
+// Runs on a worker. A former path may lead to the present store, as after a disk was mounted there.
+Remainder find_former_history(const std::vector<std::string>& former, const std::string& present) {
+  for (const std::string& store : former) {
+    std::error_code error;
+    if (std::filesystem::exists(store + "/history", error) &&
+        !std::filesystem::equivalent(store, present, error))
+      return {Remainder::What::recovery_copy, store + "/history"};
+  }
+  return {};
+}
+
 }  // namespace
 
 // The node no longer touches a folder that was removed, so only an administrator can erase it.
@@ -80,8 +91,13 @@ void ErasureInspector::inspect(const ErasureQuery& purge, Done done) {
     return done(std::move(known));
   const auto open = folder->runner->open();
   if (!open) return done({What::stopped});
-  const auto look = [open, root = folder->path(), path = purge.path] {
-    return find_leftovers(*open->fs, root, path);
+  const auto look = [open, root = folder->path(), path = purge.path,
+                     former = LostStore::former_places(driver_.index(), purge.folder),
+                     present = LostStore::last_place(driver_.index(), purge.folder)] {
+    StoreLeftovers found = find_leftovers(*open->fs, root, path);
+    if (found.remainder.what == What::nothing)
+      found.remainder = find_former_history(former, present);
+    return found;
   };
   const auto judge = [this, id = purge.folder, done](const StoreLeftovers& found) {
     --running_;

@@ -21,6 +21,10 @@ constexpr std::uint64_t kFreePercentAfterCarrying = 5;  // the default of min_fr
 
 std::string store_key(FolderId folder) { return "store/" + std::to_string(folder); }
 
+std::string former_stores_prefix(FolderId folder) {
+  return "former store/" + std::to_string(folder) + '/';
+}
+
 // Returns the contents that the store should have for these rows.
 std::vector<Content> kept_contents(const HistoryTable& table, const std::vector<HistoryRow>& rows) {
   std::vector<Content> contents;
@@ -193,8 +197,13 @@ void LostStore::finish(const Status& written) {
   if (!written) failure_ = written.error().message;
   const auto open = folder_.open();
   if (!written || !open || lacks_all(*open)) return;
-  spdlog::info("{}: the old versions have moved from {} to {}", folder_.options().path,
-               former_store_, store_);
+  const FolderId id = folder_.options().id;
+  spdlog::info("{}: the old versions were copied from {} to {}; you can delete the former",
+               folder_.options().path, former_store_, store_);
+  const std::vector<std::string> known = former_places(driver_.index(), id);
+  if (std::ranges::count(known, former_store_) == 0)
+    driver_.index().put_meta(former_stores_prefix(id) + std::to_string(known.size()),
+                             former_store_);
   save(since_ms_);
   driver_.post(Tick{});  // commits
 }
@@ -234,6 +243,13 @@ std::string LostStore::last_place(const Index& index, FolderId id) {
   Reader in(saved);
   (void)in.varint();
   return std::string(in.bytes(limits::control_path_bytes));
+}
+
+std::vector<std::string> LostStore::former_places(const Index& index, FolderId id) {
+  std::vector<std::string> places;
+  for (auto& [name, place] : index.metas(former_stores_prefix(id)))
+    places.push_back(std::move(place));
+  return places;
 }
 
 void LostStore::give_up() {

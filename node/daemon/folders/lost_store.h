@@ -26,6 +26,8 @@ class LostStore {
   void give_up();
   // Returns where the folder's store was last seen, or "" if this node has never had the folder.
   static std::string last_place(const Index& index, FolderId id);
+  // Returns the stores from which the folder's versions were copied. The node never deletes those.
+  static std::vector<std::string> former_places(const Index& index, FolderId id);
 
  private:
   struct Copy;
