@@ -1,4 +1,6 @@
 """A server returns after the others have forgotten what they deleted while it was away."""
+import os
+
 import e2e_case
 import leaping_farm
 
@@ -30,6 +32,20 @@ class Absence(leaping_farm.LeapingFarmTest):
         self.assertEqual([], [path for path in sessions if (away.folder.parent / path).exists()],
                          "it is ready with sessions that have ended")
         self.assert_healthy_after_return()
+
+    def test_an_old_cluster_takes_a_new_site_with_old_files(self):
+        first = self.farm.nodes[0]
+        self.write(first, "uploads/deleted.jpg")
+        self.wait_replicated()
+        self.delete(first, "uploads/deleted.jpg")
+        for _ in range(3):
+            self.pass_time(32 * 24 * leaping_farm.HOUR)
+        self.until(lambda: self.has_forgotten(first, "uploads/deleted.jpg"), "the deletion is forgotten")
+        site = first.folder.with_name("new-site")
+        site.mkdir()
+        (site / "2001.jpg").write_text("old")
+        os.utime(site / "2001.jpg", (1e9, 1e9))
+        first.command("folder", "add", site)
 
 
 if __name__ == "__main__":

@@ -10,7 +10,9 @@ PreviewAnswer preview_versions(ReplicaDriver& driver, FolderId folder,
   const Index& index = driver.index();
   const IndexCounts counts = index.counts(folder);
   PreviewAnswer answer{counts.files, counts.bytes, {}};
-  answer.forgotten_before_ms = driver.replica().deletions_forgotten_before_ms(current_time());
+  // A folder that the cluster has never had cannot have had deletions.
+  if (counts != IndexCounts{} || index.peek(folder, kRootPath))
+    answer.forgotten_before_ms = driver.replica().deletions_forgotten_before_ms(current_time());
   answer.hash_key = hash_key;
   for (const std::string& path : paths) {
     PreviewVersion& version = answer.versions.emplace_back();
