@@ -19,12 +19,15 @@ int check_ready(const Context& context) {
 }
 
 // The command has done its work if the node must only catch up, but not if it needs another one.
+// After `drain --for-shutdown`, it stays drained until it is restarted.
 template <class Request>
 int put_into_service(const Context& context, const Request& request) {
   const auto reply = ask(context.home, request);
   if (!reply) return failed(reply.error());
   tell(context, *reply, render_ready(*reply));
-  return reply->state == NodeState::stopped || reply->state == NodeState::paused ? kFailed : kDone;
+  const bool stays_out = reply->state == NodeState::stopped || reply->state == NodeState::paused ||
+                         reply->state == NodeState::drained;
+  return stays_out ? kFailed : kDone;
 }
 
 }  // namespace

@@ -253,6 +253,8 @@ class Stop(NoBarrierTest):
         self.assertEqual(503, ask(first, "/readyz")[0])
         self.assertEqual(b"early", (second.folder / "early.jpg").read_bytes())
 
+        self.assertEqual(1, first.cli("resume").returncode)
+
         self.say("the site writes on until it stops")
         self.append(first, 8 << 20)
         first.process.terminate()
