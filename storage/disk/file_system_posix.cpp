@@ -584,11 +584,14 @@ Status PosixFileSystem::check_root() {
   const auto walk = posix::walk_trusted_path(root_path_);
   if (!walk && posix::is_refusal(walk.error()))
     return fail(Error::Code::refused, posix::walk_error_text(root_path_, walk.error()));
-  if (!walk) {
+  // The walk needs descriptors. Without any, it must suffice that the path still leads to the
+  // directory which an earlier walk has approved.
+  const bool lacks_descriptors = !walk && (walk.error() == EMFILE || walk.error() == ENFILE);
+  struct stat named = walk ? walk->end.status : held;
+  if (lacks_descriptors ? ::stat(root_path_.c_str(), &named) != 0 : !walk) {
     return fail(Error::Code::refused,
                 fmt::format("the folder '{}' is gone: mount it or put it back", root_path_));
   }
-  const struct stat& named = walk->end.status;
   if (held.st_dev == named.st_dev && held.st_ino == named.st_ino) return {};
   return fail(
       Error::Code::refused,

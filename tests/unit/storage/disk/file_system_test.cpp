@@ -2,6 +2,7 @@
 #include <fcntl.h>
 #include <sched.h>
 #include <sys/mount.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -234,6 +235,23 @@ TEST(PosixFileSystem, TellsAMovedRoot) {
   std::filesystem::remove_all(root);
   std::filesystem::remove_all(root + ".old");
   EXPECT_EQ(open_file_system(root).error().code, Code::not_found);
+}
+
+TEST(PosixFileSystem, TakesNoLackOfDescriptorsForAMovedRoot) {
+  std::string root = (std::filesystem::temp_directory_path() / "syncline-fs-XXXXXX").string();
+  ASSERT_TRUE(::mkdtemp(root.data()));
+  const auto fs = *open_file_system(root);
+  rlimit before{};
+  ::getrlimit(RLIMIT_NOFILE, &before);
+  const rlimit none{0, before.rlim_max};
+  ::setrlimit(RLIMIT_NOFILE, &none);
+  const Status in_place = fs->check_root();
+  ::rename(root.c_str(), (root + ".old").c_str());
+  const Status moved = fs->check_root();
+  ::setrlimit(RLIMIT_NOFILE, &before);
+  EXPECT_TRUE(in_place);
+  EXPECT_FALSE(moved);
+  std::filesystem::remove_all(root + ".old");
 }
 
 TEST(PosixFileSystem, AnInterruptEndsLongReadsOnly) {
