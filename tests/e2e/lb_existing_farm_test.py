@@ -213,7 +213,9 @@ class ExistingFarm(e2e_case.ClusterTest):
         self.assert_nothing_is_left()
 
         self.say("Ctrl-C does not leave the server drained")
-        check = first.host.popen([self.farm.binaries / "syncline", *self.check_of(port, "--timeout=60s"), "--home", first.home],
+        # Before it drains, the check waits its whole timeout for POSTs to reach the other servers.
+        timeout = f"--timeout={self.deadline(3):.0f}s"
+        check = first.host.popen([self.farm.binaries / "syncline", *self.check_of(port, timeout), "--home", first.home],
                                  stderr=subprocess.PIPE, text=True)
         with check:
             self.assertIn("Draining web1", check.stderr.readline())
