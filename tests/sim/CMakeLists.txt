@@ -23,4 +23,11 @@ set_target_properties(sim_tests PROPERTIES UNITY_BUILD ${SYNCLINE_UNITY})
 target_link_libraries(sim_tests PRIVATE syncline_sim GTest::gtest_main)
 target_compile_definitions(sim_tests PRIVATE SIM_SCENARIOS="${CMAKE_CURRENT_SOURCE_DIR}/scenarios"
                                              SIM_REGRESS="${CMAKE_SOURCE_DIR}/tests/regress")
-gtest_discover_tests(sim_tests TEST_PREFIX sim. DISCOVERY_TIMEOUT 60)
+
+# These go through hundreds of seeds, or take as long. The part `seeds` of .ci/run runs them, and
+# scripts/test leaves them out.
+string(JOIN : seeds More/* BarrierSeedTest.ARequestSees* *.FindsTheStallOfRenamedFiles
+            */tombstone_dropped */twin_forgotten */old_file_not_kept */equal_losers_are_checked_once)
+gtest_discover_tests(sim_tests TEST_PREFIX sim. DISCOVERY_TIMEOUT 60 TEST_FILTER -${seeds})
+gtest_discover_tests(sim_tests TEST_PREFIX sim. DISCOVERY_TIMEOUT 60 TEST_FILTER ${seeds}
+                     PROPERTIES LABELS seeds)

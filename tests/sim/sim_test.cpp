@@ -12,9 +12,9 @@ namespace syncline::sim {
 namespace {
 
 // Seeds of one test process: ctest runs the blocks side by side.
-constexpr std::uint64_t kBlock = 500;
-// .ci/run goes on from this seed, so that scripts/test stays short.
-constexpr std::uint64_t kFirstSeedOfCi = 501;
+constexpr std::uint64_t kBlock = 50;
+// For some profiles, .ci/run goes on from the next seed with syncline-sim.
+constexpr std::uint64_t kLastSeed = 500;
 
 void expect_all_hold(std::uint64_t first, Schedule (*make)(std::uint64_t), const char* option) {
   unsigned failures = 0;
@@ -27,37 +27,32 @@ void expect_all_hold(std::uint64_t first, Schedule (*make)(std::uint64_t), const
   }
 }
 
+// Every invariant holds in each profile. The parameter is the first seed of a block.
 class SeedTest : public testing::TestWithParam<std::uint64_t> {};
 
-TEST_P(SeedTest, EveryInvariantHolds) { expect_all_hold(GetParam(), make_schedule, ""); }
-INSTANTIATE_TEST_SUITE_P(Sim, SeedTest, testing::Range<std::uint64_t>(1, kFirstSeedOfCi, kBlock));
+INSTANTIATE_TEST_SUITE_P(Sim, SeedTest, testing::Values<std::uint64_t>(1));
+// These run only in the part `seeds` of .ci/run, so that scripts/test stays short.
+INSTANTIATE_TEST_SUITE_P(More, SeedTest,
+                         testing::Range<std::uint64_t>(1 + kBlock, kLastSeed, kBlock));
+
+TEST_P(SeedTest, Common) { expect_all_hold(GetParam(), make_schedule, ""); }
 
 // Five nodes and more.
-class WideSeedTest : public testing::TestWithParam<std::uint64_t> {};
-
-TEST_P(WideSeedTest, EveryInvariantHolds) {
-  expect_all_hold(GetParam(), make_wide_schedule, "--wide ");
-}
-INSTANTIATE_TEST_SUITE_P(Sim, WideSeedTest,
-                         testing::Range<std::uint64_t>(1, kFirstSeedOfCi, kBlock));
+TEST_P(SeedTest, Wide) { expect_all_hold(GetParam(), make_wide_schedule, "--wide "); }
 
 // Requests: wait, fetch on miss and drain.
-class RequestsSeedTest : public testing::TestWithParam<std::uint64_t> {};
-
-TEST_P(RequestsSeedTest, EveryInvariantHolds) {
-  expect_all_hold(GetParam(), make_requests_schedule, "--requests ");
-}
-INSTANTIATE_TEST_SUITE_P(Sim, RequestsSeedTest,
-                         testing::Range<std::uint64_t>(1, kFirstSeedOfCi, kBlock));
+TEST_P(SeedTest, Requests) { expect_all_hold(GetParam(), make_requests_schedule, "--requests "); }
 
 // Paths that are not synced, and nodes that only send or only receive.
-class HeldSeedTest : public testing::TestWithParam<std::uint64_t> {};
+TEST_P(SeedTest, Held) { expect_all_hold(GetParam(), make_held_schedule, "--held "); }
 
-TEST_P(HeldSeedTest, EveryInvariantHolds) {
-  expect_all_hold(GetParam(), make_held_schedule, "--held ");
+// The next test begins with the same seeds, but runs only in .ci/run.
+TEST(BarrierSeedTest, TheFirstSeedsHold) {
+  for (std::uint64_t seed = 1; seed <= 30; ++seed) {
+    const Schedule schedule = make_barrier_schedule(seed);
+    ASSERT_TRUE(simulate(schedule).violations.empty()) << report(schedule);
+  }
 }
-INSTANTIATE_TEST_SUITE_P(Sim, HeldSeedTest,
-                         testing::Range<std::uint64_t>(1, kFirstSeedOfCi, kBlock));
 
 TEST(BarrierSeedTest, ARequestSeesWhatWasWrittenBeforeIt) {
   Stats all;
@@ -118,27 +113,26 @@ TEST(AbsenceSeedTest, FindsTheFalseForkRepair) {
   ADD_FAILURE() << "no seed has a false restart";
 }
 
-TEST(HistorySeedTest, EveryInvariantHolds) {
-  expect_all_hold(
-      1, [](std::uint64_t seed) { return with_history(make_schedule(seed)); }, "--history ");
-}
+Schedule make_history_schedule(std::uint64_t seed) { return with_history(make_schedule(seed)); }
+
+TEST_P(SeedTest, History) { expect_all_hold(GetParam(), make_history_schedule, "--history "); }
 
 Schedule make_small_limits_schedule(std::uint64_t seed) {
   return with_small_limits(make_schedule(seed));
 }
 
-TEST(SmallLimitsSeedTest, EveryInvariantHolds) {
-  expect_all_hold(1, make_small_limits_schedule, "--small-limits ");
+TEST_P(SeedTest, SmallLimits) {
+  expect_all_hold(GetParam(), make_small_limits_schedule, "--small-limits ");
 }
 
 Schedule make_choked_schedule(std::uint64_t seed) { return with_choked_links(make_schedule(seed)); }
 
-TEST(ChokedSeedTest, EveryInvariantHolds) { expect_all_hold(1, make_choked_schedule, "--choked "); }
+TEST_P(SeedTest, Choked) { expect_all_hold(GetParam(), make_choked_schedule, "--choked "); }
 
 // With the product's limits, this stall takes 256 renamed files.
 TEST(SmallLimitsSeedTest, FindsTheStallOfRenamedFiles) {
   const RuleWatch watch("old_name_gives_its_turn");
-  for (std::uint64_t seed = 1; seed <= kBlock; ++seed) {
+  for (std::uint64_t seed = 1; seed <= kLastSeed; ++seed) {
     const auto violations = simulate(make_fair(make_small_limits_schedule(seed))).violations;
     if (violations.empty()) continue;
     for (const Violation& v : violations) EXPECT_EQ(v.checker, "liveness") << v.text;
@@ -168,27 +162,15 @@ TEST(WayBackTest, ASecondAttemptLeavesNoStagingFile) { expect_exact_rewind(32212
 TEST(WayBackTest, WhatStandsInForABackdatedFileIsNew) { expect_exact_rewind(10248); }
 
 // Disks that are going bad.
-class BadDiskSeedTest : public testing::TestWithParam<std::uint64_t> {};
-
-TEST_P(BadDiskSeedTest, EveryInvariantHolds) {
-  expect_all_hold(GetParam(), make_bad_disk_schedule, "--bad-disks ");
-}
-INSTANTIATE_TEST_SUITE_P(Sim, BadDiskSeedTest,
-                         testing::Range<std::uint64_t>(1, 1 + kBlock, kBlock));
+TEST_P(SeedTest, BadDisks) { expect_all_hold(GetParam(), make_bad_disk_schedule, "--bad-disks "); }
 
 // Members that leave, are evicted, or do without the folder for a while.
-class MembersSeedTest : public testing::TestWithParam<std::uint64_t> {};
+TEST_P(SeedTest, Members) { expect_all_hold(GetParam(), make_members_schedule, "--members "); }
 
-TEST_P(MembersSeedTest, EveryInvariantHolds) {
-  expect_all_hold(GetParam(), make_members_schedule, "--members ");
-}
-INSTANTIATE_TEST_SUITE_P(Sim, MembersSeedTest,
-                         testing::Range<std::uint64_t>(1, 1 + kBlock, kBlock));
-
-TEST(WindowsSeedTest, EveryInvariantHolds) {
+TEST_P(SeedTest, Windows) {
   constexpr std::array profiles{make_schedule, make_requests_schedule, make_held_schedule,
                                 make_bad_disk_schedule, make_members_schedule};
-  for (std::uint64_t seed = 1; seed <= kBlock; ++seed) {
+  for (std::uint64_t seed = GetParam(); seed < GetParam() + kBlock; ++seed) {
     const Schedule schedule = make_fair(with_windows(profiles[seed % profiles.size()](seed)));
     ASSERT_TRUE(simulate(schedule).violations.empty()) << report(schedule);
   }
