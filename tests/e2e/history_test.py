@@ -184,8 +184,11 @@ class HistoryTest(e2e_case.ClusterTest):
     def test_modes_of_directories_come_back_but_not_those_of_a_new_members_copy(self):
         needs.root()  # see "The permissions of a directory arrive late" in tests/sim/KNOWN.md
         one = self.farm.nodes[0]
-        (one.folder / "d").mkdir()
-        e2e_case.cluster.give_to_site(one.folder / "d")  # with mode 700, one of root's would not be synced
+        # Made outside the folder, because a chown inside could be recorded after the mark.
+        draft = self.farm.directory / "d"
+        draft.mkdir()
+        e2e_case.cluster.give_to_site(draft)  # with mode 700, one of root's would not be synced
+        draft.rename(one.folder / "d")
         self.write(one, {"d/a": "a"})
         self.until(lambda: len({(node.folder / "d").stat().st_uid for node in self.farm.nodes}) == 1, "d has its owner")
         then = mark()
