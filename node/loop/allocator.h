@@ -6,8 +6,8 @@ namespace syncline {
 // Call once, before starting threads.
 void tune_allocator();
 
-// Gives new threads stacks of 8 MiB, whatever `ulimit -s` says. The HTTP library matches headers by
-// recursion, and one long Range header overflows 2 MiB. Call once, before starting threads.
+// Gives new threads stacks of 8 MiB, whatever `ulimit -s` says. The JSON library copies values by
+// recursion, and one deeply nested request overflows 2 MiB. Call once, before starting threads.
 void set_thread_stack_size();
 
 // Returns most cached free memory to the kernel. Thread-safe but slow: call it rarely.

@@ -1,6 +1,8 @@
 """Bad input to a command: one clear line on standard error, the right exit status, and the node
 goes on.
 """
+import contextlib
+import http.client
 import os
 import re
 import resource
@@ -75,17 +77,20 @@ class Join(e2e_case.ClusterTest):
 class Http(e2e_case.ClusterTest):
     nodes = 1
 
-    def test_long_range_header_with_a_small_stack(self):
+    def test_deeply_nested_json_with_a_small_stack(self):
         node, limits = self.farm.nodes[0], resource.getrlimit(resource.RLIMIT_STACK)
         self.addCleanup(resource.setrlimit, resource.RLIMIT_STACK, limits)
         resource.setrlimit(resource.RLIMIT_STACK, (2 << 20, limits[1]))
         node.stop()
         node.start()
         node.wait_ready()
-        for ranges in (8100 * b"1" + b"-", 4050 * b"-," + b"-"):
-            with socket.create_connection(("127.0.0.1", node.http_port), 10) as client:
-                client.sendall(b"GET /healthz HTTP/1.1\r\nRange: bytes=" + ranges + b"\r\n\r\n")
-                self.assertEqual(b"HTTP", client.recv(4))
+        # About as deep as a request's 64 KiB allow. The sanitizers need more stack for each level.
+        depth = int(32_000 / e2e_case.SLOWER)
+        # The fields after the nested one make the parser copy it.
+        body = '{"x":%s,"path":"a","nodes":"none"}' % (depth * "[" + depth * "]")
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", node.http_port, self.deadline(10))) as client:
+            client.request("POST", "/v1/wait", body, {"Content-Type": "application/json"})
+            self.assertIn(b"nodes must be", client.getresponse().read())
         self.assertEqual(200, node.http("/healthz")[0])
 
     def test_slow_strangers_delay_no_health_check(self):
