@@ -35,9 +35,13 @@ class Host:
         return subprocess.Popen(arguments, start_new_session=True, preexec_fn=self._become, **options)
 
     def run(self, arguments, timeout, **options):
-        """Runs a command like subprocess.run, with text output."""
-        return subprocess.run(arguments, timeout=timeout, capture_output=True, text=True, errors="surrogateescape",
-                              preexec_fn=self._become, **options)
+        """Runs a command like subprocess.run, with text output. The command must end by itself.
+
+        There is no preexec_fn, because Python would then copy this process for every command.
+        """
+        with self.inside():
+            return subprocess.run(arguments, timeout=timeout, capture_output=True, text=True,
+                                  errors="surrogateescape", **options)
 
     def inside(self):
         """A context in which sockets that this thread makes, and /proc/thread-self/net, are those
