@@ -15,6 +15,17 @@ class Status(WatchingTest):
     def says(self, node, pattern):
         return self.until_match(pattern, lambda: node.cli("status").stdout)
 
+    def test_json_is_the_nodes_reply(self):
+        """The other tests read that reply without the command."""
+        def without_digits(status):  # times and counters change from one moment to the next
+            return re.sub(r"\d+", "0", json.dumps(status))
+
+        first, second = self.farm.nodes
+        self.upload(first, "a.jpg")
+        second.command("folder", "pause")
+        self.until(lambda: without_digits(second.json("status")) == without_digits(second.ask("status")),
+                   lambda: f"{second.json('status')} is like {second.ask('status')}")
+
     def test_what_a_peer_lacks_and_why(self):
         first, second = self.farm.nodes
         self.says(second, r"\A2 of 2 servers ready, nothing behind, no conflicts\n\n"

@@ -10,6 +10,7 @@ import e2e_case
 from farm import tree
 
 OWN, SHARED, SHARED_WHILE_CUT = 1400, 300, 300  # files a node writes: 2,000
+COMMANDS = 5
 
 
 class ThreeWriters(e2e_case.ClusterTest):
@@ -82,11 +83,16 @@ class ThreeWriters(e2e_case.ClusterTest):
         return len(first) >= written - SHARED_WHILE_CUT and all(first == other for other in others)
 
     def restore_all(self, conflicts):
-        """A third of them on every node, at once."""
+        """A third of them on every node, at once. Each node gets its first few as commands, and the
+        rest as requests, because every command reads the whole list of conflicts.
+        """
 
         def work(node):
-            for conflict in conflicts[node.number - 1 :: len(self.farm.nodes)]:
-                node.command("conflicts", "restore", conflict["id"], "--as", f"restored/{conflict['id']}")
+            ids = [conflict["id"] for conflict in conflicts[node.number - 1 :: len(self.farm.nodes)]]
+            for each in ids[:COMMANDS]:
+                node.command("conflicts", "restore", each, "--as", f"restored/{each}")
+            for each in ids[COMMANDS:]:
+                node.ask("restore", id=each, **{"as": f"restored/{each}"})
 
         with concurrent.futures.ThreadPoolExecutor() as pool:
             list(pool.map(work, self.farm.nodes))

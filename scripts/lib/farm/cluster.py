@@ -5,6 +5,7 @@ import os
 import pathlib
 import re
 import shutil
+import socket
 import subprocess
 import tempfile
 import time
@@ -95,8 +96,33 @@ class Node:
     def json(self, *arguments):
         return json.loads(self.command(*arguments, "--json"))
 
+    def ask(self, request, **fields):
+        """Returns the node's reply to a request of protocol/CONTROL.md, which must succeed.
+
+        This costs a small fraction of a command, so it suits what a test repeats very often.
+        Raises OSError if the node does not answer.
+        """
+        with socket.socket(socket.AF_UNIX) as control:
+            control.settimeout(30)  # as long as a command waits
+            control.connect(str(self.home / "control.sock"))
+            control.sendall(json.dumps({"request": request, **fields}).encode() + b"\n")
+            with control.makefile("rb") as lines:
+                line = lines.readline()
+        if not line.endswith(b"\n"):
+            raise ConnectionResetError(f"{self.name} has hung up")
+        reply = json.loads(line)
+        if not reply.pop("ok"):
+            raise CommandFailed(f"{self.name}: the request {request} {fields}: {reply['error']}")
+        return reply
+
     def status(self):
-        return self.json("status")
+        """Returns what `syncline status --json` prints."""
+        try:
+            return self.ask("status")
+        except TimeoutError as error:
+            raise CommandFailed(f"{self.name} does not tell its status") from error
+        except OSError:  # the command says why, and also reaches the named pipe of a Windows node
+            return self.json("status")
 
     def conflicts(self):
         return self.json("conflicts")
