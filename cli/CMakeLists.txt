@@ -1,12 +1,24 @@
 # All but main(), so that the tests can link it.
 syncline_sources(sources)
+set(parser_sources ${sources})
+list(FILTER parser_sources INCLUDE REGEX "/cli/parser/[^/]*$")
+list(REMOVE_ITEM sources ${parser_sources})
 add_library(syncline_cli STATIC ${sources})
 syncline_unity(syncline_cli)
 syncline_precompile(syncline_cli <protocol/control/control.h>)
 syncline_unoptimised(syncline_cli)
-target_link_libraries(syncline_cli PUBLIC syncline_protocol PRIVATE CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::HTTPLIB)
+target_link_libraries(syncline_cli PUBLIC syncline_protocol PRIVATE nlohmann_json::nlohmann_json PkgConfig::HTTPLIB)
 target_link_libraries(syncline_cli PRIVATE PkgConfig::UV)
 target_compile_definitions(syncline_cli PRIVATE SYNCLINE_VERSION="${PROJECT_VERSION}")
+
+# Every run declares all commands. Without optimisation, that is half of a short command's time, and
+# the tests run tens of thousands. The objects are linked first, so that their templates are used.
+add_library(syncline_parser OBJECT ${parser_sources})
+syncline_unity(syncline_parser)
+target_link_libraries(syncline_parser PRIVATE syncline_protocol CLI11::CLI11)
+target_compile_definitions(syncline_parser PRIVATE SYNCLINE_VERSION="${PROJECT_VERSION}")
+target_include_directories(syncline_parser PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
+target_link_libraries(syncline_cli INTERFACE $<TARGET_OBJECTS:syncline_parser>)
 
 # Compiles setup/lb/templates/ into the program, as a table of names and texts for template.cpp.
 file(GLOB templates CONFIGURE_DEPENDS setup/lb/templates/*.mustache)
