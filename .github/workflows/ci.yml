@@ -24,7 +24,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [tests, seeds, sanitized] # the fourth part of .ci/run is build-for-windows
+        part: [tests, seeds, workloads, sanitized] # the fifth part of .ci/run is build-for-windows
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     container:

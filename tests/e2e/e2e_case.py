@@ -6,6 +6,7 @@ SYNCLINE_E2E_KEEP=1     keeps the folders, homes and logs of a failed test
 SYNCLINE_E2E_SLOWER=5   stretches every deadline and paced load, for sanitizers
 SYNCLINE_E2E_SEED=N     repeats the random choices of the run that printed this seed
 SYNCLINE_E2E_DIR=DIR    sets where the folders are created
+SYNCLINE_E2E_PART=2/3   runs every third test of the file, beginning with the second
 """
 import os
 import pathlib
@@ -140,8 +141,19 @@ class ClusterTest(unittest.TestCase):
             self.assertIn(word.lower(), done.stderr.lower())
 
 
+class _PartLoader(unittest.TestLoader):
+    """Loads the part of a file that SYNCLINE_E2E_PART names, so that ctest can run the parts of a
+    long file side by side.
+    """
+
+    def loadTestsFromModule(self, *arguments, **options):
+        number, count = map(int, os.environ.get("SYNCLINE_E2E_PART", "1/1").split("/"))
+        tests = [test for case in super().loadTestsFromModule(*arguments, **options) for test in case]
+        return self.suiteClass(tests[number - 1::count])
+
+
 def main():
     # A time-out of ctest arrives as SIGTERM: end through the clean-ups, so that no node is left
     # running.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    unittest.main(verbosity=1)
+    unittest.main(verbosity=1, testLoader=_PartLoader())
