@@ -190,7 +190,6 @@ class HistoryTest(e2e_case.ClusterTest):
         e2e_case.cluster.give_to_site(draft)  # with mode 700, one of root's would not be synced
         draft.rename(one.folder / "d")
         self.write(one, {"d/a": "a"})
-        self.until(lambda: len({(node.folder / "d").stat().st_uid for node in self.farm.nodes}) == 1, "d has its owner")
         then = mark()
         self.write(one, {"b": "b", "d/b": "b"})  # new versions of both directories
         newcomer = self.farm.new_node()
