@@ -28,6 +28,7 @@ import report  # noqa: E402
 import rows_barrier  # noqa: E402
 import rows_barrier_trouble  # noqa: E402
 import rows_burst  # noqa: E402
+import rows_deploy  # noqa: E402
 import rows_files  # noqa: E402
 import rows_limits  # noqa: E402
 import rows_links  # noqa: E402
@@ -43,7 +44,7 @@ from rows import Sizes  # noqa: E402
 from stages import CONTESTANTS, Stages  # noqa: E402
 
 ROWS = (*rows_limits.ROWS, *rows_upload.ROWS[:2], *rows_wait.ROWS, *rows_files.ROWS, *rows_versions.ROWS, *rows_links.ROWS,
-        *rows_site.ROWS, *rows_upload.ROWS[2:], *rows_burst.ROWS, *rows_barrier.ROWS,
+        *rows_site.ROWS, *rows_upload.ROWS[2:], *rows_burst.ROWS, *rows_deploy.ROWS, *rows_barrier.ROWS,
         *rows_barrier_trouble.ROWS, *rows_million.ROWS)
 START_S = 1800  # for a million files on both sides
 GRACE_S = 60  # beyond the patience of a row: copying what it publishes, and hashing

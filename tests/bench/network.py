@@ -71,13 +71,14 @@ class Namespaces:
     """Hosts with one interface each: a veth pair for two of them, a bridge in a namespace of its
     own for more.
 
-    `mbit`: the rate of each interface, both ways; 0: as fast as the machine.
+    `mbit`: the rate of each interface, both ways, or a tuple with one rate for each host; 0: as fast
+    as the machine.
     """
 
     kind = "namespaces"
 
     def __init__(self, count, mbit=0):
-        self._mbit = mbit
+        self._rates = mbit if isinstance(mbit, tuple) else (mbit,) * count
         self._names = []
         self.hosts = []
         try:
@@ -118,8 +119,8 @@ class Namespaces:
         for number, host in enumerate(hosts, 1):
             self._join(f"port{number}", bridge, host.namespace)
             _ip("-n", bridge, "link", "set", f"port{number}", "master", "br0", "up")
-            if self._mbit:
-                _limit(bridge, f"port{number}", self._mbit)
+            if rate := self._rate_of(host):
+                _limit(bridge, f"port{number}", rate)
         return bridge
 
     @staticmethod
@@ -130,8 +131,11 @@ class Namespaces:
     def _bring_up(self, host):
         _ip("-n", host.namespace, "addr", "add", f"{host.address}/24", "dev", "eth0")
         _ip("-n", host.namespace, "link", "set", "eth0", "up")
-        if self._mbit:
-            _limit(host.namespace, "eth0", self._mbit)
+        if rate := self._rate_of(host):
+            _limit(host.namespace, "eth0", rate)
+
+    def _rate_of(self, host):
+        return self._rates[self.hosts.index(host)]
 
     def _of_first(self):
         with self.hosts[0].inside():

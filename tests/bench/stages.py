@@ -3,6 +3,7 @@ import shutil
 
 import network
 import rows_barrier
+import rows_deploy
 import rows_site
 from contestant import Failed
 from contestant_rsync import Lsyncd, Rsync, RsyncCompressed, RsyncPull, RsyncSsh
@@ -72,6 +73,9 @@ class Stages:
         if stage == rows_site.GIGABIT_FARM:
             self._need_namespaces()
             return network.Namespaces(3, GIGABIT)
+        if rates := rows_deploy.RATES.get(stage):
+            self._need_namespaces()
+            return network.Namespaces(len(rates), rates)
         if stage in (FanOutGigabit.stage, FanOutGigabit.beside):
             self._need_namespaces()
             return network.Namespaces(FAN_HOSTS if stage == FanOutGigabit.stage else 2, GIGABIT)
