@@ -12,10 +12,13 @@ constexpr std::size_t kControl = static_cast<std::size_t>(Lane::control);
 constexpr std::size_t kSmall = static_cast<std::size_t>(Lane::small);
 constexpr std::size_t kBulk = static_cast<std::size_t>(Lane::bulk);
 constexpr std::chrono::milliseconds kPaceStep{1};
+// A burst waits at its writer for acknowledgements, so the small lane is often empty in between.
+constexpr std::chrono::milliseconds kBurstLingers{250};
 
 // Bytes that each lane may add to a full window, so that it never waits for bulk data.
 constexpr std::array<std::size_t, kLanes> kReserve{512 * 1024, 256 * 1024, 0};
-// So much waits on the small lane only during a burst. One pushed file goes before all bulk data.
+// So much is on the small lane only during a burst. One pushed file goes before all bulk data.
+constexpr std::size_t kBurstBytes = limits::inline_content_bytes + (16 << 10);
 constexpr std::size_t kBacklogPerBulkChunk = 2 * limits::inline_content_bytes;
 constexpr std::array<std::size_t, kLanes> kQueueBytes{limits::link_control_queue_bytes,
                                                       limits::link_small_queue_bytes,
@@ -286,15 +289,20 @@ bool LinkConnection::send_chunk(std::size_t lane, std::size_t most_in_flight) {
   return true;
 }
 
-// Moves chunks from the lanes to ENet, in order of priority. A backlog on the small lane is a burst
-// of small files, which would keep a photo off the link until its end. So the longer that backlog
-// is, the more bulk chunks go before each of its own.
+// Moves chunks from the lanes to ENet, in order of priority. A burst of small files keeps the small
+// lane's reserve in use, and the queue that this causes shrinks the window, which would keep a
+// photo off the link. So during a burst, bulk data shares that reserve and gets every second chunk,
+// or more if the small lane has a long backlog.
 void LinkConnection::fill_window() {
   paced_until_ = Clock::time_point::max();
   const auto limit = [this](std::size_t lane) { return window_.bytes() + kReserve[lane]; };
   while (send_chunk(kControl, limit(kControl))) continue;
+  if (lanes_[kSmall].bytes() + enet_->undelivered_bytes(kSmall) > kBurstBytes)
+    burst_until_ = now_ + kBurstLingers;
   while (true) {
-    const bool is_bulks_turn = bulk_in_a_row_ < lanes_[kSmall].bytes() / kBacklogPerBulkChunk;
+    const std::size_t backlog = lanes_[kSmall].bytes();
+    const bool is_bulks_turn =
+        now_ < burst_until_ && (backlog == 0 || bulk_in_a_row_ <= backlog / kBacklogPerBulkChunk);
     if (is_bulks_turn && send_chunk(kBulk, limit(kSmall)))
       ++bulk_in_a_row_;
     else if (send_chunk(kSmall, limit(kSmall)))

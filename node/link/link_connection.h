@@ -163,7 +163,8 @@ class LinkConnection final : private EnetWire {
   bool confirmed_, up_ = false, finishing_ = false, closing_ = false;
   bool dirty_ = true;  // something changed since the last pump()
   bool disowned_ = false;
-  std::uint8_t bulk_in_a_row_ = 0;  // chunks that have passed the small lane since its last one
+  std::uint8_t bulk_in_a_row_ = 0;   // chunks that have passed the small lane since its last one
+  Clock::time_point burst_until_{};  // until then, the small lane counts as carrying a burst
   std::string reason_;
   std::array<LaneSender, kLanes> lanes_;
   std::array<LaneReceiver, kLanes> receivers_;

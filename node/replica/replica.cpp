@@ -32,9 +32,7 @@ std::uint64_t Replica::next_tick_ms() const { return core_->next_tick_ms(); }
 // arrives on the same channel of the connection as all other contents, and would be blocked with
 // them.
 bool Replica::is_full() const {
-  const std::size_t limit = role().takes_visitors ? core::Budget::kMaxWritingBytesWithBarriers
-                                                  : core::Budget::kMaxWritingBytes;
-  return core_->shared.budget.writing_bytes > limit && core_->finds.idle();
+  return core_->shared.budget.writing_bytes > core::Budget::kMaxWritingBytes && core_->finds.idle();
 }
 
 void Replica::read_path(FolderId folder, const std::string& path, std::function<void(bool)> done,

@@ -31,9 +31,9 @@ struct GossipLimits {
   std::size_t few_logs = 64;
   std::size_t actors = limits::actors;  // the most logs that a node accepts; lower only in tests
   // How many bytes of file contents, sent along with new versions, may be unacknowledged (see
-  // PushWindow). This is twice the amount after which a peer sends an acknowledgement. Lower only
-  // in tests.
-  std::size_t push_window_bytes = 2 << 20;
+  // PushWindow). This is four times the amount after which a peer sends an acknowledgement. Lower
+  // only in tests.
+  std::size_t push_window_bytes = 1 << 20;
 };
 
 // The settings of a Replica at its start.

@@ -98,6 +98,10 @@ void Applier::find_content(Task& task) {
     task.local_copies = folder_.index.paths_with(folder_.id, content.hash, kMaxLocalCopies);
   if (!task.local_copies->empty()) {
     if (try_move(task)) return;
+    // A new release of a site consists mostly of copies. Like pushed files, they wait at their
+    // writer only if this node stops acknowledging them while its workers are busy.
+    if (content.size <= limits::inline_content_bytes && task.staging_priority < Priority::bulk)
+      task.writing_bytes.set(kApplyOverheadBytes + content.size);
     stage(task, StageCopyJob{content.hash, content.size, task.local_copies->back()});
     return task.local_copies->pop_back();
   }
@@ -138,6 +142,7 @@ void Applier::take_kept(Task& task) {
 }
 
 void Applier::on_staged(Task& task, const Result<Staged>& result) {
+  task.writing_bytes.set(0);
   // No other source would fit on a full disk either, so the task waits for space.
   if (RULE(full_disk_ends_staging, !result && result.error().code == Error::Code::full))
     return fail_for_space(task, task.target.content.size);

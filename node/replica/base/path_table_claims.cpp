@@ -9,8 +9,8 @@ namespace syncline::core {
 constexpr std::uint64_t kFirstBusyPauseMs = 200, kMaxBusyPauseMs = 5'000;
 
 // The *load* of a read estimates its cost from the file's size. With the limits below, each bulk
-// priority runs 64 reads of small files at a time, or one of a large file. Uploads may have two
-// large reads running, and still have capacity for small ones.
+// priority runs up to 64 reads of small files at a time, or one of a large file. Uploads may have
+// two large reads running, and still have capacity for small ones.
 constexpr std::uint64_t kMaxReadLoad = 7 << 20, kMaxBulkLoad = 8 << 20, kMaxUploadLoad = 20 << 20;
 
 std::uint64_t PathTable::load_of(const ReadRequest& request) const {
@@ -18,9 +18,12 @@ std::uint64_t PathTable::load_of(const ReadRequest& request) const {
   // Reading only attributes is cheap, but every peer has to apply the resulting version, so such a
   // read counts twice. With 64 at a time instead of 32, the slowest uploads during a `chown -R`
   // took twice as long.
-  const std::uint64_t load =
-      request.only_attributes ? 2 * least : std::max(request.file_bytes.value_or(0) / 2, least);
-  return std::min(load, kMaxReadLoad);
+  if (request.only_attributes) return std::min(2 * least, kMaxReadLoad);
+  // A small file is pushed whole, but enters the PushWindow only when its read ends. So its size
+  // weighs more, or 64 thumbnails would overshoot that window many times over.
+  const std::uint64_t bytes = request.file_bytes.value_or(0);
+  const std::uint64_t load = size_of_change(bytes) == ChangeSize::small ? 8 * bytes : bytes / 2;
+  return std::min(std::max(load, least), kMaxReadLoad);
 }
 
 bool PathTable::has_capacity(Priority priority, const PendingRead& read) const {

@@ -35,11 +35,9 @@ class Charge {
 struct Budget {
   static constexpr std::size_t kMaxTasks = 4096;
   static constexpr std::size_t kMaxPayloadBytes = 64 << 20;
-  // Above this many `writing_bytes`, the node stops reading file contents from the network.
-  static constexpr std::size_t kMaxWritingBytes = 16 << 20;
-  // Replaces kMaxWritingBytes on a server whose web requests wait for replication. It is lower
-  // because the session file that a request waits for is queued behind these bytes.
-  static constexpr std::size_t kMaxWritingBytesWithBarriers = 1 << 20;
+  // Above this many `writing_bytes`, the node stops reading file contents from the network. The
+  // limit is low, because the next upload or session file is queued behind these bytes.
+  static constexpr std::size_t kMaxWritingBytes = 1 << 20;
 
   std::size_t tasks = 0;
   std::size_t payload_bytes = 0;  // contents and deltas in memory

@@ -12,6 +12,8 @@ constexpr std::uint64_t kMaxLagForAttributes = 128, kMaxLagForScans = 1024;
 // Even while a peer lags, some background reads start at this interval, so that a slow peer cannot
 // stop them altogether.
 constexpr std::uint64_t kBackgroundPauseMs = 25;
+// A directory counts as new for this long, unless it gets a second version; see BurstAllowance.
+constexpr std::uint64_t kNewDirectoryMs = 5'000;
 
 using ReadEnd = PathTable::ReadEnd;
 
@@ -35,9 +37,18 @@ bool PathReader::is_paced(const ReadRequest& request) const {
          sender_.window().is_full_for(folder_.id, request.path);
 }
 
+bool PathReader::may_overtake(const ReadRequest& request) {
+  const auto& directory = folder_.peek(parent_of(request.path)).live;
+  const bool is_new =
+      !directory || (directory->context.empty() &&
+                     folder_.env.now.wall_ms < directory->hlc.ms() + kNewDirectoryMs);
+  return allowance_.take(request.path, is_new, push_cost(request.file_bytes.value_or(0)),
+                         sender_.window().round());
+}
+
 bool PathReader::must_wait_for_peers(Priority priority, const ReadRequest& request) const {
   if (priority == Priority::awaited || !folder_.scanned) return false;
-  if (priority == Priority::bulk && is_paced(request)) return true;
+  if (priority >= Priority::bulk && is_paced(request)) return true;
   // Publishing a large file sends only its version. The peers fetch the bytes at their own pace.
   if (priority == Priority::ordinary && is_large(request)) return false;
   if (sender_.is_ahead(folder_.now_ms())) return true;
@@ -58,10 +69,12 @@ void PathReader::start_reads(Priority priority) {
     const std::string path = read->request.path;
     // Files arrive faster than a peer accepts them. They wait unread at a lower priority, so that
     // uploads to other directories can overtake them.
-    if (RULE(burst_is_paced, priority == Priority::ordinary && is_paced(read->request))) {
+    if (RULE(burst_is_paced, priority == Priority::ordinary && is_paced(read->request)) &&
+        !RULE(upload_overtakes_burst_beside_it, may_overtake(read->request))) {
       table.pace(path);
       continue;
     }
+    if (priority == Priority::bulk) allowance_.on_burst_waits(path);
     if (!table.has_capacity(priority, *read)) {
       if (priority >= Priority::bulk || !is_large(read->request)) break;
       ++cursor.passed_over;  // a smaller upload may still fit

@@ -1,4 +1,5 @@
 #pragma once
+#include "node/replica/observer/burst_allowance.h"
 #include "node/replica/observer/debouncer.h"
 #include "node/replica/observer/observer.h"
 #include "node/replica/peers/log_sender.h"
@@ -35,6 +36,7 @@ class PathReader {
   void start_reads(Priority priority);
   bool must_wait_for_peers(Priority priority, const ReadRequest& request) const;
   bool is_paced(const ReadRequest& request) const;
+  bool may_overtake(const ReadRequest& request);
   ReadOrder order_for(const std::string& path) const;
   bool is_stale_result(const PendingRead& read, const Observation& seen) const;
   void publish(const Observation& seen);
@@ -42,6 +44,7 @@ class PathReader {
   FolderScope& folder_;
   Observer& observer_;
   const LogSender& sender_;
+  BurstAllowance allowance_{folder_.env.options.gossip.push_window_bytes / 2};
   std::uint64_t retry_ms_ = kNever;  // when to retry the reads that wait for slow peers
   // From this time on, background reads may start although a peer lags.
   std::uint64_t background_due_ms_ = 0;

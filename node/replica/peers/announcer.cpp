@@ -3,7 +3,7 @@
 namespace syncline::core {
 
 constexpr std::uint64_t kAnnounceDelayMs = 100;
-constexpr std::size_t kAnnounceAfterBytes = 1 << 20;
+constexpr std::size_t kAnnounceAfterBytes = 256 << 10;  // a quarter of the writer's PushWindow
 constexpr std::uint64_t kDigestMs = 15'000;
 // After this long without a change, most nodes have the same version vector.
 constexpr std::uint64_t kQuietMs = 1'000;

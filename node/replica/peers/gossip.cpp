@@ -56,7 +56,13 @@ std::optional<Message> Gossip::decode(Peer& peer, const SharedBytes& bytes) {
   const bool greets =
       std::holds_alternative<Hello>(*message) || std::holds_alternative<VectorPage>(*message);
   if (!peer.greeted && !greets) return std::nullopt;
-  if (std::holds_alternative<Entries>(*message)) announcer.on_received(peer, bytes.size());
+  if (const auto* entries = std::get_if<Entries>(&*message)) {
+    // Tiny or compressed files would fill the writer's window long before their size is due for an
+    // acknowledgement, so count them as the writer does.
+    std::size_t cost = 0;
+    for (const Entries::Item& item : entries->items) cost += push_cost(item);
+    announcer.on_received(peer, std::max(cost, bytes.size()));
+  }
   return *std::move(message);
 }
 

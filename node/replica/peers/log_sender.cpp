@@ -12,9 +12,6 @@ constexpr std::uint64_t kMaxStallMs = 500;
 constexpr std::size_t kFlightBytes = 1 << 20, kMaxFlights = 64;
 constexpr std::size_t kLatestEntries = 64;
 constexpr std::uint64_t kDeferNeedMs = 2'000;
-// The push window ignores a peer that has acknowledged nothing for this long. A peer that merely
-// has a busy disk answers sooner.
-constexpr std::uint64_t kMaxWindowStallMs = 2'000;
 
 // Returns an upper bound of the item's encoded size.
 static std::size_t wire_bytes(const Entries::Item& item) {
@@ -89,9 +86,10 @@ void LogSender::broadcast(Entries entries) {
   if (!peers_.any(takes_pushes)) return;
   const std::uint64_t upto = entries.upto;
   for (const Entries::Item& item : entries.items) {
-    const auto* record = std::get_if<Record>(&item.entry);
-    if (record && item.attachment)
-      window_.add(record->dot.seq, record->folder, record->path, item.attachment->bytes.size());
+    const std::size_t cost = push_cost(item);
+    if (cost == 0) continue;
+    const Record& record = std::get<Record>(item.entry);
+    window_.add(record.dot.seq, record.folder, record.path, cost);
   }
   const SharedParts encoded = pack(encode_shared(Message(std::move(entries))));
   for (auto& [node, peer] : peers_) {
@@ -99,7 +97,7 @@ void LogSender::broadcast(Entries entries) {
     env_.emit(Send{node, Lane::small, encoded, false});
     peer.told.own_seq = std::max(peer.told.own_seq, upto);
     auto& flights = peer.push.flights;
-    if (flights.empty()) peer.push.progress_ms = env_.now.mono_ms;
+    if (flights.empty()) peer.push.progress_ms = peer.push.acknowledged_ms = env_.now.mono_ms;
     if (flights.empty() || (flights.back().bytes >= kFlightBytes && flights.size() < kMaxFlights))
       flights.emplace_back();
     flights.back() = {upto, flights.back().bytes + size_of(encoded)};
@@ -110,6 +108,7 @@ void LogSender::broadcast(Entries entries) {
 void LogSender::on_acknowledged(Peer& peer) {
   Peer::Push& push = peer.push;
   const std::uint64_t held = peer.vector.get(env_.options.actor);
+  if (std::exchange(push.acknowledged_seq, held) < held) push.acknowledged_ms = env_.now.mono_ms;
   for (; !push.flights.empty() && push.flights.front().upto <= held; push.flights.pop_front()) {
     push.flight_bytes -= push.flights.front().bytes;
     push.progress_ms = env_.now.mono_ms;
@@ -119,17 +118,11 @@ void LogSender::on_acknowledged(Peer& peer) {
   push.from_seq = ledger_.log.pushed_seq();
 }
 
-// The window keeps the send queues short so that a web request that waits for a file on another
-// server can go on soon. So it waits only for peers that serve users, and not, for example, for a
-// distant member that only keeps past versions.
 void LogSender::slide_window() {
-  std::uint64_t held_by_all = ledger_.log.last_seq();
-  for (const auto& [node, peer] : peers_) {
-    const bool has_stalled = env_.now.mono_ms >= peer.push.progress_ms + kMaxWindowStallMs;
-    if (peer.role.takes_visitors && peer.push.on && !has_stalled)
-      held_by_all = std::min(held_by_all, peer.vector.get(env_.options.actor));
-  }
-  window_.release(held_by_all);
+  const Peer* const peer = pace_setter_.choose(window_);
+  if (!peer) return window_.release(ledger_.log.last_seq(), env_.now.mono_ms, 0);
+  window_.release(peer->vector.get(env_.options.actor), env_.now.mono_ms,
+                  peer->rtt_ms == Peer::kRttUnknown ? 0 : peer->rtt_ms);
 }
 
 std::uint64_t LogSender::unconfirmed_versions() const {

@@ -1,7 +1,7 @@
 #pragma once
 #include "node/replica/peers/announcer.h"
 #include "node/replica/peers/clock_guard.h"
-#include "node/replica/peers/push_window.h"
+#include "node/replica/peers/pace_setter.h"
 
 namespace syncline::core {
 
@@ -42,6 +42,7 @@ class LogSender {
   const ClockGuard& clock_;
   Announcer& announcer_;
   PushWindow window_{env_.options.gossip.push_window_bytes};
+  PaceSetter pace_setter_{env_, peers_};
 };
 
 }  // namespace syncline::core

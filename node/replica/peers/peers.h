@@ -82,6 +82,9 @@ struct Peer {
     std::size_t flight_bytes = 0;
     // When the peer last acknowledged a flight, or `flights` stopped being empty.
     std::uint64_t progress_ms = 0;
+    // The last entry that it has acknowledged, and like `progress_ms` for single entries. On a slow
+    // line, a whole flight takes seconds.
+    std::uint64_t acknowledged_seq = 0, acknowledged_ms = 0;
     // The start of a request (Need) for entries that were already pushed, and the time until which
     // we rely on those pushes instead of sending the entries again.
     std::uint64_t deferred_seq = UINT64_MAX, deferred_until_ms = 0;
