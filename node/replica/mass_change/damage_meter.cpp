@@ -59,13 +59,15 @@ void DamageMeter::add(std::uint64_t at_ms, const Record& replaced, const Content
   if (has_capacity()) slot.losses.emplace(before.hash, before.size);
 }
 
-void DamageMeter::add_copy(std::uint64_t at_ms, const Content& content) {
+bool DamageMeter::add_file(std::uint64_t at_ms, const Content& content, bool is_copy) {
   Slot& slot = slot_at(at_ms);
-  if (Slot* lost = take(&Slot::losses, content)) {
+  Slot* const lost = take(&Slot::losses, content);
+  if (lost) {
     lost->bytes -= content.size;
-  } else if (has_capacity()) {
+  } else if (is_copy && has_capacity()) {
     slot.copies.emplace(content.hash, content.size);
   }
+  return lost != nullptr;
 }
 
 std::optional<MassChange> DamageMeter::judge(const HistoryPolicy& policy,

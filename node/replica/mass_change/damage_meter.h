@@ -24,8 +24,9 @@ class DamageMeter {
   // once in a window, so that an upload in chunks is no mass change.
   void add(std::uint64_t at_ms, const Record& replaced, const Content& after,
            std::uint64_t folder_bytes);
-  // Counts a new name for bytes that the folder already has.
-  void add_copy(std::uint64_t at_ms, const Content& content);
+  // Counts a new file. Returns true if it brings back bytes that were counted as damage. `is_copy`
+  // says that the folder still has its bytes under another name, which may be deleted next.
+  bool add_file(std::uint64_t at_ms, const Content& content, bool is_copy);
   // Returns a mass change if the window exceeds the policy's limits. The caller fills in its
   // writer.
   std::optional<MassChange> judge(const HistoryPolicy& policy, const Footprint& quota) const;

@@ -8,6 +8,10 @@ namespace syncline::core {
 // An alarm's corrected counts are published only when they have been stable for this long, so that
 // a mass change in progress is not reported again and again.
 constexpr std::uint64_t kCountSettlesMs = 2'000;
+// The old names of a moved directory can arrive before the new ones, above all at a node that is
+// catching up. So deletions raise an alarm only when no new name has come for kNewNamesMs, and the
+// node has caught up or has tried that for kMaxSuspicionMs.
+constexpr std::uint64_t kNewNamesMs = 2'000, kMaxSuspicionMs = 60'000;
 
 MassChangeGuard::MassChangeGuard(FolderScope& folder, HistoryStore& store, AlarmBook& book,
                                  Retention& retention)
@@ -48,6 +52,13 @@ void MassChangeGuard::on_replaced(const PastVersion& past, const Record& success
   const auto change = meter.judge(store_.policy, store_.space.quota());
   MassChange own = book_.own(writer);
   if (!change || (own.is_mass && change->period.first_ms >= own.period.first_ms)) return;
+  if (RULE(deletions_await_new_names, successor.content.kind == Kind::deleted && !own.is_mass &&
+                                          store_.policy.mass_change != MassChangeMode::hold)) {
+    const std::uint64_t now_ms = folder_.now_ms();
+    const Suspicion first{*change, now_ms, now_ms + kNewNamesMs};
+    suspicions_.try_emplace(writer, first).first->second.change.merge(*change);
+    return;
+  }
   own.merge(*change);
   // Report at once, so that the remaining changes in the same message are already held back.
   report(own);
@@ -57,11 +68,38 @@ void MassChangeGuard::on_announced(const std::string& path) {
   if (store_.policy.mass_change == MassChangeMode::off) return;
   const PathEntry& cached = folder_.peek(path);
   if (!exists(cached) || is_on_disk(cached)) return;
-  if (folder_.path_with(Hash128(cached.live->content.hash)).empty()) return;
+  const bool is_copy = !folder_.path_with(Hash128(cached.live->content.hash)).empty();
+  if (!is_copy && meters_.empty()) return;
   const PathEntry entry = folder_.get(path);
   const std::uint64_t at_ms = arrival_ms(*entry.live, folder_.env.now.wall_ms);
   const NodeId writer = writer_to_watch(*entry.live, at_ms);
-  if (!writer.is_zero()) meters_[writer].add_copy(at_ms, entry.live->content);
+  if (writer.is_zero() || !meters_[writer].add_file(at_ms, entry.live->content, is_copy)) return;
+  const auto suspicion = suspicions_.find(writer);
+  if (suspicion == suspicions_.end()) return;
+  suspicion->second.due_ms = folder_.now_ms() + kNewNamesMs;
+  if (!meters_[writer].judge(store_.policy, store_.space.quota())) suspicions_.erase(suspicion);
+}
+
+void MassChangeGuard::report_suspicions(const Peers& peers) {
+  const std::uint64_t now_ms = folder_.now_ms();
+  const auto is_due = [&](const auto& each) { return now_ms >= each.second.due_ms; };
+  for (auto at = std::ranges::find_if(suspicions_, is_due); at != suspicions_.end();
+       at = std::ranges::find_if(suspicions_, is_due)) {
+    if (peers.is_catching_up() && now_ms < at->second.since_ms + kMaxSuspicionMs) {
+      at->second.due_ms = now_ms + kNewNamesMs;
+      continue;
+    }
+    MassChange own = book_.own(at->first);
+    own.merge(at->second.change);
+    suspicions_.erase(at);
+    if (store_.policy.mass_change != MassChangeMode::off) report(own);
+  }
+}
+
+std::uint64_t MassChangeGuard::next_tick_ms() const {
+  std::uint64_t due_ms = book_.is_stale() || release_after_ || census_ ? 0 : kNever;
+  for (const auto& [writer, suspicion] : suspicions_) due_ms = std::min(due_ms, suspicion.due_ms);
+  return due_ms;
 }
 
 void MassChangeGuard::load() {
@@ -70,8 +108,11 @@ void MassChangeGuard::load() {
   census_.reset();
   counted_state_ = {};
   retention_.reconsider();
-  for (const auto& [writer, verdicts] : book_.verdicts())
-    if (!before.contains(writer) || before.at(writer) != verdicts) meters_.erase(writer);
+  for (const auto& [writer, verdicts] : book_.verdicts()) {
+    if (before.contains(writer) && before.at(writer) == verdicts) continue;
+    meters_.erase(writer);
+    suspicions_.erase(writer);
+  }
   std::set<NodeId> held_writers, space_limited_writers;
   for (const MassChange& alarm : book_.open()) {
     if (alarm.writer == folder_.env.options.self) continue;
@@ -184,6 +225,7 @@ void MassChangeGuard::release_page() {
 
 void MassChangeGuard::tick(const Peers& peers) {
   if (book_.is_stale()) load();
+  report_suspicions(peers);
   if (!release_after_ && store_.space.take_held_may_fit()) release_after_.emplace();
   if (release_after_) return release_page();
   if (!census_) begin_census();

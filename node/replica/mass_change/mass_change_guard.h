@@ -27,18 +27,23 @@ class MassChangeGuard {
   void load();  // reads the alarms again; call it when the policy has changed
   // Call this before Retention::tick(), so that an approval can free space in the same tick.
   void tick(const Peers& peers);
-  std::uint64_t next_tick_ms() const {
-    return book_.is_stale() || release_after_ || census_ ? 0 : kNever;
-  }
+  std::uint64_t next_tick_ms() const;
   // Returns the directory from which most of the protected versions come, or "".
   const std::string& main_directory() const { return main_directory_; }
 
  private:
+  // Deletions that would raise an alarm, unless they turn out to be the first halves of renames.
+  struct Suspicion {
+    MassChange change;
+    std::uint64_t since_ms = 0, due_ms = 0;  // monotonic
+  };
+
   NodeId writer_to_watch(const Record& version, std::uint64_t at_ms);
   void report(const MassChange& change) {
     book_.report(change);
     load();
   }
+  void report_suspicions(const Peers& peers);
   void begin_census();
   void end_census(const Peers& peers);
   void end_if_undone(const MassChange& alarm, const Peers& peers);
@@ -50,7 +55,8 @@ class MassChangeGuard {
   HistoryStore& store_;
   AlarmBook& book_;
   Retention& retention_;
-  std::map<NodeId, DamageMeter> meters_;  // by writer; a verdict on that writer resets its meter
+  std::map<NodeId, DamageMeter> meters_;    // by writer; a verdict on that writer resets its meter
+  std::map<NodeId, Suspicion> suspicions_;  // by writer
   std::optional<Census> census_;
   std::string main_directory_;
   // A summary of the history when the last Census (a pass that counts the destroyed files) began.

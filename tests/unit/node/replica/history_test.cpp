@@ -193,6 +193,45 @@ TEST_F(HistoryTest, AHardLinkCannotChangeWhatIsKeptEvenWithoutExchange) {
   EXPECT_EQ(disk().app_read(kept_path('a')), bytes('a'));
 }
 
+// Node 1 hears of the first old names before the last new ones, because the log has lost the names
+// in between.
+TEST_F(HistoryTest, FilesThatWereRenamedTwiceDuringAnAbsenceRaiseNoAlarm) {
+  start({.mass_change_files = 4});
+  write_old("abcdef");
+  farm.cut(0, 1);
+  for (const auto& [from, to] : {std::pair("p", "q"), {"q", "r"}}) {
+    for (char n = 0; n < 6; ++n) {
+      write(to + std::to_string(n), static_cast<char>('a' + n));
+      remove(from + std::to_string(n));
+    }
+  }
+  farm.link_all();
+  pass(kHourMs);
+  EXPECT_TRUE(summary().alarms.empty());
+}
+
+TEST_F(HistoryTest, DeletionsRaiseAnAlarmOnlyIfNoNewNamesFollow) {
+  start({.mass_change_files = 4});
+  write_old("abcdef");
+  const auto remove_all = [this](const std::string& prefix) {
+    for (int n = 0; n < 6; ++n) {
+      farm.machines[0].disk->app_remove(prefix + std::to_string(n));
+      farm.observe(0, prefix + std::to_string(n));
+    }
+    farm.run();
+  };
+  remove_all("p");
+  for (char n = 0; n < 6; ++n)
+    farm.upload(0, "q" + std::to_string(n), bytes(static_cast<char>('a' + n)));
+  farm.run();
+  pass(10);
+  pass(kHourMs);
+  EXPECT_TRUE(summary().alarms.empty());
+  remove_all("q");
+  pass(10);
+  EXPECT_EQ(summary().alarms.size(), 1u);
+}
+
 TEST_F(HistoryTest, AStartRemovesFilesThatNoVersionClaims) {
   start();
   write("p", 'a');
