@@ -67,17 +67,18 @@ void PathReader::start_reads(Priority priority) {
   PathTable::Cursor cursor;
   while (const PendingRead* read = table.next_read(priority, cursor)) {
     const std::string path = read->request.path;
-    // Files arrive faster than a peer accepts them. They wait unread at a lower priority, so that
-    // uploads to other directories can overtake them.
-    if (RULE(burst_is_paced, priority == Priority::ordinary && is_paced(read->request)) &&
-        !RULE(upload_overtakes_burst_beside_it, may_overtake(read->request))) {
-      table.pace(path);
-      continue;
-    }
     if (priority == Priority::bulk) allowance_.on_burst_waits(path);
     if (!table.has_capacity(priority, *read)) {
       if (priority >= Priority::bulk || !is_large(read->request)) break;
       ++cursor.passed_over;  // a smaller upload may still fit
+      continue;
+    }
+    // Files arrive faster than a peer accepts them. They wait unread at a lower priority, so that
+    // uploads to other directories can overtake them. This comes after the check for capacity, or
+    // an upload would be charged to its allowance again at every attempt.
+    if (RULE(burst_is_paced, priority == Priority::ordinary && is_paced(read->request)) &&
+        !RULE(upload_overtakes_burst_beside_it, may_overtake(read->request))) {
+      table.pace(path);
       continue;
     }
     if (must_wait_for_peers(priority, read->request)) {
