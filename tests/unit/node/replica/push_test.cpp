@@ -72,6 +72,9 @@ TEST_F(PaceTest, OnePeerThatKeepsUpIsEnough) {
   farm.link(0, 2);
   farm.run();
   farm.held = [](const Farm::Packet& p) { return p.to == 1 && p.is<Entries>(); };
+  // The writer waits a moment for the slow peer, but not so long that it would count as stalled.
+  upload_until(farm, [count = 0]() mutable { return ++count > 10; });
+  farm.advance(100);
   EXPECT_EQ(upload_until(farm, [&] { return is_ahead(); }), 200u);
 }
 
