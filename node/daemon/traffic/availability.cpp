@@ -47,7 +47,6 @@ Availability::Availability(Loop& loop, ReplicaDriver& driver, MemberDriver& memb
       resumes_(loop, [this] { poll(); }),
       leaves_(loop, [this] { poll(); }) {}
 
-// Returns a problem that needs an administrator, or an empty string.
 static std::string retired_folder_text(const std::string& name) {
   return fmt::format(
       "this server syncs a retired folder {0}, and not the cluster's new one of that name; run "
@@ -55,6 +54,7 @@ static std::string retired_folder_text(const std::string& name) {
       shell_word(name));
 }
 
+// Returns a problem that needs an administrator, or an empty string.
 std::string Availability::unhealthy() const {
   if (!driver_.problem().empty()) return driver_.problem();
   if (std::string refusal = links_.clone_refusal(); !refusal.empty()) return refusal;
