@@ -76,7 +76,9 @@ void MassChangeGuard::on_announced(const std::string& path) {
   if (writer.is_zero() || !meters_[writer].add_file(at_ms, entry.live->content, is_copy)) return;
   const auto suspicion = suspicions_.find(writer);
   if (suspicion == suspicions_.end()) return;
-  suspicion->second.due_ms = folder_.now_ms() + kNewNamesMs;
+  // Without the limit, an attacker could postpone the alarm by bringing back one file at a time.
+  suspicion->second.due_ms =
+      std::min(folder_.now_ms() + kNewNamesMs, suspicion->second.since_ms + kMaxSuspicionMs);
   if (!meters_[writer].judge(store_.policy, store_.space.quota())) suspicions_.erase(suspicion);
 }
 

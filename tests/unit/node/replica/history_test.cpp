@@ -232,6 +232,25 @@ TEST_F(HistoryTest, DeletionsRaiseAnAlarmOnlyIfNoNewNamesFollow) {
   EXPECT_EQ(summary().alarms.size(), 1u);
 }
 
+TEST_F(HistoryTest, FilesThatReturnOneByOnePostponeAnAlarmByAMinuteAtMost) {
+  start({.mass_change_files = 4});
+  const auto name = [](int n) { return std::to_string(1000 + n); };
+  for (int n = 0; n < 200; ++n) farm.upload(0, name(n), name(n));
+  pass(kHourMs);
+  for (int n = 0; n < 200; ++n) {
+    farm.machines[0].disk->app_remove(name(n));
+    farm.observe(0, name(n));
+  }
+  farm.run();
+  for (int n = 0; n < 62; ++n) {
+    farm.upload(0, "new" + name(n), name(n));
+    farm.run();
+    farm.advance(1000);
+    ASSERT_TRUE(n > 10 || summary().alarms.empty());
+  }
+  EXPECT_EQ(summary().alarms.size(), 1u);
+}
+
 TEST_F(HistoryTest, AStartRemovesFilesThatNoVersionClaims) {
   start();
   write("p", 'a');
