@@ -12,6 +12,10 @@ namespace syncline {
 class CongestionWindow {
  public:
   std::size_t bytes() const { return window_; }
+  // Returns how many bytes the path delivers in `time`, at its best recent rate.
+  std::size_t bytes_in(std::chrono::milliseconds time) const {
+    return rate_ * static_cast<std::uint64_t>(time.count()) / 1000;
+  }
   // Returns the bulk lane's share. On a short path it shrinks for a second after count_small(),
   // because small messages queue behind bulk data.
   std::size_t bulk_bytes(Clock::time_point now) const;

@@ -17,6 +17,10 @@ constexpr std::chrono::milliseconds kBurstLingers{250};
 
 // Bytes that each lane may add to a full window, so that it never waits for bulk data.
 constexpr std::array<std::size_t, kLanes> kReserve{512 * 1024, 256 * 1024, 0};
+// A burst uses its reserve all the time, as a queue before the bottleneck. So it gets only what the
+// path delivers in this time. On a line of 10 Mbit/s, the whole reserve overflowed that queue, and
+// one of two connections got almost nothing through for 50 s.
+constexpr std::chrono::milliseconds kBurstQueue{50};
 // So much is on the small lane only during a burst. One pushed file goes before all bulk data.
 constexpr std::size_t kBurstBytes = limits::inline_content_bytes + (16 << 10);
 constexpr std::size_t kBacklogPerBulkChunk = 2 * limits::inline_content_bytes;
@@ -242,7 +246,9 @@ void LinkConnection::pump(Clock::time_point now) {
   now_ = now;
   if (over() || !up_ || (!dirty_ && paced_until_ > now)) return;
   dirty_ = false;
-  const bool waits = lanes_[kBulk].bytes() > 0 || (lanes_[kSmall].bytes() > 0 && is_stream(kSmall));
+  // A burst has little reserve until the window has grown, so it must make the window grow.
+  const bool small_waits = lanes_[kSmall].bytes() > 0 && (now < burst_until_ || is_stream(kSmall));
+  const bool waits = lanes_[kBulk].bytes() > 0 || small_waits;
   const bool limited =
       waits && (enet_->in_flight_bytes() >= window_.bytes() || window_.paced_until() > now);
   window_.update(enet_->path(), limited, now);
@@ -295,17 +301,19 @@ bool LinkConnection::send_chunk(std::size_t lane, std::size_t most_in_flight) {
 // or more if the small lane has a long backlog.
 void LinkConnection::fill_window() {
   paced_until_ = Clock::time_point::max();
-  const auto limit = [this](std::size_t lane) { return window_.bytes() + kReserve[lane]; };
-  while (send_chunk(kControl, limit(kControl))) continue;
+  while (send_chunk(kControl, window_.bytes() + kReserve[kControl])) continue;
   if (lanes_[kSmall].bytes() + enet_->undelivered_bytes(kSmall) > kBurstBytes)
     burst_until_ = now_ + kBurstLingers;
+  const bool is_burst = now_ < burst_until_;
+  const std::size_t reserve =
+      is_burst ? std::min(kReserve[kSmall], window_.bytes_in(kBurstQueue)) : kReserve[kSmall];
   while (true) {
     const std::size_t backlog = lanes_[kSmall].bytes();
     const bool is_bulks_turn =
-        now_ < burst_until_ && (backlog == 0 || bulk_in_a_row_ <= backlog / kBacklogPerBulkChunk);
-    if (is_bulks_turn && send_chunk(kBulk, limit(kSmall)))
+        is_burst && (backlog == 0 || bulk_in_a_row_ <= backlog / kBacklogPerBulkChunk);
+    if (is_bulks_turn && send_chunk(kBulk, window_.bytes() + reserve))
       ++bulk_in_a_row_;
-    else if (send_chunk(kSmall, limit(kSmall)))
+    else if (send_chunk(kSmall, window_.bytes() + reserve))
       bulk_in_a_row_ = 0;
     else
       break;

@@ -205,6 +205,9 @@ class Relay {
   std::size_t mtu = SIZE_MAX;      // longer datagrams vanish
   std::size_t longest = 0;         // that passed
   std::size_t most_under_way = 0;  // bytes, where there is a delay
+  // A bottleneck on the way to the target, with a queue that drops what does not fit.
+  std::size_t bytes_per_second = 0, queue_bytes = 0;
+  std::size_t most_queued = 0;  // bytes
   std::size_t bytes = 0;
   std::map<std::uint8_t, std::size_t> types;  // datagrams passed on, by first byte
   std::vector<Bytes> recorded;
@@ -230,10 +233,19 @@ class Relay {
   void deliver(const Bytes& datagram, bool forward) {
     ++types[static_cast<std::uint8_t>(datagram[0])];
     bytes += datagram.size();
+    if (forward && bytes_per_second > 0) return enqueue(datagram);
     if (delay.count() == 0) return hand_on(datagram, forward);
     late_.push_back({Clock::now() + delay, datagram, forward});
     under_way_ += datagram.size();
     most_under_way = std::max(most_under_way, under_way_);
+  }
+  void enqueue(const Bytes& datagram) {
+    if (under_way_ + datagram.size() > queue_bytes) return;
+    const Clock::time_point start = late_.empty() ? Clock::now() : late_.back().due;
+    const std::chrono::microseconds takes(datagram.size() * 1'000'000 / bytes_per_second);
+    late_.push_back({start + takes, datagram, true});
+    under_way_ += datagram.size();
+    most_queued = std::max(most_queued, under_way_);
   }
   void hand_on(const Bytes& datagram, bool forward) {
     if (forward) {

@@ -300,6 +300,21 @@ TEST_F(TransportTest, ABurstOfSmallMessagesSharesTheLinkWithBulk) {
   EXPECT_LE(*before_bulk, limits::link_small_queue_bytes / 2);
 }
 
+TEST_F(TransportTest, ABurstLeavesTheQueueOfASlowLineShort) {
+  link_through_relay(a_, b_);
+  relay_->bytes_per_second = 1'250'000;
+  relay_->queue_bytes = 280'000;
+  b_.on_message = [](Lane, BytesView) {};
+  const Bytes message(64 * 1024, 's');
+  std::size_t measured_from = 0;
+  // Slow start fills the queue at first, so wait for a stretch in which it stays short.
+  EXPECT_TRUE(until([&] {
+    while (a_.transport->send(b_.id(), Lane::small, message)) continue;
+    if (std::exchange(relay_->most_queued, 0) > 200'000) measured_from = b_.received_bytes[1];
+    return b_.received_bytes[1] > measured_from + 1'000'000;
+  }));
+}
+
 TEST_F(TransportTest, ManySmallMessagesTakeALongLineAsALargeOneDoes) {
   start({&a_, &b_});
   relay_ = std::make_unique<Relay>(port_of(b_.address()));
