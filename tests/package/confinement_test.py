@@ -67,7 +67,13 @@ class Confinement(containers.ServerTest):
     def assert_undeletes(self, folder=FOLDER):
         web1, web2 = self.both
         web2.wait_for("syncline ready")
-        self.assertEqual([], json.loads(web2.run("syncline status --json"))["problems"])
+
+        def problems():
+            return json.loads(web2.run("syncline status --json"))["problems"]
+
+        # After an upgrade, a server that is ready may still be copying a history to its new place.
+        containers.wait_until(lambda: all(problem["kind"] != "lost_history" for problem in problems()), problems, 60)
+        self.assertEqual([], problems())
         web2.run(f"syncline undelete {folder}/deleted")
         web1.wait_for(f"grep precious {folder}/deleted")
 
