@@ -241,17 +241,21 @@ TEST(PosixFileSystem, TakesNoLackOfDescriptorsForAMovedRoot) {
   std::string root = (std::filesystem::temp_directory_path() / "syncline-fs-XXXXXX").string();
   ASSERT_TRUE(::mkdtemp(root.data()));
   const auto fs = *open_file_system(root);
+  const std::string moved_root = root + ".old";
   rlimit before{};
   ::getrlimit(RLIMIT_NOFILE, &before);
-  const rlimit none{0, before.rlim_max};
-  ::setrlimit(RLIMIT_NOFILE, &none);
-  const Status in_place = fs->check_root();
-  ::rename(root.c_str(), (root + ".old").c_str());
-  const Status moved = fs->check_root();
-  ::setrlimit(RLIMIT_NOFILE, &before);
-  EXPECT_TRUE(in_place);
-  EXPECT_FALSE(moved);
-  std::filesystem::remove_all(root + ".old");
+  // The round with descriptors comes first, because UBSan opens a pipe when it first meets a class.
+  for (const rlimit& limit : {before, rlimit{0, before.rlim_max}}) {
+    ::setrlimit(RLIMIT_NOFILE, &limit);
+    const Status in_place = fs->check_root();
+    ::rename(root.c_str(), moved_root.c_str());
+    const Status moved = fs->check_root();
+    ::rename(moved_root.c_str(), root.c_str());
+    ::setrlimit(RLIMIT_NOFILE, &before);
+    EXPECT_TRUE(in_place) << limit.rlim_cur;
+    EXPECT_FALSE(moved) << limit.rlim_cur;
+  }
+  std::filesystem::remove_all(root);
 }
 
 TEST(PosixFileSystem, AnInterruptEndsLongReadsOnly) {
