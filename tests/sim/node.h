@@ -131,7 +131,10 @@ class Node {
   bool begins_anew() const { return process_ && process_->awaits_scan; }
   // Returns whether the node has no work other than gossip.
   bool idle() const;
-  bool has_jobs() const { return process_ && process_->scheduler->running() > 0; }
+  // Includes the bulk reads for a peer, which the scheduler cannot tell from its periodic check-up.
+  bool has_jobs() const {
+    return process_ && (process_->scheduler->running() > 0 || process_->open_jobs > 0);
+  }
   // Without leases, a file that nobody was seen to close waits 10 s for its read.
   bool has_waiting_reads() const;
   const ChangeDetector* detector() const { return process_->detector; }  // may be null
@@ -191,6 +194,7 @@ class Node {
     std::optional<SimScheduler> scheduler;
     std::optional<SimPlatform> platform;
     std::optional<JobRunner> jobs;
+    std::size_t open_jobs = 0;                               // started, and without a FileDone
     ChangeDetector* detector = nullptr;                      // null while the folder is given up
     std::vector<std::unique_ptr<ChangeDetector>> detectors;  // closed ones still have timers
     std::optional<SimPlatform> session_platform;

@@ -120,8 +120,12 @@ void Node::start_workers() {
     died_in_call();
   });
   p.platform.emplace(*disk_, *p.scheduler);
-  p.jobs.emplace(*p.scheduler, std::bind_front(&Node::detector_of, this),
-                 std::bind_front(&Node::tell, this), std::make_shared<Worker>(*this));
+  const auto count_and_tell = [this](Event event) {
+    process_->open_jobs -= std::holds_alternative<FileDone>(event);
+    tell(std::move(event));
+  };
+  p.jobs.emplace(*p.scheduler, std::bind_front(&Node::detector_of, this), count_and_tell,
+                 std::make_shared<Worker>(*this));
 }
 
 void Node::start_job(FileJob job) {
@@ -129,6 +133,7 @@ void Node::start_job(FileJob job) {
   world_.last_activity_us = world_.queue.now_us();
   if (const auto* apply = std::get_if<ApplyJob>(&job.work))
     process_->apply_ordered_us[apply->request.path] = world_.queue.now_us();
+  ++process_->open_jobs;
   process_->jobs->start(std::move(job));
 }
 

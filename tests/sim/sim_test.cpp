@@ -176,9 +176,10 @@ TEST_P(SeedTest, Windows) {
   }
 }
 
-// Two to seven nodes, and each kind of burst.
+// Two to seven nodes, and each kind of burst. With the last seed, a node waits for nothing but the
+// bulk reads of a slow peer, which is not idleness.
 TEST(BurstSeedTest, NoNodeIsIdle) {
-  for (std::uint64_t seed = 1; seed <= 6; ++seed) {
+  for (std::uint64_t seed : {1u, 2u, 3u, 4u, 5u, 6u, 270103033u}) {
     for (const Violation& v : simulate(make_burst_schedule(seed)).violations)
       ADD_FAILURE() << v.checker << ": " << v.text << "; again: scripts/sim --bursts --seed "
                     << seed;
