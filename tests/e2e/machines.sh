@@ -56,8 +56,9 @@ start() {
     [caddy]="env HOME=/run XDG_DATA_HOME=/var/lib caddy run --config /etc/caddy/Caddyfile"
     [site]="sh /var/www/site/start"
     [rsync]="rsync --daemon --no-detach"
+    # By default, php-cgi exits after 500 requests, and nothing here would start it again.
     [php-fpm]="setpriv --reuid=www-data --regid=www-data --clear-groups \
-      php-cgi -n -b /run/php/php-fpm.sock"
+      env PHP_FCGI_MAX_REQUESTS=0 php-cgi -n -b /run/php/php-fpm.sock"
   )
   is_active "$1" && return
   setsid sh -c "exec ${command_of[$1]}" </dev/null >>"/var/log/$1.log" 2>&1 &
