@@ -1,6 +1,7 @@
 #pragma once
 #include "node/link/datagram_address.h"
 #include "node/loop/clock.h"
+#include "protocol/bytes.h"
 
 namespace syncline {
 
@@ -26,28 +27,25 @@ struct CloneDetector {
     return times >= kReplacements && now - seen < kMemory;
   }
 
-  // Records an init from another address, which is not answered, while the link `id` is up. Returns
-  // true if the peer has used that link since the previous such init. That proves a second node,
-  // because one node dials only after it has given up its link. A refusal lasts, so it needs proof.
-  bool proves_second_node(std::uint64_t id, Clock::time_point last_heard, Clock::time_point now) {
-    if (contested_link != id) {
-      contested_link = id;
-      contested_at = now;
-      return false;
-    }
-    if (last_heard <= contested_at) return false;
-    contested_link = 0;
-    return true;
-  }
+  // An init from another address while a link is up. It is refused only if the peer then answers a
+  // challenge on that link, because anybody on the path can delay all other datagrams. The answer
+  // proves nothing about a later init, which the peer may send after it has lost the link. And if
+  // this init was a delayed one of the peer's own, the peer has abandoned it, and ignores the
+  // refusal.
+  struct Contest {
+    std::uint64_t link = 0;
+    Endpoint caller;
+    Bytes refusal;  // the datagram that refuses this init
+  };
 
   // Returns whether a node at `other` has been refused, or has said so, a moment ago.
   bool has_refused(Clock::time_point now) const { return refused && now - *refused < kMemory; }
 
   unsigned times = 0;
   Endpoint kept, other;  // the node that keeps the link once detected(), and the refused node
-  Clock::time_point seen{}, logged{}, contested_at{};
+  Clock::time_point seen{}, logged{};
   std::optional<Clock::time_point> refused;
-  std::uint64_t contested_link = 0;
+  std::optional<Contest> contest;      // the latest one
   std::uint64_t notice_timestamp = 0;  // the newest in an init with kRefusedCloneSession
 };
 

@@ -95,6 +95,10 @@ class LinkConnection final : private EnetWire {
              Clock::time_point now);  // installs new keys
   void keep_alive();                  // sends an empty datagram
   void ping();                        // sends a datagram that the peer answers at once
+  // Sends a ping with a new number, which the peer's answer repeats. is_challenged() is true until
+  // the answer to the latest one arrives. A challenge that is lost is not repeated.
+  void challenge();
+  bool is_challenged() const { return challenge_.has_value(); }
 
   bool push(Lane lane, const SharedParts& message, Clock::time_point now);
   std::size_t queued_bytes(Lane lane) const {
@@ -146,6 +150,7 @@ class LinkConnection final : private EnetWire {
   static bool is_probe(std::uint8_t first_byte);  // tells our own payloads from ENet's
   void watch_lanes();
   void probe_path();
+  void send_ping(std::size_t number);
   std::size_t seal_probe(std::span<std::uint8_t> buffer, std::uint8_t kind, std::size_t probed,
                          std::size_t datagram_bytes);
   void receive_probe(BytesView content);
@@ -172,7 +177,8 @@ class LinkConnection final : private EnetWire {
   CongestionWindow window_;
   PathMtu mtu_;
   FailureDetector detector_;
-  std::array<char, 5> sent_head_{};  // type and receiver index of the last datagram sent
+  std::optional<std::uint32_t> challenge_;  // the number of the one that is unanswered
+  std::array<char, 5> sent_head_{};         // type and receiver index of the last datagram sent
   struct Delivery {
     std::uint64_t bytes = 0;
     Clock::time_point since{};

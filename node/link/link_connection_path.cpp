@@ -1,5 +1,6 @@
 // Path MTU probes and pings (LINKS.md, "Path MTU").
 #include <fmt/format.h>
+#include <sodium.h>
 
 #include <algorithm>
 #include <array>
@@ -12,7 +13,7 @@ namespace {
 
 // This bit of the first byte marks our own payloads. In ENet it means compression, which is off.
 constexpr std::uint8_t kProbeFlag = 0x40, kProbe = kProbeFlag | 1, kProbeAnswer = kProbeFlag | 2;
-constexpr std::size_t kProbeBytes = 5;
+constexpr std::size_t kProbeBytes = 5, kPingBytes = kSealBytes + kProbeBytes;
 constexpr std::chrono::seconds kLaneStall{3};  // without a chunk arriving
 
 }  // namespace
@@ -56,11 +57,19 @@ void LinkConnection::probe_path() {
   }
 }
 
-// Sends the shortest possible probe, which the peer answers at once.
-void LinkConnection::ping() {
-  constexpr std::size_t bytes = kSealBytes + kProbeBytes;
+// Sends the shortest possible probe, which the peer answers at once with the same number.
+void LinkConnection::send_ping(std::size_t number) {
   if (channel_.can_send())
-    owner_.socket().commit(remote(), seal_probe(owner_.socket().reserve(), kProbe, bytes, bytes));
+    owner_.socket().commit(remote(),
+                           seal_probe(owner_.socket().reserve(), kProbe, number, kPingBytes));
+}
+
+void LinkConnection::ping() { send_ping(kPingBytes); }
+
+void LinkConnection::challenge() {
+  constexpr std::uint32_t kLongerThanAnyProbe = 1U << 31;
+  challenge_ = randombytes_random() | kLongerThanAnyProbe;
+  send_ping(*challenge_);
 }
 
 // Seals a probe or an answer, padded with zeros. Returns its size.
@@ -82,8 +91,10 @@ void LinkConnection::receive_probe(BytesView content) {
   const std::size_t bytes = r.u32();
   if (!r.ok()) return;
   if (kind == kProbe && channel_.can_send()) {
-    owner_.socket().commit(identity_.remote, seal_probe(owner_.socket().reserve(), kProbeAnswer,
-                                                        bytes, kSealBytes + kProbeBytes));
+    owner_.socket().commit(identity_.remote,
+                           seal_probe(owner_.socket().reserve(), kProbeAnswer, bytes, kPingBytes));
+  } else if (kind == kProbeAnswer && challenge_ == bytes) {
+    challenge_.reset();
   } else if (kind == kProbeAnswer && mtu_.answered(bytes)) {
     enet_->raise_mtu(bytes - kSealBytes);
     for (LaneSender& lane : lanes_) lane.set_chunk_bytes(chunk_bytes(bytes));

@@ -143,10 +143,10 @@ class LinkTransport final : public Transport, private LinkOwner {
   void answer_member(HandshakeResponder& responder, const DatagramSocket::Received& datagram);
   void answer_newcomer(HandshakeResponder& responder, const DatagramSocket::Received& datagram);
   bool our_dial_wins(const Peer& peer) const;
-  void refuse_clone(CloneDetector& clones, const HandshakeResponder& responder,
-                    const DatagramSocket::Received& datagram);
+  void settle_contest(const LinkConnection& link);
+  void refuse_clone(CloneDetector& clones, const Endpoint& caller, BytesView refusal);
   void refuse(const DatagramSocket::Received& datagram, HandshakeRefusal why);
-  void log_refusal(const DatagramSocket::Received& datagram, HandshakeRefusal why);
+  void log_refusal(const Endpoint& caller, HandshakeRefusal why);
   void reply(const Endpoint& to, BytesView datagram);
 
   Options options_;

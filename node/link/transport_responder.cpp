@@ -70,14 +70,15 @@ void LinkTransport::answer_member(HandshakeResponder& responder,
   const auto node = node_of_key_.find(responder.caller());
   if (node == node_of_key_.end()) {
     reply(datagram.from, responder.proven_refusal(HandshakeRefusal::not_member));
-    return log_refusal(datagram, HandshakeRefusal::not_member);
+    return log_refusal(datagram.from, HandshakeRefusal::not_member);
   }
   Peer& peer = peers_.at(node->second);
   if (responder.session() == kRefusedCloneSession) {
     // It has a timestamp of its own, or a clone whose clock is ahead would lock the original out.
     if (responder.timestamp() <= peer.clones.notice_timestamp) return;
     peer.clones.notice_timestamp = responder.timestamp();
-    return refuse_clone(peer.clones, responder, datagram);
+    return refuse_clone(peer.clones, datagram.from,
+                        responder.proven_refusal(HandshakeRefusal::second));
   }
   if (responder.timestamp() <= peer.last_timestamp)
     return refuse(datagram, HandshakeRefusal::stale);
@@ -88,9 +89,9 @@ void LinkTransport::answer_member(HandshakeResponder& responder,
   if (!renewal && link && peer.clones.detected(now_) && datagram.from != peer.clones.kept &&
       datagram.from != link->remote()) {
     peer.clones.seen = now_;
-    if (peer.clones.proves_second_node(peer.link, link->last_heard(), now_))
-      return refuse_clone(peer.clones, responder, datagram);
-    return link->ping();  // the answer is the proof for the next init
+    peer.clones.contest = {peer.link, datagram.from,
+                           responder.proven_refusal(HandshakeRefusal::second)};
+    return link->challenge();
   }
   if (!renewal && our_dial_wins(peer)) {
     if (++peer.ignored_inits == 1)
@@ -132,14 +133,23 @@ bool LinkTransport::our_dial_wins(const Peer& peer) const {
                      });
 }
 
-void LinkTransport::refuse_clone(CloneDetector& clones, const HandshakeResponder& responder,
-                                 const DatagramSocket::Received& datagram) {
-  reply(datagram.from, responder.proven_refusal(HandshakeRefusal::second));
+// Call when the peer has answered the link's latest challenge.
+void LinkTransport::settle_contest(const LinkConnection& link) {
+  const auto found = peers_.find(link.identity().node);
+  if (found == peers_.end()) return;
+  CloneDetector& clones = found->second.clones;
+  const auto contest = std::exchange(clones.contest, std::nullopt);
+  if (contest && contest->link == link.identity().id)
+    refuse_clone(clones, contest->caller, contest->refusal);
+}
+
+void LinkTransport::refuse_clone(CloneDetector& clones, const Endpoint& caller, BytesView refusal) {
+  reply(caller, refusal);
   clones.refused = now_;
-  clones.other = datagram.from;
+  clones.other = caller;
   if (now_ - clones.logged < kCloneLogInterval) return;
   clones.logged = now_;
-  log_refusal(datagram, HandshakeRefusal::second);
+  log_refusal(caller, HandshakeRefusal::second);
 }
 
 void LinkTransport::answer_newcomer(HandshakeResponder& responder,
@@ -159,14 +169,14 @@ void LinkTransport::answer_newcomer(HandshakeResponder& responder,
 
 void LinkTransport::refuse(const DatagramSocket::Received& datagram, HandshakeRefusal why) {
   reply(datagram.from, refusal_reply(datagram.bytes, why));
-  log_refusal(datagram, why);
+  log_refusal(datagram.from, why);
 }
 
-void LinkTransport::log_refusal(const DatagramSocket::Received& datagram, HandshakeRefusal why) {
+void LinkTransport::log_refusal(const Endpoint& caller, HandshakeRefusal why) {
   const auto ms =
       std::chrono::duration_cast<std::chrono::milliseconds>(now_.time_since_epoch()).count();
   if (refusals_told_.take(static_cast<std::uint64_t>(ms)))
-    handler_.caller_refused(to_string(datagram.from), describe(why));
+    handler_.caller_refused(to_string(caller), describe(why));
 }
 
 void LinkTransport::reply(const Endpoint& to, BytesView datagram) {

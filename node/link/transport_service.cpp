@@ -88,12 +88,13 @@ const DatagramSocket::Received* LinkTransport::next_for(const LinkConnection& co
 // Lets one connection read its datagrams, then handles its confirmation or its end.
 void LinkTransport::serve(Id id) {
   LinkConnection& link = *connections_.live(id);
-  const bool proven = link.confirmed();
+  const bool proven = link.confirmed(), was_challenged = link.is_challenged();
   const std::size_t before = budget_;
   link.service(now_);
   if (budget_ == before && next_for(link))
     socket_->pop();  // ENet read nothing: drop the datagram, or we would loop for ever
   if (!proven && link.confirmed() && !link.over()) on_confirmed(link);
+  if (was_challenged && !link.is_challenged()) settle_contest(link);
   connections_.reindex(id);
   if (link.over()) sweep();
 }

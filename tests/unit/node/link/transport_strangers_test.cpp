@@ -211,6 +211,40 @@ TEST_F(TransportTest, ANodeThatKeepsDyingAndMovingIsNoCopy) {
   nodes_.clear();
 }
 
+TEST_F(TransportTest, DelayedDatagramsDoNotProveAClone) {
+  start({&a_});
+  a_.transport->set_peers({b_.as_peer({})});
+  relay_ = std::make_unique<Relay>(port_of(a_.address()));
+  std::deque<Node> lives;  // only the last one runs
+  const auto restart = [&](const std::string& address) {
+    nodes_ = {&a_};
+    start({&lives.emplace_back(2)});
+    lives.back().transport->set_peers({a_.as_peer({address})});
+  };
+  for (unsigned i = 0; i <= CloneDetector::kReplacements; ++i) {
+    restart(i < CloneDetector::kReplacements ? a_.address() : relay_->address());
+    ASSERT_TRUE(until([&] { return lives.back().linked[a_.id()]; }));
+  }
+  // The attacker keeps some datagrams of this link, and delivers them between the next inits.
+  relay_->record = true;
+  relay_->delay = seconds(3600);
+  while (relay_->recorded.size() < 20) {
+    ASSERT_TRUE(lives.back().transport->send(a_.id(), Lane::control, Bytes("late")));
+    step(0);
+  }
+  restart(a_.address());
+  const Udp attacker;
+  for (const Bytes& datagram : std::exchange(relay_->recorded, {})) {
+    attacker.send(port_of(a_.address()), datagram);
+    skip(milliseconds(100));
+    ASSERT_NE(lives.back().dial_failure, DialFailure::rejected);
+  }
+  EXPECT_EQ(a_.transport->stats(b_.id()).second_address, "");
+  skip(seconds(20));
+  EXPECT_TRUE(until([&] { return lives.back().linked[a_.id()]; }));
+  nodes_.clear();
+}
+
 TEST_F(TransportTest, AFloodOfCallsDoesNotKeepAMemberOut) {
   start({&a_, &b_});
   HandshakeInitiator::Options call;
