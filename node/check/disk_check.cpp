@@ -11,26 +11,30 @@
 
 namespace syncline {
 
-static void remove_entries(FileSystem& fs, const std::string& directory) {
-  for (const DirectoryItem& item : fs.list(directory).value_or(std::vector<DirectoryItem>{})) {
-    const std::string path = directory.empty() ? item.name : directory + '/' + item.name;
-    if (item.type == FileType::directory) remove_entries(fs, path);
-    (void)(item.type == FileType::directory ? fs.remove_directory(path) : fs.remove_file(path));
-  }
+// True if nobody else can rename entries in the root of `fs`. It is compared with a new file,
+// because some file systems give all entries the same owner and mode.
+static Result<bool> is_ours_alone(FileSystem& fs, const FileStat& root) {
+  constexpr std::uint32_t kWritableByOthers = 0022;
+  const auto file = fs.open_new("owner", 0600).and_then(&File::stat);
+  if (!file) return tl::unexpected(file.error());
+  (void)fs.remove_file("owner");
+  return root.uid == file->uid && (root.mode & ~file->mode & kWritableByOthers) == 0;
 }
 
-// The application may have put a link, or a directory with files, in the place of ours.
+// The application may have put a link or another directory in the place of ours.
 static Result<std::vector<CheckDiagnostic>> probe_in(FileSystem& folder, const std::string& name,
                                                      const std::string& path) {
   const auto fs = open_file_system(path);
   if (!fs) return tl::unexpected(fs.error());
   const auto made = folder.stat(name), opened = (*fs)->stat("");
   const auto items = (*fs)->list("");
-  if (!made || !opened || made->fingerprint != opened->fingerprint || !items || !items->empty())
+  const bool is_in_place =
+      made && opened && made->fingerprint == opened->fingerprint && items && items->empty();
+  const Result<bool> is_ours = is_in_place ? is_ours_alone(**fs, *opened) : false;
+  if (!is_ours) return tl::unexpected(is_ours.error());
+  if (!*is_ours)
     return fail(Error::Code::busy, path + " was changed by another program; try again");
-  auto diagnostics = run_probes(**fs, path_to_open_root(**fs));
-  remove_entries(**fs, "");
-  return diagnostics;
+  return run_probes(**fs, path_to_open_root(**fs));
 }
 
 Result<std::vector<CheckDiagnostic>> check_disk(const std::string& folder) {

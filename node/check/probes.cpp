@@ -29,8 +29,9 @@ struct Answer {
 struct Bench {
   FileSystem& fs;
   const std::string& root;
-  Watcher* watcher;  // null if the system cannot watch
-  std::string file;  // exists, and has a random name
+  Watcher* watcher;                // null if the system cannot watch
+  std::string file;                // exists, and has a random name
+  std::vector<std::string>& made;  // the files and symlinks to remove in the end
 };
 
 // A file as an application has it open. Nothing is written through it.
@@ -52,8 +53,11 @@ class ApplicationFile {
   int fd_;
 };
 
-Status make_file(FileSystem& fs, const std::string& path) {
-  return fs.open_new(path, 0600).and_then([](const auto& file) { return file->write_at(0, "x"); });
+Status make_file(const Bench& bench, const std::string& path) {
+  return bench.fs.open_new(path, 0600).and_then([&](const auto& file) {
+    bench.made.push_back(path);
+    return file->write_at(0, "x");
+  });
 }
 
 Answer broken(const Error& error) { return {Grade::bad, error.message}; }
@@ -81,7 +85,7 @@ Answer probe_events(const Bench& bench) {
   if (const auto health = bench.watcher->health(); !health.problem.empty())
     return {Grade::note, health.problem};
   const auto start = Clock::now();
-  if (const Status made = make_file(bench.fs, "below/new"); !made) return broken(made.error());
+  if (const Status made = make_file(bench, "below/new"); !made) return broken(made.error());
   if (!await_event(*bench.watcher, "below/new")) return blind;
   return {Grade::ok, "reported after " + time_since(start)};
 }
@@ -125,9 +129,9 @@ Answer probe_replacing(const Bench& bench) {
   FileSystem& fs = bench.fs;
   const std::string staged = fmt::format("{}/{}", kOwnDirectory, bench.file);
   (void)fs.make_directory(kOwnDirectory, 0700);
-  Status done = make_file(fs, staged);
+  Status done = make_file(bench, staged);
   if (done && fs.exchange(staged, bench.file)) return {Grade::ok, "atomically"};
-  if (done) done = fs.rename_new(bench.file, staged + "-old");
+  if (done) done = fs.rename_new(bench.file, bench.made.emplace_back(staged + "-old"));
   if (done) done = fs.rename_new(staged, bench.file);
   if (!done) return broken(done.error());
   return {Grade::note, "in two steps: for a moment a reader finds no file"};
@@ -162,11 +166,11 @@ Answer probe_modes(const Bench& bench) {
 }
 
 Answer probe_case(const Bench& bench) {
-  if (const Status made = make_file(bench.fs, "Case"); !made) return broken(made.error());
+  if (const Status made = make_file(bench, "Case"); !made) return broken(made.error());
   if (bench.fs.stat("case"))
     return {Grade::bad,
             "'case' and 'Case' are treated as one name, so the wrong file could be deleted"};
-  return either(make_file(bench.fs, "case").has_value(), "'a' and 'A' are two files",
+  return either(make_file(bench, "case").has_value(), "'a' and 'A' are two files",
                 "only one of 'a' and 'A' can be on this server");
 }
 
@@ -180,13 +184,15 @@ Answer probe_names(const Bench& bench) {
                                                        {"255 bytes", std::string(255, 'n')}};
   std::vector<const char*> refused;
   for (const auto& [label, name] : names)
-    if (!make_file(bench.fs, name) || !bench.fs.stat(name)) refused.push_back(label);
+    if (!make_file(bench, name) || !bench.fs.stat(name)) refused.push_back(label);
   return either(refused.empty(), "all supported",
                 fmt::format("not on this server: {}", fmt::join(refused, ", ")));
 }
 
 Answer probe_symlinks(const Bench& bench) {
-  return either(bench.fs.make_symlink("link", "target").has_value(), "kept", "not on this server");
+  const bool is_made = bench.fs.make_symlink("link", "target").has_value();
+  if (is_made) bench.made.emplace_back("link");
+  return either(is_made, "kept", "not on this server");
 }
 
 Answer probe_flush(const Bench& bench) {
@@ -214,17 +220,21 @@ constexpr std::pair<const char*, Answer (*)(const Bench&)> kProbes[] = {
 std::vector<CheckDiagnostic> run_probes(FileSystem& fs, const std::string& root) {
   (void)fs.make_directory("below", 0700);
   std::vector<CheckDiagnostic> diagnostics;
+  std::vector<std::string> files;
   for (const auto& [question, probe] : kProbes) {
     // A watcher opens new files itself, which would disturb the other experiments.
     const bool watches = probe == probe_events || probe == probe_refusals;
     const auto watcher = watches ? open_watcher(root).value_or(nullptr) : nullptr;
     const bool started = watcher && await_event(*watcher, "");
     const Bench bench{fs, root, started ? watcher.get() : nullptr,
-                      fmt::format("file-{:08x}", randombytes_random())};
-    const Status made = make_file(fs, bench.file);
+                      fmt::format("file-{:08x}", randombytes_random()), files};
+    const Status made = make_file(bench, bench.file);
     Answer answer = made ? probe(bench) : broken(made.error());
     diagnostics.push_back({question, answer.grade, std::move(answer.text)});
   }
+  for (const std::string& file : files) (void)fs.remove_file(file);
+  (void)fs.remove_directory("below");
+  (void)fs.remove_directory(kOwnDirectory);
   return diagnostics;
 }
 

@@ -69,6 +69,7 @@ class LossSurvey : public std::enable_shared_from_this<LossSurvey> {
   const FolderOptions options_;
   const std::shared_ptr<FileSystem> fs_;
   bool has_store_;  // whether the store of `fs_` is open
+  bool has_made_aside_ = false;
   ReplicaDriver& driver_;
   WorkScheduler& scheduler_;
   const ControlAnswer answer_;
@@ -131,7 +132,7 @@ void LossSurvey::walk_disk() {
     for (const Copy& copy : std::exchange(copies_, {})) {
       const Status made = make_copy(copy);
       if (made || !fs_->stat(copy.path)) continue;
-      if (has_store_) aside_.discard(*fs_);  // the copies so far may have filled the disk
+      if (has_made_aside_) aside_.discard(*fs_);  // the copies so far may have filled the disk
       return fail(Error::Code::refused,
                   fmt::format("cannot keep a copy of {}/{}, so nothing was changed: {}; free some "
                               "disk space or move that file away, and try again",
@@ -206,6 +207,7 @@ Status LossSurvey::make_copy(const Copy& copy) {
   if (!has_store_) {
     if (const Status opened = fs_->open_store(options_.store_in_state_dir); !opened) return opened;
     has_store_ = true;
+    has_made_aside_ = aside_.create(*fs_).has_value();
   }
   return aside_.copy(*fs_, copy.path, copy.path).map([this] { ++reply_.copies; });
 }

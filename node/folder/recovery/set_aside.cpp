@@ -49,6 +49,10 @@ static void remove_copies(FileSystem& fs, const std::string& directory) {
   (void)fs.remove_directory(directory);
 }
 
+Status SetAside::create(FileSystem& fs) const {
+  return fs.make_directory(directory_.substr(0, directory_.rfind('/')), 0700);
+}
+
 void SetAside::discard(FileSystem& fs) const {
   remove_copies(fs, directory_.substr(0, directory_.rfind('/')));
 }

@@ -18,7 +18,10 @@ class SetAside {
   // Copies the file or symlink `from`, and gives the copy the relative path `as`. A file keeps its
   // owner, mode and mtime. The copy is durable only after the next FileSystem::sync_all().
   Status copy(FileSystem& fs, const std::string& from, const std::string& as) const;
-  // Removes the directory as far as possible. Only for copies whose originals are still in place.
+  // Creates the directory now. Fails with Error::exists if somebody else has made it.
+  Status create(FileSystem& fs) const;
+  // Removes the directory as far as possible. Only for copies whose originals are still in place,
+  // and only if create() has succeeded, because the site may have planted other users' files here.
   void discard(FileSystem& fs) const;
   // True if the directory has something at `path`; "" stands for anything.
   bool has(FileSystem& fs, const std::string& path) const;
