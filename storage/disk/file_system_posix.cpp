@@ -439,12 +439,10 @@ Status PosixFileSystem::remove_directory(std::string_view path) {
 // name.
 Result<Fd> PosixFileSystem::open_directory_or_symlink(const Place& at, std::string_view path,
                                                       int flags, struct stat& raw) {
-  if (is_foreign(at.fd(), at.name)) return os_error(EXDEV, "change", path);
-  Fd fd(::openat(at.fd(), at.c_name(), flags | O_NOFOLLOW | O_CLOEXEC));
+  Fd fd = paths_.open(at, flags);
   if (!fd.valid() || ::fstat(fd.get(), &raw) != 0) return os_error(errno, "change", path);
   if (S_ISLNK(raw.st_mode)) return fd;
   if (!S_ISDIR(raw.st_mode)) return os_error(ENOTDIR, "change", path);
-  if (raw.st_dev != paths_.device()) return os_error(EXDEV, "change", path);
   if (!posix::is_private_path(path) && paths_.is_private_directory(raw.st_ino))
     return os_error(ENOENT, "change", path);
   if (paths_.is_roots_private(fd.get(), ".", raw) && !is_own_path(path))

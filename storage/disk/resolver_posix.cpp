@@ -206,13 +206,15 @@ int Resolver::open_step_by_step(int base, std::string_view path, int flags) cons
       errno = EXDEV;
       return -1;
     }
-    if (slash == std::string_view::npos) return ::openat(base, name.c_str(), flags);
-    Fd next(::openat(base, name.c_str(), O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
+    const bool is_last = slash == std::string_view::npos;
+    Fd next(::openat(base, name.c_str(),
+                     is_last ? flags : O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
     if (!next.valid()) return -1;
-    if (device_of(next.get()) != device_) {
+    if (is_mounted_in(base, next.get()) || (!is_last && device_of(next.get()) != device_)) {
       errno = EXDEV;
       return -1;
     }
+    if (is_last) return next.release();
     at = std::move(next);
     base = at.get();
     path.remove_prefix(slash + 1);

@@ -60,6 +60,8 @@ class Resolver {
   Result<Fd> open(std::string_view path, int flags, std::string_view verb);
   // Opens the directory that holds `path`.
   Result<Place> place(std::string_view path);
+  // Opens the entry at `at`, unless something is mounted there. Sets errno after a failure.
+  Fd open(const Place& at, int flags) { return Fd(open_beneath(at.fd(), at.name, flags)); }
   // See FileSystem::hold_directories().
   std::unique_ptr<FileSystem::Hold> hold_directories() const;
 

@@ -65,6 +65,15 @@ class PrivateDirectories(SiteTest):
         self.assertEqual("www-data", (self.two.folder / "a-checkout").owner())
         self.assertFalse(self.site_can_read(self.two.folder / "app/backups/dump.sql"))
 
+    def test_doctors_advice_does_not_give_away_the_source_of_a_bind_mount(self):
+        needs.mounts()
+        self.lay_out(f"{LAYOUT}; mkdir decoy uploads/a-checkout uploads/bound", "uploads")
+        said = self.two.cli("doctor", self.two.folder, "--user", "www-data").stdout
+        advice = re.search(r"-> (\(cd .*chown.*)", said)[1]
+        self.root(f"mount --bind decoy uploads/bound; {advice}", prefix=["unshare", "--mount"])
+        self.assertEqual("www-data", (self.two.folder / "a-checkout").owner())
+        self.assertEqual("root", (self.top / "decoy").owner())
+
     def test_copies_that_exist_already_stay_and_stay_closed(self):
         self.begin(LAYOUT, "uploads", "mkdir -p app/backups; echo secret >app/backups/dump.sql")
         for node in (self.one, self.two):

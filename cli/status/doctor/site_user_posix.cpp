@@ -126,9 +126,11 @@ Diagnostic describe_obstacle(const Obstacle& obstacle, const std::string& folder
             {command_in(obstacle.directory, fmt::format("setfacl -m u:{}:x .", shell_word(user)))}};
   }
   // `chown -R` would also give away a private directory that the site has moved into the folder.
-  const std::string give =
-      fmt::format("find . -xdev -user root ! -perm -o=r -prune -o -execdir chown -h {} {{}} +",
-                  shell_word(user));
+  // The same goes for a bind mount, which -xdev does not recognise.
+  const std::string give = fmt::format(
+      "find . -xdev -user root '(' ! -perm -o=r -o -type d ! -perm -o=x ')' -prune -o -type d ! "
+      "-name . ! -user {0} -execdir mountpoint -q {{}} ';' -prune -o -execdir chown -h {0} {{}} +",
+      shell_word(user));
   const std::string allow = fmt::format(
       "runuser -u {0} -- find . ! -user {0} -prune -o ! -type l -exec chmod u+rwX {{}} +",
       shell_word(user));

@@ -352,10 +352,12 @@ int count_wrong_where_something_is_mounted(const std::string& root, const std::s
       is_elsewhere(fs->stat(path));
       is_elsewhere(fs->open(path));
     }
-    if (open == &open_file_system) {
-      is_elsewhere(fs->list("bound"));
-      is_elsewhere(fs->stat("bound/none"));
-    }
+    is_elsewhere(fs->list("bound"));
+    is_elsewhere(fs->stat("bound"));
+    is_elsewhere(fs->stat("bound/none"));
+    is_elsewhere(fs->open_directory("bound"));
+    is_elsewhere(fs->set_attributes("bound", 0777, std::nullopt));
+    is_elsewhere(fs->set_owner("bound", 0, 0));
     wrong += !fs->stat("plain/file") || !fs->open("plain/file");
   }
   const auto watcher = std::move(open_watcher(root).value());
