@@ -23,6 +23,7 @@
 #include "node/relay/relay.h"
 #include "protocol/control/replacements.h"
 #include "protocol/limits.h"
+#include "protocol/text/folder_argument.h"
 #include "protocol/text/help_page.h"
 #include "protocol/text/local_time.h"
 #include "protocol/text/text.h"
@@ -189,6 +190,10 @@ int end_log(int status) {
 int run_home(const char* home) { return run_node({home}); }
 
 int run_command(const CLI::App& app, Arguments& a) {
+  if (!a.setup.folder.empty()) {
+    if (const Status good = check_folder_argument(a.setup.folder, running_as_root()); !good)
+      return failed(good.error());
+  }
   if (app.got_subcommand("try-disk")) return try_disk(a.setup.folder);
   if (app.got_subcommand("relay")) return relay_until_stopped(a.relay);
   if (app.got_subcommand("make-directories")) return make_directories(a);

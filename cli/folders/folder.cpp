@@ -7,9 +7,11 @@
 #include "cli/setup/releases.h"
 #include "cli/setup/setup.h"
 #include "cli/status/status.h"
+#include "cli/system.h"
 #include "cli/table.h"
 #include "cli/typed_paths.h"
 #include "protocol/control/replacements.h"
+#include "protocol/text/folder_argument.h"
 #include "protocol/text/local_time.h"
 #include "protocol/text/plural.h"
 
@@ -76,6 +78,8 @@ Status confirm_first_sync(const Context& context, const Result<PreviewReply>& pr
 }
 
 int run_folder_add(const Context& context, FolderAddRequest request, const LossOptions& options) {
+  if (const Status good = check_folder_argument(request.path, user_is_root()); !good)
+    return failed(good.error());
   request.path = absolute_path(path_across_releases(request.path));
   warn_of_release(request.path);
   warn_of_rsync_jobs(request.path);
@@ -140,7 +144,11 @@ void declare_folder_resume(Command resume) {
                 "copy this server's old versions from this former history directory");
   const LossOptions& options = declare_loss_options(resume);
   resume.runs([&request, &options](const Context& context) {
-    if (!request.history_from.empty()) request.history_from = absolute_path(request.history_from);
+    if (!request.history_from.empty()) {
+      if (const Status good = check_folder_argument(request.history_from, user_is_root()); !good)
+        return failed(good.error());
+      request.history_from = absolute_path(request.history_from);
+    }
     LossesRequest losses{LossesRequest::Command::resume, request.name};
     losses.owner = request.owner;
     if (request.accept_deletions) losses.command = LossesRequest::Command::accept_changes;

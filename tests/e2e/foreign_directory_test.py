@@ -62,7 +62,7 @@ class TheWalk(Decoys):
         script = ("mount -t tmpfs none private; mknod -m 666 private/fuse c 10 229; mount --bind private/fuse /dev/fuse; "
                   "echo user_allow_other >private/conf; mount --bind private/conf /etc/fuse.conf; "
                   f"install -d -o www-data private/fake; ln -s {self.top}/decoy private/fake/uploads; {mount}; "
-                  f"{self.farm.binaries}/syncline init {UPLOADS} --home home 2>&1 || true; umount {CONTENT}")
+                  f"{self.farm.binaries}/syncline init {self.two.folder} --home home 2>&1 || true; umount {CONTENT}")
         self.assertIn("FUSE file system that another user has mounted", self.root(script, prefix=["unshare", "--mount"]))
         self.assertEqual([], list((self.top / "decoy").iterdir()))
 
@@ -134,6 +134,20 @@ class TheOwner(Decoys):
 
 
 class SetUp(SiteTest):
+    def test_the_shell_has_followed_the_sites_symlink(self):
+        self.begin()
+        self.root("mkdir decoy")
+        self.site(f"ln -s {self.top}/decoy {CONTENT}/media")
+        before = state_of(self.top / "decoy")
+        new, old = f"--home {self.top}/new", f"--home {self.two.home}"
+        for command in (f"syncline init . {new}", f"syncline join - . {new}", f"synclined init . {new}",
+                        f"syncline folder add . {old}", f"syncline doctor . {old}",
+                        f"syncline folder resume --history-from . {old}"):
+            said = self.root(f"cd {CONTENT}/media; ! {self.farm.binaries}/{command} 2>&1 </dev/null")
+            self.assertIn("type the absolute path", said)
+            self.assertNotIn("decoy", said)
+        self.assertEqual(before, state_of(self.top / "decoy"))
+
     def test_a_private_directory_that_the_site_may_have_renamed_into_place(self):
         self.begin()
         token, node = self.one.invite("--uses", "9"), self.farm.new_node()

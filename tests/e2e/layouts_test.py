@@ -60,6 +60,13 @@ class Layouts(SiteTest):
         self.root(f"chown www-data: . uploads; cp {self.farm.binaries}/syncline {self.farm.binaries}/synclined .")
         self.site(f"mkdir disk; ln -s disk link; ./syncline init link --home home {' '.join(self.two._addresses())}")
 
+    def test_a_relative_path_without_root_keeps_the_symlink(self):
+        self.root(f"chown www-data: .; cp {self.farm.binaries}/syncline {self.farm.binaries}/synclined .")
+        said = self.site("mkdir -p releases/1/uploads; ln -s releases/1 current; cd current; "
+                         f"{self.top}/syncline init uploads --home {self.two.home} 2>&1")
+        self.assertNotIn("release", said)
+        self.assertIn('/current/uploads"', (self.two.home / "config.toml").read_text())
+
 
 class RefusedLayouts(SiteTest):
     def assert_needs_the_real_directory(self, layout, linked, real):

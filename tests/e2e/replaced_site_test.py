@@ -85,19 +85,14 @@ class ReleaseDirectories(e2e_case.ClusterTest):
         return subprocess.run(["sh", "-ec", define + script], cwd=self.node.folder, capture_output=True, text=True)
 
     def test_init_and_doctor_warn_of_one_release(self):
-        self.assertRegex(self.shell("syncline init releases/1/uploads").stderr, "inside one release.*shared/uploads")
+        self.assertRegex(self.shell("syncline init $PWD/releases/1/uploads").stderr, "inside one release.*shared/uploads")
         self.assertRegex(self.shell("syncline doctor").stdout, "note +deploys")
         self.assertRegex(self.shell("ln -sfn releases/2 current; syncline doctor").stdout, "bad +deploys .* old release")
-        self.assertNotIn("deploys", self.shell("syncline doctor shared/uploads").stdout)
-
-    @e2e_case.own_folders  # Syncline follows `current` only if no other user can replace it
-    def test_a_relative_path_keeps_the_symlink(self):
-        self.assertNotIn("release", self.shell("cd current; syncline init uploads").stderr)
-        self.assertIn('/current/uploads"', (self.node.home / "config.toml").read_text())
+        self.assertNotIn("deploys", self.shell("syncline doctor $PWD/shared/uploads").stdout)
 
     def test_a_deploy_users_symlink_leads_to_a_shared_directory(self):
         needs.root()
-        for init in ("syncline init current/uploads", "cd current; syncline init uploads"):
+        for init in ("syncline init $PWD/current/uploads", "cd current; syncline init $PWD/uploads"):
             self.assert_refused(self.shell(f"chown -h 4321 current; {init}"), 1, "shared/uploads")
 
 

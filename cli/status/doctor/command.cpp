@@ -5,13 +5,19 @@
 #include "cli/process.h"
 #include "cli/status/doctor/bug_report.h"
 #include "cli/status/doctor/doctor.h"
+#include "cli/system.h"
+#include "protocol/text/folder_argument.h"
 
 namespace syncline {
 namespace {
 
 // A report is written on bad days, so its exit status says only that it was written.
 int run_doctor(const Context& context, RunDoctor doctor) {
-  if (!doctor.folder.empty()) doctor.folder = absolute_path(doctor.folder);
+  if (!doctor.folder.empty()) {
+    if (const Status good = check_folder_argument(doctor.folder, user_is_root()); !good)
+      return failed(good.error());
+    doctor.folder = absolute_path(doctor.folder);
+  }
   const auto diagnostics = examine(context.home, doctor);
   if (!diagnostics) return failed(diagnostics.error());
   if (doctor.report) return print(bug_report(context.home, *diagnostics)) ? kDone : kFailed;
