@@ -46,11 +46,8 @@ bool read_protected_hardlinks() {
 
 class PosixFileSystem : public FileSystem {
  public:
-  PosixFileSystem(Fd root, std::string path, std::vector<PathDirectory> replaceable,
-                  bool use_openat2)
-      : paths_(std::move(root), use_openat2),
-        root_path_(std::move(path)),
-        replaceable_(std::move(replaceable)) {}
+  PosixFileSystem(Fd root, std::string path, posix::PathEnd walk, bool use_openat2)
+      : paths_(std::move(root), std::move(walk), use_openat2), root_path_(std::move(path)) {}
 
   Status open_store(const std::string& in_home) override;
   std::string store_path() const override { return paths_.store_path(); }
@@ -135,7 +132,6 @@ class PosixFileSystem : public FileSystem {
 
   posix::Resolver paths_;
   const std::string root_path_;
-  const std::vector<PathDirectory> replaceable_;  // see RootDirectory
   const std::shared_ptr<std::atomic<bool>> interrupted_ =
       std::make_shared<std::atomic<bool>>(false);
   const posix::Privileges privileges_ = posix::read_privileges();
@@ -605,8 +601,11 @@ Result<RootDirectory> PosixFileSystem::describe() const {
   if (struct statx more{}; ::statx(root(), "", AT_EMPTY_PATH, STATX_BTIME, &more) == 0 &&
                            (more.stx_mask & STATX_BTIME) != 0)
     directory.birth_ns = more.stx_btime.tv_sec * 1'000'000'000 + more.stx_btime.tv_nsec;
-  directory.location = posix::location_of(root(), root_path_);
-  directory.replaceable = replaceable_;
+  const posix::PathEnd& walk = paths_.walk();
+  directory.location = walk.end.location;
+  for (const posix::PathStep& step : std::span(walk.above).last(walk.replaceable_names))
+    directory.replaceable.push_back(
+        {posix::to_file_stat(step.status), posix::has_acl(step.place.get())});
   return directory;
 }
 
@@ -626,16 +625,12 @@ void survive_lease_breaks() {
 
 static Result<std::unique_ptr<FileSystem>> open_root(const std::string& root, bool use_openat2) {
   survive_lease_breaks();
-  const auto walk = posix::walk_trusted_path(root);
+  auto walk = posix::walk_trusted_path(root);
   auto fd = walk.and_then(posix::open_walked_directory);
   if (!fd && posix::is_refusal(fd.error()))
     return fail(Error::Code::refused, posix::walk_error_text(root, fd.error()));
   if (!fd) return os_error(fd.error(), "open the folder", root);
-  std::vector<PathDirectory> replaceable;
-  for (const posix::PathStep& step : walk->replaceable)
-    replaceable.push_back({posix::to_file_stat(step.status), posix::has_acl(step.place.get())});
-  return std::make_unique<PosixFileSystem>(*std::move(fd), root, std::move(replaceable),
-                                           use_openat2);
+  return std::make_unique<PosixFileSystem>(*std::move(fd), root, *std::move(walk), use_openat2);
 }
 
 void set_shared_with_site(FileSystem& fs, bool is_shared) {

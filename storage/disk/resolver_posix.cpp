@@ -65,8 +65,9 @@ bool is_private_path(std::string_view path) {
   return path.starts_with(".syncline/") && !path.starts_with(".syncline/folder");
 }
 
-Resolver::Resolver(Fd root, bool use_openat2)
+Resolver::Resolver(Fd root, PathEnd walk, bool use_openat2)
     : root_(std::make_shared<Fd>(std::move(root))),
+      walk_(std::move(walk)),
       device_(device_of(root_->get())),
       user_(::geteuid()),
       reads_private_files_(read_privileges().reads_private_files),
@@ -86,16 +87,16 @@ std::string Resolver::store_path() const {
 
 Status Resolver::fix_store() {
   if (root_path_.empty()) return {};
-  return store().and_then(&Store::fix).and_then([this] {
-    return private_directory(kOwnDirectory).map([](const auto&) {});
-  });
+  return store()
+      .and_then([this](const auto& found) { return found->fix(root()); })
+      .and_then([this] { return private_directory(kOwnDirectory).map([](const auto&) {}); });
 }
 
 Result<std::shared_ptr<const Store>> Resolver::store() {
   const std::lock_guard lock(store_mutex_);
   if (store_ && !store_->is_removed()) return store_;
   inner_store_ = 0;  // a new directory may get its number
-  auto opened = Store::open(root(), root_path_, store_in_home_);
+  auto opened = Store::open(root(), walk_, root_path_, store_in_home_);
   if (!opened) return tl::unexpected(opened.error());
   if (opened->is_inside()) inner_store_ = opened->inode();
   return store_ = std::make_shared<const Store>(*std::move(opened));
@@ -273,8 +274,13 @@ Result<Place> Resolver::place(std::string_view path) {
     for (const auto& [name, directory] : held->open)
       if (name == parent) return in(directory);
   }
-  auto fd = open(parent, O_PATH | O_DIRECTORY, "open the directory");
+  // The history has too many subdirectories to keep them open. The site may have made one before
+  // its directory became the store, and may still hold it open.
+  const bool is_of_history = parent_path(parent) == ".syncline/history";
+  auto fd = open(parent, (is_of_history ? O_RDONLY : O_PATH) | O_DIRECTORY, "open the directory");
   if (!fd) return tl::unexpected(fd.error());
+  if (const Status ours = is_of_history ? take_back(fd->get(), root(), parent) : Status{}; !ours)
+    return tl::unexpected(ours.error());
   Place out = in(std::make_shared<Fd>(*std::move(fd)));
   if (held) held->open.emplace_back(parent, out.directory);
   return out;

@@ -39,9 +39,11 @@ bool is_private_path(std::string_view path);
 // is Error::not_found under every other name.
 class Resolver {
  public:
-  Resolver(Fd root, bool use_openat2);
+  // `walk` has led to `root`.
+  Resolver(Fd root, PathEnd walk, bool use_openat2);
 
   int root() const { return root_->get(); }
+  const PathEnd& walk() const { return walk_; }
   dev_t device() const { return device_; }
 
   // See FileSystem.
@@ -84,6 +86,7 @@ class Resolver {
   int unless_mounted(int fd, int base, std::string_view path);
 
   const std::shared_ptr<Fd> root_;
+  const PathEnd walk_;
   const dev_t device_;
   const uid_t user_;
   const bool reads_private_files_;  // see Privileges

@@ -20,7 +20,7 @@ struct RootDirectory : PathDirectory {
   // When the directory was created, in nanoseconds since 1970; 0 if the disk does not say. No user
   // can set this time, so it tells the directory from a later one with the same inode number.
   std::int64_t birth_ns = 0;
-  std::string location{};  // its absolute path without symlinks
+  std::string location{};  // its absolute path without symlinks, when it was opened
   // The directories above it when it was opened, from the first in which another user can replace
   // the next name. Empty if no other user can make the path lead elsewhere.
   std::vector<PathDirectory> replaceable{};

@@ -14,6 +14,9 @@
 #include <cerrno>
 #include <cstdio>
 #include <filesystem>
+
+#include "protocol/text/text.h"
+#include "storage/disk/quota_project_posix.h"
 #include "storage/posix/foreign_mount.h"
 #include "storage/posix/trusted_path.h"
 
@@ -28,7 +31,9 @@ const std::string kOwnName(kOwnDirectory);
 struct StoreSite {
   Fd parent;
   std::string path, outer, inner;
-  bool is_final = false;  // a store that is here does not move to a better place
+  bool is_final = false;    // a store that is here does not move to a better place
+  bool is_suitable = true;  // otherwise a store is only looked for here, and none is made
+  std::string store_path() const { return fmt::format("{}/{}/{}", path, outer, inner); }
 };
 
 Fd open_subdirectory(int parent, const std::string& name) {
@@ -49,17 +54,23 @@ struct stat status_at(int directory, const std::string& name = "") {
   return raw;
 }
 
-// Equal devices are not enough: systemd's ReadWritePaths= makes bind mounts. The kernel compares
-// the mounts before it refuses to rename ".". Encryption and project quotas forbid renames, too.
+bool is_encrypted(int directory) {
+  int flags = 0;
+  (void)::ioctl(directory, FS_IOC_GETFLAGS, &flags);
+  return (flags & FS_ENCRYPT_FL) != 0;
+}
+
+// Equal devices are not enough: systemd's ReadWritePaths= makes bind mounts. And within one mount,
+// Btrfs subvolumes and encryption forbid renames.
 bool can_rename_between(int a, int b) {
-  const auto domain_of = [](int directory) {
-    int flags = 0;
-    fsxattr extended{};
-    (void)::ioctl(directory, FS_IOC_GETFLAGS, &flags);
-    (void)::ioctl(directory, FS_IOC_FSGETXATTR, &extended);
-    return std::tuple(device_of(directory), flags & FS_ENCRYPT_FL, extended.fsx_projid);
-  };
-  return domain_of(a) == domain_of(b) && ::renameat(a, ".", b, ".") != 0 && errno != EXDEV;
+  return device_of(a) == device_of(b) && is_encrypted(a) == is_encrypted(b) &&
+         !are_on_different_mounts(a, b);
+}
+
+// True if the files of the folder `root` could be renamed into a new store in `parent`.
+bool takes_files_of(int root, int parent) {
+  const auto project = enforced_project(parent);
+  return can_rename_between(root, parent) && (!project || project == enforced_project(root));
 }
 
 // A file keeps the SELinux label of the directory in which it was made.
@@ -124,41 +135,79 @@ bool holds_sites(const std::filesystem::path& directory) {
          directory == "/usr/local";
 }
 
-// Returns the best place first. Leaves out "/", and shared directories such as /tmp.
-std::vector<StoreSite> sites_for(int root, const std::string& root_path,
+// Returns the best place first. Only what root controls ends the search: the top of the mount, "/",
+// or a shared directory such as /tmp. So the site cannot hide a store by changing its directories.
+std::vector<StoreSite> sites_for(int root, const PathEnd& walk, const std::string& root_path,
                                  const std::filesystem::path& in_home) {
   std::vector<StoreSite> sites;
-  std::filesystem::path above = location_of(root, root_path);
-  const bool is_through_symlink = above != root_path;
-  std::string below;
-  for (Fd at = open_subdirectory(root, ".."); at.valid() && can_rename_between(root, at.get());
-       at = open_subdirectory(at.get(), "..")) {
-    below = '-' + above.filename().string() + below;
-    above = above.parent_path();
-    if (!above.has_relative_path() || (status_at(at.get()).st_mode & S_ISVTX) != 0) break;
+  const bool is_through_symlink = walk.end.location != root_path;
+  std::string by_path = fmt::format("work0-{}{}", std::ranges::count(root_path, '/'), root_path);
+  std::ranges::replace(by_path, '/', '-');
+  std::string below = walk.end.location.filename();
+  for (std::size_t depth = 1; depth <= walk.above.size(); ++depth) {
+    const PathStep& above = walk.above[walk.above.size() - depth];
+    const bool is_shared = (above.status.st_mode & S_ISVTX) != 0;
+    const bool is_trusted =
+        depth >= walk.replaceable_names && is_roots_or_ours(above.status.st_uid);
+    if (!above.location.has_relative_path() || (is_shared && is_trusted) ||
+        are_on_different_mounts(root, above.place.get()))
+      break;
+    const auto add = [&](std::string name, bool is_final) {
+      Fd parent = open_subdirectory(above.place.get(), ".");
+      const bool is_suitable = !is_shared && takes_files_of(root, parent.get());
+      sites.push_back(
+          {std::move(parent), above.location, kOwnName, std::move(name), is_final, is_suitable});
+    };
+    // A deploy may point a symlink in the path to another release, so that must not name the store.
+    // The other of the two names only serves to find a store again.
+    if (!is_through_symlink) add(by_path, false);
     // Two folders "a-b" and "a/b" must not share a store.
-    const auto depth = static_cast<unsigned>(sites.size() + 1);
-    sites.push_back({duplicate(at.get()), above, kOwnName, fmt::format("work{}{}", depth, below),
-                     !is_through_symlink && holds_sites(above)});
-  }
-  // A deploy may point a symlink in the path to another release, so that must not name the store.
-  // Without a symlink this place comes last, and only serves to find a store again.
-  if (!sites.empty()) {
-    std::string name = fmt::format("work0-{}{}", std::ranges::count(root_path, '/'), root_path);
-    std::ranges::replace(name, '/', '-');
-    StoreSite by_path{duplicate(sites.back().parent.get()), sites.back().path, kOwnName, name};
-    sites.insert(is_through_symlink ? sites.end() : sites.begin(), std::move(by_path));
+    add(fmt::format("work{}-{}", depth, below), !is_through_symlink && holds_sites(above.location));
+    if (is_through_symlink) add(by_path, false);
+    below.insert(0, above.location.filename().string() + '-');
   }
   const std::filesystem::path home = in_home.parent_path().parent_path();
   if (Fd fd(::open(home.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-      fd.valid() && can_rename_between(root, fd.get()))
-    sites.push_back({std::move(fd), home, in_home.parent_path().filename(), in_home.filename()});
+      fd.valid() && !are_on_different_mounts(root, fd.get())) {
+    const bool is_suitable = takes_files_of(root, fd.get());
+    sites.push_back({std::move(fd), home, in_home.parent_path().filename(), in_home.filename(),
+                     false, is_suitable});
+  }
   std::ranges::reverse(sites);
   return sites;
 }
 
+// The site can encrypt its folder, or put a Btrfs subvolume at a path that it may change. If the
+// node then made a new store, or took one that the site has prepared, that would lie within the
+// site's reach.
+Status check_not_cut_off(const std::vector<StoreSite>& sites, int root, const PathEnd& walk) {
+  const auto has_store = [](const StoreSite& site) {
+    return is_store(site.parent.get(), site.outer) &&
+           open_subdirectory(open_subdirectory(site.parent.get(), site.outer).get(), site.inner)
+               .valid();
+  };
+  const auto is_in_use = [&](const StoreSite& site) {
+    return can_rename_between(root, site.parent.get()) && has_store(site);
+  };
+  if (std::ranges::any_of(sites, is_in_use) || is_store(root, kOwnName)) return {};
+  for (const StoreSite& site : sites) {
+    const bool is_roots_doing =
+        walk.replaceable_names == 0 && device_of(root) != device_of(site.parent.get());
+    if (is_roots_doing || !has_store(site)) continue;
+    return fail(
+        Error::Code::refused,
+        fmt::format(
+            "the folder has become a Btrfs subvolume or was encrypted, so no file can be moved to "
+            "its history directory {}; if you did that, and not a hacked site, rename that "
+            "directory, and then run: syncline folder resume --history-from NEW-PATH",
+            printable(site.store_path())));
+  }
+  return {};
+}
+
 // Another user's directory is that of another node, unless `chown -R` explains its owner.
 Fd open_outer(const StoreSite& site, int root, bool make) {
+  if (make && !site.is_suitable) return Fd();
   const int parent = site.parent.get();
   Fd outer = site.outer == kOwnName ? find_store(parent) : Fd();
   if (!outer.valid())
@@ -179,11 +228,14 @@ void remove_if_unused(const StoreSite& site, int outer) {
 // Renames the store that is in use to the best place that takes it. If none does, it stays.
 void move_to_best_site(const std::vector<StoreSite>& sites, int root) {
   for (auto from = sites.begin(); from != sites.end(); ++from) {
+    // A store also stays in its quota project, unless the site may have planted it there.
+    const bool stays = from->is_final || (enforced_project(from->parent.get()) &&
+                                          is_store(from->parent.get(), from->outer));
     const Fd old_outer = open_outer(*from, root, false);
     if (!old_outer.valid() || !take_back(old_outer.get(), root, from->path) ||
         !open_subdirectory(old_outer.get(), from->inner).valid())
       continue;
-    for (auto to = sites.begin(); to != from && !from->is_final; ++to) {
+    for (auto to = sites.begin(); to != from && !stays; ++to) {
       const Fd outer = open_outer(*to, root, true);
       if (outer.valid() && take_back(outer.get(), root, to->path) &&
           ::renameat(old_outer.get(), from->inner.c_str(), outer.get(), to->inner.c_str()) == 0)
@@ -226,19 +278,27 @@ Store::Store(Fd parent, std::string name, Fd outer, Fd directory, std::string pa
   (void)::flock(outer_.get(), LOCK_SH | LOCK_NB);  // systemd-tmpfiles skips a locked directory
 }
 
-Result<Store> Store::open(int root, const std::string& root_path, const std::string& in_home) {
-  std::vector<StoreSite> sites = sites_for(root, root_path, in_home);
+Result<Store> Store::open(int root, const PathEnd& walk, const std::string& root_path,
+                          const std::string& in_home) {
+  std::vector<StoreSite> sites = sites_for(root, walk, root_path, in_home);
+  if (const Status whole = check_not_cut_off(sites, root, walk); !whole)
+    return tl::unexpected(whole.error());
   move_to_best_site(sites, root);
   Fd inside;
   for (const bool make : {false, true}) {
     if (make) inside = find_store(root);
+    if (inside.valid() && enforced_project(root)) break;
     for (StoreSite& site : sites) {
       Fd outer = open_outer(site, root, make);
       if (!outer.valid() || !take_back(outer.get(), root, site.path)) continue;
       Fd directory =
           make ? open_or_make(outer.get(), site.inner) : open_subdirectory(outer.get(), site.inner);
-      if (!directory.valid()) continue;
-      std::string path = fmt::format("{}/{}/{}", site.path, site.outer, site.inner);
+      if (!can_rename_between(root, directory.get())) continue;
+      if (make && !follow_project(root, directory.get())) {  // as in a user namespace
+        (void)::unlinkat(directory.get(), "staging", AT_REMOVEDIR);
+        (void)::unlinkat(outer.get(), site.inner.c_str(), AT_REMOVEDIR);
+        continue;
+      }
       if (inside.valid()) {  // the folder was a mount of its own until now
         const auto is_it = [&](const std::string& name) { return is_store(root, name); };
         const std::string name = find_subdirectory(root, is_it);
@@ -248,7 +308,7 @@ Result<Store> Store::open(int root, const std::string& root_path, const std::str
       }
       copy_label(root, directory.get());
       return Store(std::move(site.parent), site.outer, std::move(outer), std::move(directory),
-                   std::move(path));
+                   site.store_path());
     }
   }
   if (!inside.valid()) inside = open_or_make(root, kOwnName);
@@ -263,9 +323,10 @@ Result<Store> Store::open(int root, const std::string& root_path, const std::str
 
 bool Store::is_removed() const { return status_at(fd()).st_nlink == 0; }
 
-Status Store::fix() const {
+Status Store::fix(int root) const {
   if (const Status taken = take_back(outer_.get(), parent_.get(), name_); !taken) return taken;
   sign_store(outer_.get());
+  (void)follow_project(root, fd());  // otherwise each apply reports its error
   const ino_t inode = status_at(outer_.get()).st_ino;
   if (status_at(parent_.get(), name_).st_ino == inode) return {};
   const Fd now_in = open_subdirectory(outer_.get(), "..");

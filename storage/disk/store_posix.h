@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "storage/disk/file_posix.h"
+#include "storage/posix/trusted_path.h"
 
 namespace syncline::posix {
 
@@ -16,11 +17,15 @@ namespace syncline::posix {
 // 3. `.syncline/` in the folder itself.
 //
 // A store that exists in a later place moves to the first one, because it may lie inside the site,
-// where deploys delete it. Immutable, so any thread may use it.
+// where deploys delete it. The places and their names come from the walk to the folder, so that the
+// site cannot choose them. Immutable, so any thread may use it.
 class Store {
  public:
-  // Finds or makes the store of the folder `root`. `in_home` is its path for the first case.
-  static Result<Store> open(int root, const std::string& root_path, const std::string& in_home);
+  // Finds or makes the store of the folder `root`, to which `walk` has followed `root_path`.
+  // `in_home` is the store's path for the first case. Fails with Error::refused if the site may
+  // have cut the folder off from its store.
+  static Result<Store> open(int root, const PathEnd& walk, const std::string& root_path,
+                            const std::string& in_home);
 
   int fd() const { return directory_.get(); }
   ino_t inode() const { return inode_; }
@@ -28,8 +33,9 @@ class Store {
   const std::string& path() const { return path_; }
   bool is_inside() const { return path_.empty(); }
   bool is_removed() const;
-  // Gives the directory its name and its rights back, if a program has changed them.
-  Status fix() const;
+  // Gives the directory its name and its rights back, if a program has changed them. Follows a
+  // change of the quota project of the folder `root`.
+  Status fix(int root) const;
 
  private:
   Store(Fd parent, std::string name, Fd outer, Fd directory, std::string path);

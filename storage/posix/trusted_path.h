@@ -53,13 +53,17 @@ inline Fd open_without_following(int directory, const std::string& name) {
 struct PathStep {
   Fd place;
   struct stat status {};
+  // The absolute path without symlinks. It is made of the names that the walk has taken, so a
+  // rename during or after the walk does not change it.
+  std::filesystem::path location{};
 };
 
 struct PathEnd {
   PathStep end;
-  // The directories above `end`, from the first in which another user can replace the next name.
-  // Empty if no other user can make the path lead elsewhere.
-  std::vector<PathStep> replaceable{};
+  std::vector<PathStep> above{};  // the directories through which it was reached, outermost first
+  // The number of names at the end of its location that another user can replace, or that follow
+  // such a name. 0 if no other user can make the path lead elsewhere.
+  std::size_t replaceable_names = 0;
 };
 
 // Opens the entry `name` of `directory`, without following it.
@@ -70,6 +74,9 @@ inline tl::expected<PathStep, int> take_step(const PathStep& directory, const st
   if (next.status.st_dev != directory.status.st_dev &&
       is_on_foreign_fuse_mount(next.place.get(), next.status.st_dev))
     return tl::unexpected(kForeignMount);
+  next.location = directory.location;
+  if (name != ".")
+    next.location = name == ".." ? next.location.parent_path() : next.location / name;
   return next;
 }
 
@@ -85,8 +92,11 @@ inline tl::expected<PathEnd, int> walk_trusted_path(const std::string& path) {
     names.insert(names.begin(), more.begin(), more.end());
   };
   prepend(path);
-  if (!path.starts_with('/')) prepend(".");
   PathEnd walk{{Fd(AT_FDCWD)}};
+  if (std::error_code error; !path.starts_with('/')) {
+    prepend(".");
+    walk.end.location = std::filesystem::current_path(error);
+  }
   for (int symlinks = 0; !names.empty();) {
     const std::string name = names.front();
     names.pop_front();
@@ -94,11 +104,14 @@ inline tl::expected<PathEnd, int> walk_trusted_path(const std::string& path) {
     auto next = take_step(walk.end, name);
     if (!next) return tl::unexpected(next.error());
     const bool goes_down = name != "/" && name != "." && name != "..";
-    const bool is_replaceable = !walk.replaceable.empty() ||
+    const bool is_replaceable = walk.replaceable_names > 0 ||
                                 (goes_down && !is_irreplaceable(walk.end.status, next->status));
     if (is_replaceable && name == "..") return tl::unexpected(kForeignSymlink);
     if (!S_ISLNK(next->status.st_mode)) {
-      if (is_replaceable) walk.replaceable.push_back(std::move(walk.end));
+      if (name == "/") walk.above.clear();
+      if (name == ".." && !walk.above.empty()) walk.above.pop_back();
+      if (goes_down) walk.above.push_back(std::move(walk.end));
+      if (goes_down && is_replaceable) ++walk.replaceable_names;
       walk.end = *std::move(next);
       continue;
     }
@@ -125,17 +138,11 @@ inline tl::expected<Fd, int> open_trusted_directory(const std::string& path) {
   return walk_trusted_path(path).and_then(open_walked_directory);
 }
 
-// Returns where the open file is now, without symlinks. Returns `otherwise` if /proc is missing.
-inline std::string location_of(int fd, const std::string& otherwise) {
-  std::error_code error;
-  const auto location = std::filesystem::read_symlink(path_through(fd), error);
-  return error ? otherwise : location.string();
-}
-
 // Returns the path without symlinks of what open_trusted_directory() opens.
 inline Result<std::string> trusted_location(const std::string& path) {
-  const auto directory = open_trusted_directory(path);
-  if (directory) return location_of(directory->get(), path);
+  const auto walk = walk_trusted_path(path);
+  const auto directory = walk.and_then(open_walked_directory);
+  if (directory) return walk->end.location.string();
   return fail(directory.error() == ENOENT ? Error::Code::not_found : Error::Code::refused,
               walk_error_text(path, directory.error()));
 }
