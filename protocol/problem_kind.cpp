@@ -59,6 +59,8 @@ constexpr ProblemTraits kProblemKinds[] = {
      "Put the folder on a local disk, fix the named cause, and restart."},
     {ProblemKind::folder_owner, "folder_owner", Severity::warning, false,
      "Make the site's user the owner of the folder."},
+    {ProblemKind::unsafe_path, "unsafe_path", Severity::warning, false,
+     "Before the next restart, configure the folder's path without the symlink."},
     {ProblemKind::hook, "hook", Severity::warning, false,
      "Fix the hook's program. Its error output is in Syncline's log."},
     {ProblemKind::ignore_rules, "ignore_rules", Severity::warning, true,

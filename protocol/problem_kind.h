@@ -38,6 +38,7 @@ enum class ProblemKind : std::uint8_t {
   lost_history,
   unwatched,
   folder_owner,
+  unsafe_path,
   hook,
   ignore_rules,
   unknown_owner,

@@ -183,6 +183,22 @@ std::string directory_file(const std::string& home, FolderId folder) {
   return fmt::format("{}/directory-{:08x}", home, folder);
 }
 
+std::string unsafe_path_warning(const FileSystem& fs, const std::string& path) {
+  const std::string location = location_behind_unsafe_path(fs);
+  if (location.empty()) return "";
+  // If the symlink is new, the site may have chosen its target, so that is not named.
+  const std::string cure = location == path
+                               ? "remove the symlink, and put the directory back"
+                               : fmt::format(
+                                     "change the folder's path to {} in config.toml, or in "
+                                     "SYNCLINE_FOLDER if that sets it, and restart Syncline",
+                                     printable(location));
+  return fmt::format(
+      "{} now leads through another user's symlink, or one that another user can replace, so the "
+      "next start of Syncline will refuse it; {}",
+      printable(path), cure);
+}
+
 std::string command_for(const RootDirectory& directory, std::string_view command) {
   return command_in(directory.location, fmt::format("test $(stat -c %i .) = {} && {}",
                                                     directory.stat.fingerprint.inode, command));

@@ -41,6 +41,10 @@ Result<std::unique_ptr<FileSystem>> open_folder_directory(const Home& home,
                                                           const HomeFolder& folder,
                                                           const Consent& consent = {});
 
+// Returns one line with the cure if the next start would refuse `path`, by which `fs` was opened.
+// Otherwise returns "". Does not block.
+std::string unsafe_path_warning(const FileSystem& fs, const std::string& path);
+
 // Returns an advised command for sh that runs `command` in the directory. It runs nothing if the
 // site has put another directory in its place before the command is pasted.
 std::string command_for(const RootDirectory& directory, std::string_view command);

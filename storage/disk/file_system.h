@@ -168,8 +168,7 @@ class FileSystem {
   }
   // Returns the private directory of root's that is at or above `path`, or "" if there is none.
   virtual std::string private_directory_at(std::string_view /*path*/) { return {}; }
-  // Fails with Error::refused if the root was moved, removed or covered by a mount, or if
-  // open_file_system() would refuse its path by now.
+  // Fails with Error::refused if the path by which the root was opened no longer leads to it.
   virtual Status check_root() { return {}; }
   // Reads the clock behind mtime and ctime: nanoseconds since the Unix epoch.
   virtual std::int64_t now_ns();

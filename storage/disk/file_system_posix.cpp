@@ -110,6 +110,9 @@ class PosixFileSystem : public FileSystem {
   std::string private_directory_at(std::string_view path) override;
   int root() const { return paths_.root(); }
   Result<RootDirectory> describe() const;
+  std::string location_behind_unsafe_path() const {
+    return has_unsafe_path_ ? paths_.walk().end.location : "";
+  }
   void set_shared(bool is_shared) { paths_.set_shared(is_shared); }
 
  private:
@@ -136,6 +139,7 @@ class PosixFileSystem : public FileSystem {
       std::make_shared<std::atomic<bool>>(false);
   const posix::Privileges privileges_ = posix::read_privileges();
   const bool restricts_hard_links_ = read_protected_hardlinks();
+  std::atomic<bool> has_unsafe_path_ = false;
   std::int64_t time_grain_ns_ = 1;
   bool has_index_ = false;  // the node's home is on this disk
   std::mutex mutex_;        // Protects tracker_.
@@ -576,17 +580,22 @@ Status PosixFileSystem::check_root() {
   struct stat held;
   if (::fstat(paths_.root(), &held) != 0) return os_error(errno, "look at", root_path_);
   const auto walk = posix::walk_trusted_path(root_path_);
-  if (!walk && posix::is_refusal(walk.error()))
-    return fail(Error::Code::refused, posix::walk_error_text(root_path_, walk.error()));
-  // The walk needs descriptors. Without any, it must suffice that the path still leads to the
-  // directory which an earlier walk has approved.
-  const bool lacks_descriptors = !walk && (walk.error() == EMFILE || walk.error() == ENFILE);
+  // The walk may lack descriptors, or a `chown -R` may have given root's symlink to the site. It
+  // suffices that the path still leads to the directory which an earlier walk has approved.
+  const int error = walk ? 0 : walk.error();
   struct stat named = walk ? walk->end.status : held;
-  if (lacks_descriptors ? ::stat(root_path_.c_str(), &named) != 0 : !walk) {
+  const bool exists =
+      walk || ((error == EMFILE || error == ENFILE || error == posix::kForeignSymlink) &&
+               ::stat(root_path_.c_str(), &named) == 0);
+  const bool is_held = exists && held.st_dev == named.st_dev && held.st_ino == named.st_ino;
+  has_unsafe_path_ = is_held && error == posix::kForeignSymlink;
+  if (is_held) return {};
+  if (posix::is_refusal(error))
+    return fail(Error::Code::refused, posix::walk_error_text(root_path_, error));
+  if (!exists) {
     return fail(Error::Code::refused,
                 fmt::format("the folder '{}' is gone: mount it or put it back", root_path_));
   }
-  if (held.st_dev == named.st_dev && held.st_ino == named.st_ino) return {};
   return fail(
       Error::Code::refused,
       fmt::format("'{}' is no longer the directory that the server opened: it was replaced, or a "
@@ -639,6 +648,10 @@ void set_shared_with_site(FileSystem& fs, bool is_shared) {
 
 Result<RootDirectory> describe_root(const FileSystem& fs) {
   return dynamic_cast<const PosixFileSystem&>(fs).describe();
+}
+
+std::string location_behind_unsafe_path(const FileSystem& fs) {
+  return dynamic_cast<const PosixFileSystem&>(fs).location_behind_unsafe_path();
 }
 
 std::string path_to_open_root(const FileSystem& fs) {

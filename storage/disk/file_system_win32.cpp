@@ -299,6 +299,8 @@ std::string path_to_open_root(const FileSystem& fs) {
   return dynamic_cast<const win32::WindowsFileSystem&>(fs).root_path();
 }
 
+std::string location_behind_unsafe_path(const FileSystem&) { return {}; }
+
 void set_shared_with_site(FileSystem&, bool) {}
 
 Result<RootDirectory> describe_root(const FileSystem&) {

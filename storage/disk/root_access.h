@@ -29,6 +29,10 @@ struct RootDirectory : PathDirectory {
 // does not read owners. Blocks on the disk.
 Result<RootDirectory> describe_root(const FileSystem& fs);
 
+// Returns RootDirectory::location if the last FileSystem::check_root() has reached the directory
+// through a symlink that open_file_system() would refuse. Otherwise returns "". Does not block.
+std::string location_behind_unsafe_path(const FileSystem& fs);
+
 // With `is_shared`, root's private directories (see FileSystem) stay closed even while only root
 // can write to the folder. The site can change the folder's mode on another server, and that change
 // is replicated, so the present mode alone must not open them.

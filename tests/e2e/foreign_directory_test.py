@@ -47,7 +47,9 @@ class TheWalk(Decoys):
     def test_the_running_node_notices_a_symlink_to_its_own_folder(self):
         self.begin()
         self.site(f"cd {CONTENT}; ln -s real link; mv uploads real; mv link uploads")
-        self.wait_for_status("another user's symlink")
+        self.assertNotIn("/real", self.wait_for_status("another user's symlink"))
+        self.site(f"cd {CONTENT}; cp -a real copy; ln -sfn copy uploads")
+        self.wait_for_status("stopped", "another user's symlink")
 
     def test_dot_dot_does_not_leave_the_sites_directory(self):
         self.lay_out(f"{WORDPRESS}; mkdir lb; ln -s {UPLOADS}/../../../lb shortcut", UPLOADS)

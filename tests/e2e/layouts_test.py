@@ -89,7 +89,12 @@ class RefusedLayouts(SiteTest):
     def test_roots_link_that_chown_has_given_away(self):
         self.begin(f"mkdir www; {SITES} disk; ln -s ../disk www/uploads", "www/uploads")
         self.root("chown -R www-data: www")
-        self.wait_for_status("another user's symlink")
+        self.wait_for_status("the next start of Syncline will refuse it", f"path to {self.top}/disk in config.toml")
+        self.site("echo x >disk/later.jpg")
+        self.two.command("wait", "--strict", self.top / "disk/later.jpg")
+        self.assertNotIn("has stopped", self.two.log.read_text())
+        self.restart()
+        self.wait_for_status("stopped", "another user's symlink")
         self.assertRegex(self.two.cli("doctor").stdout, "bad +path .*another user's")
         self.two.stop()
         self.configure_path(self.top / "disk")

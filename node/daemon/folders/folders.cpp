@@ -135,6 +135,14 @@ static std::string without_symlinks_above(const std::string& path, IsFolder is_f
   return real_path(path.substr(0, last)) + path.substr(last);
 }
 
+// Returns the folder's path without symlinks, as far as those can be trusted.
+static std::string location_of(const LocalFolder& folder) {
+  if (const auto location = trusted_real_path(folder.path())) return *location;
+  const auto open = folder.runner ? folder.runner->open() : nullptr;
+  const std::string opened = open ? location_behind_unsafe_path(*open->fs) : "";
+  return opened.empty() ? folder.path() : opened;
+}
+
 Result<Folders::Location> Folders::locate(const std::string& name, const std::string& given) const {
   const auto found = named(name);
   if (!found) return tl::unexpected(found.error());
@@ -144,9 +152,7 @@ Result<Folders::Location> Folders::locate(const std::string& name, const std::st
   if (is_absolute_path(path)) {
     // Either path may lead through a symlink, so the second attempt resolves both.
     bool resolves = false;
-    const auto root_of = [&](const LocalFolder& f) {
-      return resolves ? trusted_real_path(f.path()).value_or(f.path()) : f.path();
-    };
+    const auto root_of = [&](const LocalFolder& f) { return resolves ? location_of(f) : f.path(); };
     const auto holds = [&](const auto& f) {
       return !f->home.removing && is_below(path, root_of(*f));
     };

@@ -6,6 +6,7 @@
 
 #include "node/daemon/monitoring/alarms.h"
 #include "node/daemon/monitoring/folder_copies.h"
+#include "node/home/folder_directory.h"
 #include "node/home/folder_owner.h"
 #include "node/replica/api/conflict_limit.h"
 #include "protocol/hidden_name.h"
@@ -298,6 +299,8 @@ void StatusReporter::add_folder_problems(StatusReply& s, LocalFolder& folder, bo
   if (thorough || is_first || !warning->second.empty())
     warning->second = folder_owner_warning(home_, folder.home);
   add(ProblemKind::folder_owner, "", warning->second);
+  if (const auto open = runner.open())
+    add(ProblemKind::unsafe_path, "", unsafe_path_warning(*open->fs, folder.path()));
   for (UnsetOwners::Problem& unset : owners_.problems(folder.id()))
     add(ProblemKind::unknown_owner, std::move(unset.path), std::move(unset.text));
   const std::uint64_t now_ms = current_time().mono_ms;
