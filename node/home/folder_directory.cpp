@@ -71,9 +71,10 @@ std::string located_text(const std::string& path, const RootDirectory& directory
 Status check_roots_directory(FileSystem& fs, const RootDirectory& directory,
                              const DirectoryRecord& known, const HomeFolder& folder,
                              const Folder::Identity& identity, const Consent& consent) {
-  // Only root can have put it there, as when a tmpfs is mounted anew at every boot.
-  if (!known.safe_location.empty() && known.safe_location == record_of(directory).safe_location)
-    return {};
+  const std::string safe_location = record_of(directory).safe_location;
+  const bool is_roots_doing = !known.safe_location.empty() && !safe_location.empty();
+  // A tmpfs, for example, is mounted anew at every boot.
+  if (is_roots_doing && known.safe_location == safe_location) return {};
   if (user_id(consent.owner) == 0u) return {};
   // The site can plant a marker wherever it may write. So the marker counts only if the directory
   // has the folder's own permissions, or if it is closed to the site.
@@ -81,7 +82,9 @@ Status check_roots_directory(FileSystem& fs, const RootDirectory& directory,
   const bool is_copy =
       read_marker(fs, identity) && ((only_root_writes(stat) && !directory.has_acl) ||
                                     (stat.gid == known.gid && stat.mode == known.mode));
-  if (is_copy && consent.is_command) return {};
+  // A deploy points root's symlink at a copy. Other targets need a command, because a `chown -R`
+  // may have made the site's symlink root's.
+  if (is_copy && (consent.is_command || is_roots_doing)) return {};
   return fail(Error::Code::refused,
               fmt::format("{} is another directory of root's than before, and a hacked site may "
                           "have put it there; if you have checked that it holds this folder's "

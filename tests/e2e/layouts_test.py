@@ -208,6 +208,14 @@ class Events(SiteTest):
         self.restart("mv uploads old; cp -a old uploads")
         self.assert_syncs()
 
+    def test_a_deploy_that_copies_roots_folder_behind_roots_link(self):
+        self.begin("mkdir 41; ln -s 41 current; install -d -g www-data -m 2775 41/uploads", "current/uploads")
+        self.restart("cp -a 41 42; ln -sfn 42 current")
+        self.assert_syncs()
+        self.say("a directory that is no copy still needs a command")
+        self.restart("mkdir -p 43/uploads/etc; ln -sfn 43 current")
+        self.wait_for_status("another directory of root's")
+
 
 if __name__ == "__main__":
     e2e_case.main()
