@@ -21,11 +21,15 @@ struct DirectoryRecord {
   bool was_shared = false;    // it is root's, and others have been able to write to it since it is
   std::string user;           // a copied machine may have another number for it
   std::string safe_location;  // "" if another user could replace a name in the path
+  // The fields above describe the folder. These are what its directory had when it was last seen,
+  // which differs while an empty directory has not been given the folder's attributes yet.
+  std::uint32_t seen_uid = uid, seen_gid = gid, seen_mode = mode;
 };
 
 std::string record_text(const DirectoryRecord& r) {
-  return fmt::format("{} {} {:o} {} {} {:d} {}\n{}\n", r.uid, r.gid, r.mode, r.inode, r.birth_ns,
-                     r.was_shared, r.user, r.safe_location);
+  return fmt::format("{} {} {:o} {} {} {:d} {}\n{}\n{} {} {:o}\n", r.uid, r.gid, r.mode, r.inode,
+                     r.birth_ns, r.was_shared, r.user, r.safe_location, r.seen_uid, r.seen_gid,
+                     r.seen_mode);
 }
 
 Result<DirectoryRecord> read_directory_record(const std::string& file) {
@@ -36,9 +40,13 @@ Result<DirectoryRecord> read_directory_record(const std::string& file) {
   in >> r.uid >> r.gid >> std::oct >> r.mode >> std::dec >> r.inode >> r.birth_ns >> r.was_shared;
   std::getline(in >> std::ws, r.user);
   std::getline(in, r.safe_location);
-  if (in) return r;
-  return fail(Error::Code::refused,
-              file + ": is damaged; check that the folder's path is right, and remove this file");
+  if (!in)
+    return fail(Error::Code::refused,
+                file + ": is damaged; check that the folder's path is right, and remove this file");
+  // Release 1.6 does not write the third line.
+  if (!(in >> r.seen_uid >> r.seen_gid >> std::oct >> r.seen_mode))
+    std::tie(r.seen_uid, r.seen_gid, r.seen_mode) = std::tie(r.uid, r.gid, r.mode);
+  return r;
 }
 
 DirectoryRecord record_of(const RootDirectory& directory) {
@@ -59,6 +67,21 @@ bool is_same_directory(const DirectoryRecord& known, const DirectoryRecord& foun
 
 bool has_same_owner(const DirectoryRecord& known, const DirectoryRecord& found) {
   return known.uid == found.uid || known.user == found.user;
+}
+
+// Only a chown or chmod of the recorded directory changes what the folder's attributes are. The
+// site could otherwise offer another user's empty directory first, and then that user's private
+// one.
+DirectoryRecord updated_record(const DirectoryRecord& known, DirectoryRecord found) {
+  const bool is_same = is_same_directory(known, found);
+  if (!has_same_owner(known, found) && (!is_same || found.uid == known.seen_uid)) {
+    found.uid = known.uid;
+    found.user = known.user;
+  }
+  if (!is_same || found.gid == known.seen_gid) found.gid = known.gid;
+  if (!is_same || found.mode == known.seen_mode) found.mode = known.mode;
+  found.was_shared = found.uid == 0 && (found.was_shared || known.was_shared);
+  return found;
 }
 
 // Names the directory for a message. Only root's symlinks in root's directories lead there.
@@ -237,13 +260,15 @@ Status check_new_directory(FileSystem& fs, const std::string& owner) {
                           shown, user, shell_word(user)));
 }
 
-Status record_directory(const std::string& home, FolderId folder, FileSystem& fs) {
+Status record_directory(const std::string& home, FolderId folder, FileSystem& fs,
+                        Recording recording) {
   const auto root = describe_root(fs);
   if (!root) return without_owners(root.error());
   const std::string file = directory_file(home, folder);
   const auto known = read_directory_record(file);
-  DirectoryRecord record = record_of(*root);
-  record.was_shared |= record.uid == 0 && known && known->was_shared;
+  const DirectoryRecord record = known && recording == Recording::update
+                                     ? updated_record(*known, record_of(*root))
+                                     : record_of(*root);
   set_shared_with_site(fs, record.was_shared);
   if (known && record_text(*known) == record_text(record)) return {};
   return write_private(file, record_text(record));

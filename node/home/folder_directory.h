@@ -8,8 +8,10 @@
 //
 // - The recorded directory itself is always accepted. A chown of it changes the record.
 // - Another directory with the recorded owner is accepted, unless that owner is root. Every
-//   directory of the system is root's, so it then also needs the marker and a command.
+//   directory of the system is root's, so it then also needs the marker, and a command unless
+//   only root can have put it there.
 // - Another directory with another owner is accepted only if it is empty, and only by a command.
+//   The recorded owner stays.
 //
 // On Windows, every directory is accepted. The functions block on the disk, and may look up users.
 // Only one thread may use them for one folder.
@@ -28,8 +30,13 @@ Status check_new_directory(FileSystem& fs, const std::string& owner);
 
 // Returns the path of the folder's record in the state directory `home`.
 std::string directory_file(const std::string& home, FolderId folder);
+enum class Recording : std::uint8_t {
+  update,  // follows the rules above
+  anew,    // forgets the earlier record, as a set-up does
+};
 // Records the directory of `fs` as that of the folder. Writes only if something has changed.
-Status record_directory(const std::string& home, FolderId folder, FileSystem& fs);
+Status record_directory(const std::string& home, FolderId folder, FileSystem& fs,
+                        Recording recording = Recording::update);
 // Release 1.5 kept no record. Makes a missing one from what its index says about the folder's root.
 Status record_earlier_directory(const std::string& home, const HomeFolder& folder,
                                 const DiskState& root);

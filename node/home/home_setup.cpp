@@ -174,7 +174,7 @@ Status HomeSetup::mark_folder(const ClusterSecrets& cluster) {
                 fmt::format("folder {}: {}", folder_.path, done.error().message));
   marked_ = !found_marker_;
   written_.push_back(directory_file(home_, cluster.folders.front().id));
-  return record_directory(home_, cluster.folders.front().id, **files);
+  return record_directory(home_, cluster.folders.front().id, **files, Recording::anew);
 }
 
 Status HomeSetup::finish(const Identity& identity, const ClusterSecrets& cluster,

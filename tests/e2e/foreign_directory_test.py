@@ -128,6 +128,18 @@ class TheOwner(Decoys):
         self.site(f"cd {CONTENT}; cp -a real/.syncline spool; mv spool uploads")
         self.wait_for_status("belongs to backup")
 
+    def test_accepting_an_empty_directory_keeps_the_recorded_owner(self):
+        self.take_the_folder_away()
+        self.one.stop()  # so that the directory does not get the folder's owner
+        self.two.command("config", "set", "owners", "off")
+        self.root(f"install -d -o backup {CONTENT}/empty")
+        self.make_decoy(f"{CONTENT}/other", "-o backup")
+        self.site(f"mv {CONTENT}/empty {UPLOADS}")
+        self.two.command("folder", "resume", "--restored", "--yes")
+        self.until(lambda: self.two.status()["folders"][0]["state"] == "catching up", self.two.status)
+        self.site(f"cd {CONTENT}; mv uploads empty; mv other uploads")
+        self.assert_never_adopted(UPLOADS, "belongs to backup, but the folder belongs to www-data")
+
     def test_a_node_of_release_1_5_knows_the_owner_from_its_index(self):
         self.take_the_folder_away()
         self.make_decoy(f"{CONTENT}/other", "-o backup")

@@ -355,7 +355,7 @@ Result<ControlReply> Folders::add(const FolderAddRequest& request, const ChooseG
   if (!files) return tl::unexpected(files.error());
   // The site may have swapped the directory since validate().
   if (const Status good = check_new_directory(**files, request.owner).and_then([&] {
-        return record_directory(home_.path, add->id, **files);
+        return record_directory(home_.path, add->id, **files, Recording::anew);
       });
       !good)
     return tl::unexpected(good.error());
