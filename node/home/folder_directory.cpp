@@ -254,10 +254,21 @@ Status check_new_directory(FileSystem& fs, const std::string& owner) {
       !(only_root_writes(root->stat) && contains_private_directory(fs)))
     return {};
   return fail(Error::Code::refused,
-              fmt::format("folder {} belongs to {} and has private files, but another user can "
+              fmt::format("folder {0} belongs to {1} and has private files, but another user can "
                           "write above it, and may have renamed it to this path; if you have "
-                          "checked that these are the files to sync, add --owner {}",
+                          "checked that these are the files to sync, add --owner {2}, or set "
+                          "SYNCLINE_OWNER={2} if the server starts with a key",
                           shown, user, shell_word(user)));
+}
+
+std::string owner_from_environment(const std::string& path) {
+  const auto root =
+      open_file_system(path).and_then([](const auto& fs) { return describe_root(*fs); });
+  std::istringstream users(process_variable("SYNCLINE_OWNER"));
+  for (std::string user; root && std::getline(users >> std::ws, user, ',');) {
+    if (user_id(user) == root->stat.uid) return user;
+  }
+  return "";
 }
 
 Status record_directory(const std::string& home, FolderId folder, FileSystem& fs,

@@ -27,6 +27,10 @@ struct Consent {
 // another user may have renamed somebody's private directory to the folder's path, unless `owner`
 // names the directory's owner.
 Status check_new_directory(FileSystem& fs, const std::string& owner);
+// Returns the user in the list SYNCLINE_OWNER who owns the directory at `path`, or "". Another
+// owner is no error, because the variable also applies to further folders, and to new, empty
+// servers.
+std::string owner_from_environment(const std::string& path);
 
 // Returns the path of the folder's record in the state directory `home`.
 std::string directory_file(const std::string& home, FolderId folder);

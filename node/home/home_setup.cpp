@@ -78,7 +78,8 @@ Result<HomeSetup> HomeSetup::begin(const SetupOptions& options, MissingFolder mi
                                    const Token* keyed) {
   HomeSetup setup;
   setup.home_ = options.home;
-  setup.confirmed_owner_ = options.owner;
+  setup.confirmed_owner_ =
+      options.owner.empty() ? owner_from_environment(options.folder) : options.owner;
   setup.config_.ephemeral = keyed != nullptr;
   auto config = with_environment(setup.config_, "");
   if (!config) return tl::unexpected(config.error());

@@ -181,6 +181,20 @@ class SetUp(SiteTest):
         self.assert_refused(self.two.cli("folder", "add", folder, "--owner", "www-data"), 1, "not to www-data")
         self.two.command("folder", "add", folder, "--owner", "backup")
 
+    def test_a_server_with_a_key_confirms_the_owners_by_a_variable(self):
+        self.lay_out(WORDPRESS, UPLOADS)
+        self.root("chown root: uploads; chmod 700 uploads; install -d -o backup -m 700 media; "
+                  "touch uploads/a media/b", self.top / CONTENT)
+        self.root(f"umask 077; {self.farm.binaries}/syncline key new >key")
+        self.two.use_key(self.top / "key", [f"localhost:{self.two.port}"])
+        self.two.variables |= {"SYNCLINE_OWNER": "www-data",
+                               "SYNCLINE_MORE_FOLDERS": f"{self.top / CONTENT}/media"}
+        self.two.start()
+        self.until(lambda: "SYNCLINE_OWNER=root" in self.two.log.read_text(), "the log names the variable")
+        self.two.variables["SYNCLINE_OWNER"] = "root,backup"
+        self.restart()
+        self.until(lambda: [each["files"] for each in self.two.status()["folders"]] == [1, 1], self.two.status)
+
     def test_a_private_directory_that_nobody_else_can_have_put_there(self):
         self.root("chmod 700 uploads; chown root: uploads; echo x >uploads/a")
         self.two.found()

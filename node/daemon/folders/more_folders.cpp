@@ -3,6 +3,7 @@
 #include <filesystem>
 #include <sstream>
 
+#include "node/home/folder_directory.h"
 #include "protocol/text/native_path.h"
 #include "protocol/text/text.h"
 
@@ -19,6 +20,7 @@ static Status add_if_missing(Folders& folders, const std::string& path,
   if (std::ranges::any_of(folders.all(), is_same)) return {};
   FolderAddRequest request;
   request.path = path;
+  request.owner = owner_from_environment(path);
   // No peer has reported yet, so the node cannot tell whether the folder is retired.
   const auto latest = [&](const std::string& name) { return folders.latest_generation(name); };
   const auto added = folders.add(request, latest, before_start);
