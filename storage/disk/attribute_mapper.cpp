@@ -71,6 +71,22 @@ Status put_xattrs(File& file, Xattrs& shown, const Xattrs& wanted) {
 
 }  // namespace
 
+void keep_enterable(AttributePlan& plan, const Content& content) {
+  const auto admits_only_owner = [](std::uint32_t mode, bool is_roots_group) {
+    return (mode & (is_roots_group ? 001 : 011)) == 0;
+  };
+  if (content.kind != Kind::directory || !plan.owner || plan.owner->uid != 0 ||
+      !plan.extended.acl.empty() || !admits_only_owner(plan.mode, plan.owner->gid == 0))
+    return;
+  const Metadata wanted = metadata_of(content);
+  const auto is_root = [](const std::string& name) { return name == "root" || name == "0"; };
+  if (is_root(wanted.user) &&
+      admits_only_owner(content.mode, is_root(wanted.group) && wanted.acl.empty()))
+    return;
+  plan.owner->gid = kPlaceholderGroup;
+  plan.mode |= 010;
+}
+
 std::string AttributeMapper::name_of(std::uint32_t id, bool is_group, Status& lookups) {
   if (traits.owners == Owners::number || traits.named_owners == Owners::number)
     return std::to_string(id);
@@ -175,7 +191,8 @@ Result<AttributePlan> AttributeMapper::plan(const Content& content,
 }
 
 Result<bool> AttributeMapper::is_as_planned(const Content& content, const LocalAttributes& local) {
-  return plan(content, FileOwner{local.uid, local.gid}).map([&](const AttributePlan& planned) {
+  return plan(content, FileOwner{local.uid, local.gid}).map([&](AttributePlan planned) {
+    if (local.gid == kPlaceholderGroup) keep_enterable(planned, content);
     if (planned.owner && planned.owner->gid != local.gid) return false;
     LocalAttributes wanted;
     set_digests(wanted, planned.extended);

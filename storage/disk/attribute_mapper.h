@@ -18,6 +18,15 @@ struct AttributePlan {
   bool keeps_acls = false, keeps_xattrs = false;
 };
 
+// A group without members: the -1 of 16-bit systems, which no distribution assigns.
+inline constexpr std::uint32_t kPlaceholderGroup = 65535;
+
+// A directory whose owner or group cannot be set here may end up private to root, and the node
+// would then refuse to enter its own work (see FileSystem). This gives such a directory
+// kPlaceholderGroup and the right to enter it, which admits no user. A version that is itself
+// private stays so.
+void keep_enterable(AttributePlan& plan, const Content& content);
+
 // Translates between the attributes of a version and those on one disk. What the disk cannot show
 // is left out in a way that opens no private file to more users. Thread-safe once `traits` is set.
 // Calls may wait for a directory service, and pass on the errors of File and accounts.h.

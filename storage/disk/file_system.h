@@ -166,6 +166,9 @@ class FileSystem {
       return DiskUsage{{free, Footprint::kEndless}, {free, Footprint::kEndless}};
     });
   }
+  // True if another user can write to the folder, so that it can have private directories of
+  // root's.
+  virtual bool refuses_private_directories() const { return false; }
   // Returns the private directory of root's that is at or above `path`, or "" if there is none.
   virtual std::string private_directory_at(std::string_view /*path*/) { return {}; }
   // Fails with Error::refused if the path by which the root was opened no longer leads to it.

@@ -107,6 +107,7 @@ class PosixFileSystem : public FileSystem {
   bool can_set_owner() const override { return privileges_.sets_owners; }
   std::unique_ptr<Hold> hold_directories() override { return paths_.hold_directories(); }
   bool restricts_hard_links() const override { return restricts_hard_links_; }
+  bool refuses_private_directories() const override { return paths_.refuses_private_directories(); }
   std::string private_directory_at(std::string_view path) override;
   int root() const { return paths_.root(); }
   Result<RootDirectory> describe() const;

@@ -127,13 +127,14 @@ Result<Fd> Resolver::open(std::string_view path, int flags, std::string_view ver
 }
 
 bool Resolver::is_roots_private(int parent, const char* name, const struct stat& entry) const {
-  if (!reads_private_files_ || !S_ISDIR(entry.st_mode) ||
-      !only_root_has(S_IXOTH, parent, name, entry))
-    return false;
+  return S_ISDIR(entry.st_mode) && entry.st_ino != walk_.end.status.st_ino &&
+         only_root_has(S_IXOTH, parent, name, entry) && refuses_private_directories();
+}
+
+bool Resolver::refuses_private_directories() const {
   struct stat folder;
-  return ::fstat(root(), &folder) != 0 ||
-         (folder.st_ino != entry.st_ino &&
-          (is_shared_ || !only_root_has(S_IWOTH, root(), ".", folder)));
+  return reads_private_files_ && (is_shared_ || ::fstat(root(), &folder) != 0 ||
+                                  !only_root_has(S_IWOTH, root(), ".", folder));
 }
 
 // The application can give any name to a store inside the folder, and can move a private directory

@@ -56,6 +56,7 @@ class Resolver {
   // True if the entry `name` of `parent`, whose status is `entry`, is a private directory of root's
   // (see FileSystem). The caller must know that it is not one of the node's own directories.
   bool is_roots_private(int parent, const char* name, const struct stat& entry) const;
+  bool refuses_private_directories() const;                    // see FileSystem
   void set_shared(bool is_shared) { is_shared_ = is_shared; }  // see set_shared_with_site()
 
   // Opens `path` with the flags of open(2). An error reads "cannot VERB 'PATH': ...".

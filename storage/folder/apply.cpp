@@ -234,7 +234,9 @@ std::optional<FileOwner> PathWriter::fallback_owner(const FileStat& current) {
   const bool gets_owner =
       f_.attributes.traits.owners != Owners::off && r_.path != kRootPath &&
       (r_.content.kind == Kind::symlink || !metadata_of(r_.content).user.empty());
-  return gets_owner ? f_.owner_in(parent_path(r_.path)) : FileOwner{current.uid, current.gid};
+  return gets_owner || (current.uid == 0 && current.gid == kPlaceholderGroup)
+             ? f_.owner_in(parent_path(r_.path))
+             : FileOwner{current.uid, current.gid};
 }
 
 // True if the new file must be fsynced first, because a power loss could otherwise leave an
@@ -313,6 +315,8 @@ static bool is_as_set(const FileStat& after, const DiskState& set) {
 Result<AttributePlan> PathWriter::plan_in_place(const FileStat& current) {
   auto plan = f_.attributes.plan(r_.content, fallback_owner(current), r_.path == kRootPath);
   if (!plan) return plan;
+  if (r_.path != kRootPath && f_.fs.refuses_private_directories())
+    keep_enterable(*plan, r_.content);
   const Metadata before = metadata_of(r_.expect.content), after = metadata_of(r_.content);
   const auto has_acls = [](const Metadata& m) { return !m.acl.empty() || !m.default_acl.empty(); };
   plan->keeps_acls = !has_acls(before) && !has_acls(after);

@@ -26,6 +26,8 @@ std::optional<Folder::Impl::Owner> Folder::Impl::owner_in(std::string_view direc
   // A missing directory will be created with the owner of its parent.
   if (!stat || stat->type != FileType::directory)
     return directory.empty() ? std::nullopt : owner_in(parent_path(directory));
+  if (stat->gid == kPlaceholderGroup && stat->uid == 0 && !directory.empty())
+    return owner_in(parent_path(directory));
   const std::lock_guard lock(mutex_);
   owner_directory_ = directory;
   owner_ = Owner{stat->uid, stat->gid};
@@ -34,8 +36,10 @@ std::optional<Folder::Impl::Owner> Folder::Impl::owner_in(std::string_view direc
 }
 
 bool PathWriter::build(Built& built, const std::optional<Folder::Impl::Owner>& owner) {
-  const auto plan = f_.attributes.plan(r_.content, owner);
+  auto plan = f_.attributes.plan(r_.content, owner);
   if (!plan) return give_up(plan.error());
+  if (r_.content.kind == Kind::directory && f_.fs.refuses_private_directories())
+    keep_enterable(*plan, r_.content);
   const bool is_on_disk = r_.moved() || (r_.content.kind == Kind::file &&
                                          std::holds_alternative<FromStaging>(r_.source) &&
                                          !same_data(r_.content, r_.expect.content));

@@ -128,6 +128,32 @@ class UnsetOwners(e2e_case.ClusterTest):
         self.assertIn("the group www-data lacks its rights", done.stdout)
         self.assert_repaired(["public", "link", "d", "d/a"])
 
+    def test_roots_directory_whose_group_is_known_late(self):
+        """Without its group, the directory must not count as a private one of root's."""
+        for node in self.farm.nodes:
+            shutil.chown(node.folder, "backup", "backup")
+        self.restart_with_groups()
+        self.move_in("mkdir -m 2770 d d/e; touch d/e/a; chgrp -R www-data d")
+        self.wait_told("! on web2: d: the group www-data lacks its rights")
+        self.assertTrue((self.b.folder / "d/e/a").exists())
+        read = subprocess.run(["cat", "d/e/a"], cwd=self.b.folder, user="backup", group="backup",
+                              extra_groups=[], capture_output=True)
+        self.assertNotEqual(0, read.returncode)
+        self.restart_with_groups()
+        self.assert_repaired(["d", "d/e", "d/e/a"])
+
+    def test_the_sites_private_directory_in_roots_folder_without_owners(self):
+        self.a.command("config", "set", "owners", "off")
+        for node in self.farm.nodes:
+            shutil.chown(node.folder, group="www-data")
+            node.folder.chmod(0o775)
+            e2e_case.wait_until(lambda: "new attributes are in force" in node.log.read_text(),
+                                "the setting applies", self.deadline(30))
+        self.move_in("mkdir -m 700 d; touch d/a; chown -R www-data: d")
+        self.assertEqual("www-data", (self.b.folder / "d/a").group())
+        (self.a.folder / "d").chmod(0o770)
+        e2e_case.wait_until(lambda: as_site("touch d/b", self.b.folder), "the group may write", self.deadline(30))
+
     def test_a_group_that_files_get_from_their_directory_during_an_outage(self):
         for node in self.farm.nodes:
             shutil.chown(node.folder, group="www-data")
