@@ -139,7 +139,8 @@ void declare_folder_resume(Command resume) {
       .excludes(accept);
   resume.flag("--refill", request.refill, "the old name of --restored").excludes(accept).hidden();
   resume.option("--owner", request.owner,
-                "with root: accept another directory of root's although it has no marker");
+                "with root: accept another directory of root's although it has no marker, or "
+                "confirm that only root writes to the folder from now on");
   resume.option("--history-from", request.history_from,
                 "copy this server's old versions from this former history directory");
   const LossOptions& options = declare_loss_options(resume);

@@ -28,6 +28,7 @@ struct CheckUp {
   Status root;  // fails if something was mounted over the folder
   Result<Marker> marker{};
   std::vector<std::string> unmounted{};
+  bool has_private_lost_and_found = false;
   std::vector<OrphanedWrite> orphaned_writes{};
 };
 
@@ -42,6 +43,7 @@ CheckUp check_folder(const OpenFolder& open, const Folder::Identity& identity,
     const auto here = open.fs->open(path);
     if (here || here.error().code == Error::Code::not_found) found.unmounted.push_back(path);
   }
+  found.has_private_lost_and_found = has_private_lost_and_found(*open.fs);
   if (open.folder->retired_count() > 0) found.orphaned_writes = open.folder->settle_retired();
   return found;
 }
@@ -51,9 +53,6 @@ ChangeDetector::ChangeDetector(FolderContext context, FolderPlatform& platform)
     : context_(std::move(context)),
       platform_(platform),
       exclusions_(context_),
-      private_directories_(
-          context_, exclusions_,
-          [this](const std::string& path) { scan({.path = path, .is_awaited = true}); }),
       ignore_file_(context_, exclusions_, [this] { scan({.path = "", .is_awaited = true}); }),
       marker_(context_, condition_, [this] { queue_scan("", ""); }),
       events_(context_),
@@ -66,8 +65,6 @@ ChangeDetector::ChangeDetector(FolderContext context, FolderPlatform& platform)
                   },
               .stepped_back = [this](std::uint64_t ms) { marker_.restores.on_step_back(ms); },
               .ignore_file_touched = [this] { ignore_file_.reread(); },
-              .met_private_directory =
-                  [this](const std::string& path) { private_directories_.on_refused(path); },
               .drain_events =
                   [this] {
                     if (drains_planned_ == 0) drain_watcher();
@@ -245,7 +242,7 @@ void ChangeDetector::serve(std::shared_ptr<FileSystem> disk) {
   const auto opened = std::make_shared<OpenFolder>(OpenFolder{std::move(disk), *std::move(folder)});
   opened->folder->configure(options().attributes, options().strict);
   context_.tell(DiskOpened{options().id, opened->folder->traits()});
-  private_directories_.open(*opened->fs);
+  exclusions_.set_lost_and_found(has_private_lost_and_found(*opened->fs));
   if (const Status rules = ignore_file_.open(*opened->fs); !rules)
     return stop(rules.error().message);
   agenda_.is_awaited = true;
@@ -384,8 +381,7 @@ void ChangeDetector::check_up() {
         if (!found.root) return;
         if (!found.marker && !condition_.absences_unverified) on_absence_unverified();
         if (found.marker) marker_.on_seen(*found.marker);
-        private_directories_.check_up();
-        if (!exclusions_.remove_mounts(found.unmounted)) return;
+        if (!exclusions_.update(found.unmounted, found.has_private_lost_and_found)) return;
         agenda_.is_awaited = true;
         rescan();
       });
@@ -506,7 +502,6 @@ void ChangeDetector::on_event(WatchEvent event) {
   if (event.kind == Kind::rescan && event.path.empty() && std::exchange(watcher_starting_, false))
     return request_scan("");
   if (event.subtree || event.kind == Kind::rescan) reads_.missed.exclude(event.path);
-  if (!private_directories_.filter(event)) return;
   if (auto freed = exclusions_.freed_by(event)) events_.add(*std::move(freed));
   if (exclusions_.filter(event)) events_.add(std::move(event));
 }
@@ -600,7 +595,6 @@ void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
     if (std::exchange(agenda_.has_missed_reads, false)) request_scan("");
   }
   agenda_.is_awaited |= exclusions_.add_mounts(slice.elsewhere);
-  for (const std::string& path : slice.closed) private_directories_.on_skipped(path);
   for (ReadRequest& read : slice.reads) read.scan_generation = condition_.scan_generation;
   std::vector<Observation> problems;
   for (ScanProblem& problem : slice.problems) {

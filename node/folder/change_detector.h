@@ -4,7 +4,6 @@
 #include "node/folder/event_forwarder.h"
 #include "node/folder/exclusions.h"
 #include "node/folder/ignore_follower.h"
-#include "node/folder/private_directories.h"
 #include "node/folder/read_runner.h"
 #include "node/folder/recovery/marker_keeper.h"
 #include "node/folder/scan_queue.h"
@@ -107,8 +106,6 @@ class ChangeDetector {
   bool awaits_ignore_file() const { return ignore_file_.is_waiting(); }
   // Returns the directories on which other file systems are mounted.
   const std::vector<std::string>& elsewhere() const { return exclusions_.mounts(); }
-  // Returns the directories that are not synced because only root may enter them.
-  std::vector<std::string> private_directories() const { return private_directories_.reported(); }
   // Returns why some changes are found by scans only; empty if none are.
   std::string watch_problem() const;
   bool is_at_watch_limit() const { return watcher_ && watcher_->health().is_at_limit; }
@@ -163,7 +160,6 @@ class ChangeDetector {
   FolderCondition condition_;
   std::string stop_reason_;  // for people; see stopped()
   Exclusions exclusions_;
-  PrivateDirectories private_directories_;
   IgnoreFollower ignore_file_;
   MarkerKeeper marker_;
   EventForwarder events_;

@@ -8,6 +8,10 @@
 
 namespace syncline {
 
+bool has_private_lost_and_found(FileSystem& fs) {
+  return !fs.private_directory_at("lost+found").empty();
+}
+
 void Exclusions::set_file_rules(IgnoreRules rules) {
   if (!rules.empty() || !file_rules_.empty())
     spdlog::info("{}: loaded {}", kIgnoreFile, counted(rules.size(), "rule"));
@@ -31,17 +35,21 @@ bool Exclusions::add_mounts(const std::vector<std::string>& directories) {
   return true;
 }
 
-bool Exclusions::remove_mounts(const std::vector<std::string>& directories) {
+bool Exclusions::update(const std::vector<std::string>& unmounted, bool has_lost_and_found) {
   const auto is_gone = [&](const std::string& path) {
-    return std::ranges::count(directories, path) > 0;
+    return std::ranges::count(unmounted, path) > 0;
   };
-  if (std::erase_if(mounts_, is_gone) == 0) return false;
+  if (std::erase_if(mounts_, is_gone) == 0 && has_lost_and_found == has_lost_and_found_)
+    return false;
+  has_lost_and_found_ = has_lost_and_found;
   publish();
   return true;
 }
 
 void Exclusions::publish() {
-  rules_ = std::make_shared<IgnoreRules>(file_rules_.without(mounts_).without(private_));
+  std::vector<std::string> directories = mounts_;
+  if (has_lost_and_found_) directories.emplace_back("lost+found");
+  rules_ = std::make_shared<IgnoreRules>(file_rules_.without(directories));
   context_.tell(IgnoreChanged{context_.options.id, rules_});
 }
 

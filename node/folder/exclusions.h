@@ -7,9 +7,13 @@
 
 namespace syncline {
 
-// What is not synced in a folder: the paths that its ignore file names, root's private directories
-// (see PrivateDirectories), and other file systems mounted in it. Mounts are excluded because
-// unmounting one would look like the deletion of its files. Use it on the loop thread.
+// True if the folder has the lost+found of mkfs, which only root may enter, and to which no site
+// writes. Blocks on the disk.
+bool has_private_lost_and_found(FileSystem& fs);
+
+// What is not synced in a folder: the paths that its ignore file names, a private lost+found, and
+// other file systems mounted in it. Mounts are excluded because unmounting one would look like the
+// deletion of its files. Use it on the loop thread.
 class Exclusions {
  public:
   explicit Exclusions(const FolderContext& context) : context_(context) {}
@@ -19,11 +23,9 @@ class Exclusions {
   void set_file_rules(IgnoreRules rules);
   // Both return whether anything has changed.
   bool add_mounts(const std::vector<std::string>& directories);
-  bool remove_mounts(const std::vector<std::string>& directories);
-  // Takes effect with the next publish().
-  void set_private_directories(std::vector<std::string> paths) { private_ = std::move(paths); }
-  // Sends the rules to the replica, as the first three methods do.
-  void publish();
+  bool update(const std::vector<std::string>& unmounted, bool has_lost_and_found);
+  // Takes effect with the next set_file_rules().
+  void set_lost_and_found(bool exists) { has_lost_and_found_ = exists; }
 
   const IgnoreRules& file_rules() const { return file_rules_; }
   const std::vector<std::string>& mounts() const { return mounts_; }
@@ -37,9 +39,12 @@ class Exclusions {
   std::optional<WatchEvent> freed_by(const WatchEvent& event) const;
 
  private:
+  void publish();
+
   const FolderContext& context_;
   IgnoreRules file_rules_;
-  std::vector<std::string> mounts_, private_;
+  std::vector<std::string> mounts_;
+  bool has_lost_and_found_ = false;
   std::shared_ptr<const IgnoreRules> rules_ = std::make_shared<IgnoreRules>();
 };
 

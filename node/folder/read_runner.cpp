@@ -152,8 +152,7 @@ void ReadRunner::finish(Batch& batch) {
 void ReadRunner::report(const ReadOrder& order, Observation seen, bool is_verified) {
   const ReadRequest& request = order.request;
   note_step_back(order.known, seen);
-  if (seen.problem_kind == ProblemKind::private_directory)
-    listener_.met_private_directory(request.path);
+  find_private_directory(seen);
   if (seen.state == State::busy) {
     spdlog::debug("{}: waits: {}", context_.options.shown(request.path),
                   text_of(PathReason::open_for_writing).name);
@@ -197,11 +196,19 @@ void ReadRunner::note_step_back(const DiskState& known, const Observation& seen)
   }
 }
 
+// This looks at the disk again, because the event of a chown that has opened the directory may have
+// passed already. Every later event reaches the replica after this observation.
+void ReadRunner::find_private_directory(Observation& seen) {
+  if (seen.problem_kind != ProblemKind::private_directory) return;
+  const auto folder = context_.options.slot->get();
+  if (folder) seen.private_directory = folder->fs->private_directory_at(seen.path);
+}
+
 void ReadRunner::note_problem(const Observation& seen) {
   if (seen.problem.empty())
     problem_paths_.erase(seen.path);
   else if (problem_paths_.size() < kProblemPathsMax)
-    problem_paths_.insert(seen.path);
+    problem_paths_.insert(seen.private_directory.empty() ? seen.path : seen.private_directory);
 }
 
 Observation ReadRunner::on_problem(ScanProblem problem) {
@@ -210,6 +217,7 @@ Observation ReadRunner::on_problem(ScanProblem problem) {
   seen.path = std::move(problem.path);
   seen.problem = std::move(problem.reason);
   seen.problem_kind = problem.kind;
+  find_private_directory(seen);
   note_problem(seen);
   if (seen.path == kIgnoreFile) listener_.ignore_file_touched();
   return seen;

@@ -33,8 +33,6 @@ class ReadRunner {
     // restored. The time is in milliseconds since 1970.
     std::function<void(std::uint64_t ms)> stepped_back;
     std::function<void()> ignore_file_touched;
-    // Called when a path could not be read, because it is in a private directory of root's.
-    std::function<void(const std::string& path)> met_private_directory;
     // Passes the watcher's waiting events to the replica. Returns false if more are left.
     std::function<bool()> drain_events;
     // True if an administrator has said that whatever is missing was deleted on purpose.
@@ -61,6 +59,7 @@ class ReadRunner {
   void finish(Batch& batch);
   void report(const ReadOrder& order, Observation seen, bool is_verified);
   std::optional<std::uint64_t> removal_time(const std::string& path) const;
+  void find_private_directory(Observation& seen);
   void note_problem(const Observation& seen);
   void note_step_back(const DiskState& known, const Observation& seen);
   void do_without_leases();

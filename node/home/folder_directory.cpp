@@ -285,6 +285,17 @@ Status record_directory(const std::string& home, FolderId folder, FileSystem& fs
   return write_private(file, record_text(record));
 }
 
+Status confirm_roots_folder(const std::string& home, FolderId folder, FileSystem& fs) {
+  const auto root = describe_root(fs);
+  if (!root) return without_owners(root.error());
+  if (root->stat.uid == 0 && !record_of(*root).was_shared)
+    return record_directory(home, folder, fs, Recording::anew);
+  return fail(Error::Code::refused,
+              fmt::format("other users than root can still write to {}; give it to root, remove "
+                          "its ACL and the others' right to write, and try again",
+                          printable(root->location)));
+}
+
 Status record_earlier_directory(const std::string& home, const HomeFolder& folder,
                                 const DiskState& root) {
   const std::string file = directory_file(home, folder.id);

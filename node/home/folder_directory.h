@@ -41,6 +41,9 @@ enum class Recording : std::uint8_t {
 // Records the directory of `fs` as that of the folder. Writes only if something has changed.
 Status record_directory(const std::string& home, FolderId folder, FileSystem& fs,
                         Recording recording = Recording::update);
+// Forgets that other users could once write to the folder, so that root's private directories in it
+// are synced. Fails with Error::refused if they still can.
+Status confirm_roots_folder(const std::string& home, FolderId folder, FileSystem& fs);
 // Release 1.5 kept no record. Makes a missing one from what its index says about the folder's root.
 Status record_earlier_directory(const std::string& home, const HomeFolder& folder,
                                 const DiskState& root);

@@ -44,6 +44,9 @@ struct Observation {
   // synced.
   std::string problem;
   ProblemKind problem_kind = ProblemKind::unsupported_file;
+  // Set by the caller, with ProblemKind::private_directory: the directory at or above `path` that
+  // only root may enter. Empty if it has been opened since the read.
+  std::string private_directory;
   // Set by observe_moved(): the old path, if nothing is there any more.
   std::string vacated;
   // Set by the caller: when the file watcher reported the removal of an absent path, or of

@@ -220,14 +220,10 @@ void Scanner::met(const WalkEntry& entry, const PathEntry* known, ScanSlice& sli
     blocked_ = entry.path;
     return slice.elsewhere.push_back(entry.path);
   }
-  if (entry.state == WalkEntry::State::closed) {
-    blocked_ = entry.path;
-    return slice.closed.push_back(entry.path);
-  }
   if (!entry.problem.empty()) report(entry, entry.problem, slice);
   if (entry.state == WalkEntry::State::too_long) return;
   if (entry.state != WalkEntry::State::found) blocked_ = entry.path;
-  if (entry.state == WalkEntry::State::unknown) return;
+  if (entry.state == WalkEntry::State::unknown || entry.state == WalkEntry::State::closed) return;
   if (entry.stat.type == FileType::other) {
     report(entry, "a device, socket or FIFO: only files, directories and symlinks are synced",
            slice);

@@ -58,7 +58,6 @@ struct ScanSlice {
   std::vector<ReadRequest> reads;
   std::vector<ScanProblem> problems;
   std::vector<std::string> elsewhere;  // directories of other file systems, which were not entered
-  std::vector<std::string> closed;     // private directories of root's, likewise
   std::string reason;                  // missing, refused
 };
 

@@ -19,32 +19,33 @@ class PrivateDirectories(SiteTest):
         self.until(lambda: self.reported(node) == [("private_directory", path) for path in paths],
                    lambda: f"{node.name} reports {paths}: {self.reported(node)}")
 
-    def wait_excluded(self, node, path):
-        self.until(lambda: f"/{path} is not synced" in node.log.read_text(), f"{node.name} excludes {path}")
-
     def assert_a_moved_directory_stays_private(self, layout):
         self.begin(layout, "uploads")
         self.root("mkdir -m 700 storage/app/backups; echo secret >storage/app/backups/dump.sql")
         self.site("mv storage/app uploads; echo x >uploads/app/photo.jpg")
         self.wait_reported(self.two, "app/backups")
-        self.two.command("wait", self.two.folder)
+        self.assert_refused(self.two.cli("wait", self.two.folder), 1, "app/backups")
         self.assertEqual(["photo.jpg"], [path.name for path in (self.one.folder / "app").iterdir()])
         self.assertNotIn("dump.sql", self.two.command("status", "--json"))
 
     def test_the_site_moves_one_into_its_folder(self):
         self.assert_a_moved_directory_stays_private(LAYOUT)
         self.wait_for_status("app/backups", NAMED)
-        self.say("it counts as ignored, but no command says that other servers have it")
-        self.wait_excluded(self.two, "app/backups")
-        self.two.command("verify")
-        for path in ("app/backups", "app/backups/dump.sql"):
-            self.assertNotEqual(0, self.two.cli("wait", self.two.folder / path).returncode, path)
+        self.say("no command says that other servers have it")
+        for command in (["verify"], *(["wait", "--strict", self.two.folder / path]
+                                      for path in ("app", "app/backups", "app/backups/dump.sql"))):
+            done = self.two.cli(*command)
+            self.assertEqual(1, done.returncode, command)
+            self.assertRegex(done.stdout + done.stderr, r"app/backups\W+only root may enter")
+        self.two.command("wait", "--strict", self.two.folder / "2026")
+        self.two.command("drain")
         self.assert_refused(self.two.cli("cluster", "leave"), 1, "app/backups", "`syncline resume`")
         self.two.command("resume")
         self.restart()
         self.wait_reported(self.two, "app/backups")
         self.site("echo /app/backups/ >uploads/.synclineignore")
         self.until(lambda: self.two.cli("status", "--check").returncode == 0, "the message ends")
+        self.two.command("wait", "--strict", self.two.folder)
 
     def test_the_site_moves_one_into_a_folder_that_it_writes_through_its_group(self):
         self.assert_a_moved_directory_stays_private(f"{LAYOUT}; chown root uploads; chmod 775 uploads")
@@ -53,7 +54,7 @@ class PrivateDirectories(SiteTest):
         self.until(lambda: self.two.folder.stat().st_mode & 0o777 == 0o755, "the mode arrives")
         self.restart()
         self.two.wait_ready(self.deadline(30))
-        self.two.command("wait", self.two.folder)
+        self.assert_refused(self.two.cli("wait", self.two.folder), 1, "app/backups")
         self.wait_reported(self.two, "app/backups")
         self.assertFalse((self.one.folder / "app/backups").exists())
 
@@ -82,12 +83,13 @@ class PrivateDirectories(SiteTest):
             self.root("chown root: app/backups; chmod 700 app/backups", node.folder)
             node.start()
         for node in (self.one, self.two):
-            self.wait_excluded(node, "app/backups")
+            node.wait_answering()
+            self.wait_reported(node, "app/backups")
         self.site("mkdir -p storage/new/backups; touch storage/new/later")
         self.assertEqual(0, renameat2(AT_FDCWD, bytes(self.top / "storage/new"), AT_FDCWD, bytes(self.two.folder / "app"),
                                       RENAME_EXCHANGE))
         self.until((self.one.folder / "app/later").exists, "the site's directory is replicated")
-        self.wait_for_status("app/backups/dump.sql", "no reachable server")
+        self.assertEqual(1, self.two.cli("wait", "--strict", self.two.folder).returncode)
         self.assertEqual("secret\n", (self.one.folder / "app/backups/dump.sql").read_text())
         for node in (self.one, self.two):
             self.assertFalse(self.site_can_read(node.folder / "app/backups/dump.sql"), node.name)
@@ -99,7 +101,7 @@ class PrivateDirectories(SiteTest):
         self.wait_reported(self.two, "a", "b", "c", "d")
         self.root("chown www-data a", self.two.folder)
         self.until((self.one.folder / "a/file").exists, "a directory that was private for a moment arrives")
-        self.wait_excluded(self.two, "d")
+        self.wait_reported(self.two, "b", "c", "d")
         self.assertEqual({"a/file"}, {path for path in tree.contents(self.one.folder) if "file" in path})
         self.root("chmod 755 b; setfacl -m u:www-data:rx c; chgrp www-data d", self.two.folder)
         self.wait_equal()
@@ -120,6 +122,38 @@ class PrivateDirectories(SiteTest):
         self.restart("chown root: uploads/invoices; chmod 755 uploads/invoices")
         self.until(lambda: (self.one.folder / "invoices").owner() == "root", "the new owner arrives")
         self.wait_equal()
+
+    def test_root_replaces_a_directory_and_opens_it_later(self):
+        self.begin(LAYOUT, "uploads", "mkdir theme; touch theme/old theme/index")
+        self.root("mkdir -m 700 new; echo 2 >new/index; touch new/new")
+        self.assertEqual(0, renameat2(AT_FDCWD, bytes(self.top / "new"), AT_FDCWD,
+                                      bytes(self.two.folder / "theme"), RENAME_EXCHANGE))
+        self.until(lambda: "only root may enter" in self.two.log.read_text(), "it has stayed private")
+        self.site("echo x >theme/upload", self.one.folder)
+        self.assertEqual(1, self.one.cli("wait", "--strict", "theme/upload").returncode)
+        self.one.command("wait", "theme/upload")
+        self.two.command("ready")
+        self.root("chown -R www-data: uploads/theme")
+        self.assert_syncs()
+        self.assertEqual({"index", "new", "upload"}, tree.contents(self.one.folder / "theme").keys())
+
+    def test_an_application_that_runs_as_root_gets_the_whole_folder(self):
+        self.begin(f"{LAYOUT}; chown root uploads; chmod 2775 uploads", "uploads")
+        self.root("mkdir -m 700 uploads/cache; touch uploads/cache/a")
+        self.wait_for_status("give the whole folder to root")
+        self.assert_refused(self.two.cli("folder", "resume", "--owner", "root"), 1, "can still write")
+        for node in (self.one, self.two):
+            self.root("chown -h root: uploads; chmod go-w uploads", node.folder.parent)
+            node.command("folder", "resume", "--owner", "root")
+        self.assert_syncs(self.root)
+        self.assertTrue((self.one.folder / "cache/a").exists())
+
+    def test_lost_and_found_stays_out_of_the_way(self):
+        self.begin(f"{LAYOUT}; mkdir -m 700 uploads/lost+found", "uploads")
+        self.root("chown -R www-data: .", self.one.folder)
+        self.assert_syncs()
+        for node in (self.one, self.two):
+            node.command("wait", "--strict", node.folder)
 
 
 if __name__ == "__main__":

@@ -231,7 +231,7 @@ void Verifier::list_unreplicated() {
     const auto add = [&](const std::string& path, std::string_view why) {
       paths.push_back(fmt::format("{}/{} ({})", f->path(), replica.shown(f->id(), path), why));
     };
-    std::ranges::move(unpublished_in(*f, driver_, Promise::verify, kOverdueReadMs),
+    std::ranges::move(unpublished_in(*f, driver_, Promise::hand_over, kOverdueReadMs),
                       std::back_inserter(paths));
     for (const LongWait& wait : replica.long_waits(f->id(), current_time().mono_ms, kOverdueReadMs))
       if (!wait.is_open) add(wait.path, "not read yet");

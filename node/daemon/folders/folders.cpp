@@ -437,7 +437,9 @@ static Status settle_resume(Index& index, FileSystem& fs, const FolderRunner& ru
 
 // Makes the directory at the folder's path the folder's own, unless the folder would stop again.
 Status Folders::prepare_resume(const LocalFolder& folder, const FolderResumeRequest& request) {
-  const auto fs = open_for_command(folder, request.owner);
+  // By itself, --owner is about the open directory, and must not admit one that the site swaps in.
+  const bool is_about_files = request.refill || request.accept_deletions;
+  const auto fs = open_for_command(folder, is_about_files ? request.owner : "");
   if (!fs && fs.error().code == Error::Code::refused) return tl::unexpected(fs.error());
   if (!fs) return fail(Error::Code::refused, fs.error().message + ": mount it or put it back");
   return settle_resume(driver_.index(), **fs, *folder.runner, request).and_then([&] {
@@ -454,6 +456,13 @@ Result<ControlReply> Folders::resume(const FolderResumeRequest& request) {
       return ControlReply(FolderReply{(*f)->home.name, (*f)->path(), false,
                                       "The old versions are now being copied. Keep that directory "
                                       "until `syncline status` no longer mentions them."});
+    });
+  }
+  if (request.owner == "root" && !request.refill && !request.accept_deletions &&
+      runner.stopped().empty() && runner.open()) {
+    return confirm_roots_folder(home_.path, (*f)->id(), *runner.open()->fs).map([&] {
+      runner.rescan();
+      return ControlReply(FolderReply{(*f)->home.name, (*f)->path(), false});
     });
   }
   if (runner.stopped().empty()) {

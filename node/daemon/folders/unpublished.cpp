@@ -26,9 +26,7 @@ std::vector<std::string> open_files_of(const LocalFolder& folder, const ReplicaD
 bool is_still_unread(FileSystem& disk, const std::string& path) {
   if (path == "lost+found") return false;
   const auto stat = disk.stat(path);
-  if (!stat)
-    return stat.error().code != Error::Code::not_found &&
-           stat.error().cause != Error::Cause::private_directory;
+  if (!stat) return stat.error().code != Error::Code::not_found;
   if (stat->type == FileType::directory) return !is_canonical_path(path) || !disk.list(path);
   return stat->type != FileType::other;
 }
@@ -51,23 +49,23 @@ std::vector<std::string> unpublished_in(const LocalFolder& folder, const Replica
   if (!open || !runner.stopped().empty()) {
     if (!runner.paused())
       add("", "the folder is not synced now");
-    else if (promise >= Promise::verify)
+    else if (promise == Promise::hand_over)
       add("", "the folder " + printable(folder.home.name) + " is paused");
     return found;
   }
   for (const std::string& path : driver.replica().unread_paths(folder.id())) {
-    if (is_still_unread(*open->fs, path)) add(path, "cannot be read or synced");
+    if (!is_still_unread(*open->fs, path)) continue;
+    if (open->fs->private_directory_at(path).empty())
+      add(path, "cannot be read or synced");
+    else if (promise != Promise::drain)
+      add(path, "only root may enter it; see `syncline status`");
   }
   if (promise == Promise::drain) return found;
   for (const std::string& path : runner.elsewhere()) add(path, "on another file system");
-  for (const std::string& path : runner.private_directories()) {
-    if (promise == Promise::hand_over || is_at_or_below(directory, path))
-      add(path, "only root may enter it");
-  }
   if (promise == Promise::wait) return found;
   for (const std::string& path : open_files_of(folder, driver, open_ms))
     add(path, "open for writing");
-  if (promise >= Promise::verify && driver.index().counts(folder.id()).unpublished > 0)
+  if (promise == Promise::hand_over && driver.index().counts(folder.id()).unpublished > 0)
     add("", "the folder " + printable(folder.home.name) + " has changes that it does not send");
   return found;
 }

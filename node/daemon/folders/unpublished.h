@@ -8,10 +8,9 @@ namespace syncline {
 // What a caller promises about the files of this server. Each promise includes the ones above it.
 enum class Promise : std::uint8_t {
   drain,     // the disk stays: only paths that cannot be read or synced count
-  wait,      // also mounts
+  wait,      // also mounts, and root's private directories
   leave,     // also open files
-  verify,    // also paused folders, and the changes in a receive-only folder
-  hand_over  // also root's private directories, which otherwise count as ignored
+  hand_over  // also paused folders, and the changes in a receive-only folder
 };
 
 // True while a read has found a file open for writing, and waits for its close.

@@ -322,10 +322,6 @@ void StatusReporter::add_folder_problems(StatusReply& s, LocalFolder& folder, bo
   for (const std::string& path : runner.elsewhere())
     add(ProblemKind::other_mount, path,
         "this directory is on another file system, so nothing in it is synced");
-  for (const std::string& path : runner.private_directories())
-    add(ProblemKind::private_directory, driver_.replica().shown(folder.id(), path),
-        "only root may enter this directory, so nothing in it is synced; to sync it, give it to "
-        "the site's user or let others enter it, and otherwise add it to .synclineignore");
 }
 
 void StatusReporter::add_conflict_findings(StatusReply& s) {

@@ -75,6 +75,14 @@ bool Scheduler::begin(const PathEntry& entry, Payload payload) {
   return has_own_wake_up(reason);
 }
 
+// Returns why this disk cannot take the live version, so that its contents need not be fetched.
+static std::string refusal_of(const FolderScope& folder, const PathEntry& entry) {
+  const Record& live = *entry.live;
+  if (!folder.problems.private_directory_at(live.path).empty()) return kPrivateDirectory;
+  std::string why = folder.policy.traits.refusal(live.path, live.content);
+  return why.empty() || same_data(disk_state(entry).content, live.content) ? "" : why;
+}
+
 PathReason Scheduler::try_to_begin(const PathEntry& entry, Payload payload) {
   const Record& live = *entry.live;
   const std::string& path = live.path;
@@ -85,8 +93,7 @@ PathReason Scheduler::try_to_begin(const PathEntry& entry, Payload payload) {
     return PathReason::applying;
   }
   if (folder_.paths.update_hold(path)) return folder_.policy.reason_of_hold(folder_.peek(path));
-  if (auto why = folder_.policy.traits.refusal(path, live.content);
-      !why.empty() && !same_data(disk_state(entry).content, live.content)) {
+  if (std::string why = refusal_of(folder_, entry); !why.empty()) {
     folder_.problems.report_unsupported(live, std::move(why));
     applier_.retries.erase(path);
     parked_.erase(path);

@@ -12,9 +12,14 @@ constexpr std::size_t kMaxUnread = 32'768;  // further paths wait for the next p
 constexpr std::size_t kPruneSlice = 1024;
 constexpr std::uint64_t kRereadMs = 15'000;
 constexpr std::size_t kPathsPerReread = 1000;
+constexpr std::uint64_t kPrivateUntilListedMs = 1000;
 
 void Problems::report(const std::string& path, std::string text, ProblemKind kind,
                       Subject subject) {
+  if (private_directory_at(path).empty()) list(path, std::move(text), kind, subject);
+}
+
+void Problems::list(const std::string& path, std::string text, ProblemKind kind, Subject subject) {
   if (env_.disposable.contains(folder_)) text = without_name(std::move(text), path);
   const auto it = listed_.find(path);
   if (it != listed_.end() ? it->second.text == text : listed_.size() >= kMaxProblems) return;
@@ -23,6 +28,7 @@ void Problems::report(const std::string& path, std::string text, ProblemKind kin
 }
 
 void Problems::clear(const std::string& path) {
+  if (private_.contains(path)) return;
   listed_.erase(path);
   unreadable_.erase(path);
 }
@@ -57,6 +63,9 @@ void Problems::append_to(std::vector<ProblemView>& views) const {
 }
 
 void Problems::clear_ignored(const IgnoreRules& rules) {
+  for (const std::string& directory : private_directories_in("")) {
+    if (rules.ignores_either(directory)) clear_private(directory);
+  }
   std::erase_if(listed_,
                 [&](const auto& p) { return !is_stuck(p.first) && rules.ignores_either(p.first); });
   std::erase_if(unread_, [&](const std::string& path) { return rules.ignores_either(path); });
@@ -68,12 +77,51 @@ void Problems::clear_ignored(const IgnoreRules& rules) {
 // too, the path stops counting as unreadable, so that it does not block those versions for ever.
 void Problems::report_unreadable(const std::string& path, std::string why, ProblemKind kind,
                                  bool known) {
+  if (kind == ProblemKind::private_directory) return;  // see report_private()
   if (unread_.size() < kMaxUnread) unread_.insert(path);
   const bool again = has_problem(path);
   report(path, std::move(why), kind);
   if (known && again) return unreadable_.erase(path);
   if (unreadable_.size() < kMaxUnread || is_unreadable(path))
     unreadable_.set(path, env_.now.mono_ms + (known ? kMinRetryMs : reread_ms()));
+}
+
+void Problems::report_private(const std::string& directory) {
+  if (private_.size() >= kMaxUnread && !private_.contains(directory)) return;
+  const auto [found, is_new] =
+      private_.try_emplace(directory, env_.now.mono_ms + kPrivateUntilListedMs);
+  unread_.insert(directory);
+  if (is_new) unreadable_.set(directory, found->second);
+  if (env_.now.mono_ms >= found->second)
+    list(directory, kPrivateDirectory, ProblemKind::private_directory, Subject::path);
+}
+
+std::string Problems::private_directory_at(std::string_view path) const {
+  for (; !private_.empty() && !path.empty(); path = parent_path(path)) {
+    if (private_.contains(path)) return std::string(path);
+  }
+  return "";
+}
+
+template <class Map>
+static std::vector<std::string> keys_at_or_below(const Map& map, const std::string& directory) {
+  std::vector<std::string> paths;
+  for (auto it = map.lower_bound(directory); it != map.end() && it->first.starts_with(directory);
+       ++it) {
+    if (is_at_or_below(it->first, directory)) paths.push_back(it->first);
+  }
+  return paths;
+}
+
+std::vector<std::string> Problems::private_directories_in(const std::string& directory) const {
+  return keys_at_or_below(private_, directory);
+}
+
+void Problems::clear_private(const std::string& directory) {
+  private_.erase(directory);
+  unread_.erase(directory);
+  clear(directory);
+  for (const std::string& path : keys_at_or_below(stuck_, directory)) clear_stuck(path);
 }
 
 // The interval grows with the number of paths, so that polling them does not become a load.

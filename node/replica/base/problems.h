@@ -11,6 +11,11 @@ namespace syncline::core {
 inline constexpr const char* kNoSpace =
     "no space left on this server for this file; free some disk space";
 
+inline constexpr const char* kPrivateDirectory =
+    "only root may enter this directory, so nothing in it is synced; if you did not put it there, "
+    "move it out; otherwise give it to the site's user, or add it to .synclineignore; if the "
+    "application runs as root, give the whole folder to root (see folders.md in the manual)";
+
 // The problems that `syncline status` shows for the paths of one folder. The path "" stands for the
 // whole node. The class also tracks two kinds of path that need further attention:
 //
@@ -54,6 +59,16 @@ class Problems {
   // The paths that report_unreadable() has named, until mark_read(). See Replica::unread_paths().
   const std::set<std::string>& unread() const { return unread_; }
   void mark_read(const std::string& path) { unread_.erase(path); }
+  // Reports a private directory of root's (see FileSystem) as unreadable. It stands for all paths
+  // in it, whose names may be secrets. `cp -a` and `tar` keep each directory private while root
+  // fills it, so it is listed only if it is still private at its next read.
+  void report_private(const std::string& directory);
+  // Returns such a directory at or above the path, or "".
+  std::string private_directory_at(std::string_view path) const;
+  // Returns those at or below `directory`.
+  std::vector<std::string> private_directories_in(const std::string& directory) const;
+  // Forgets the directory, and that the paths in it are stuck.
+  void clear_private(const std::string& directory);
   // Returns the unreadable paths that are to be read again now.
   std::vector<std::string> take_due_rereads();
   std::uint64_t next_tick_ms() const { return unreadable_.next_ms(); }
@@ -112,6 +127,7 @@ class Problems {
     bool name_taken = false;
   };
 
+  void list(const std::string& path, std::string text, ProblemKind kind, Subject subject);
   std::uint64_t reread_ms() const;
 
   Env& env_;
@@ -119,6 +135,8 @@ class Problems {
   std::map<std::string, Listed> listed_;
   PathTimers unreadable_;  // when to read each unreadable path again
   std::set<std::string> unread_;
+  // The private directories among `unread_`, and the monotonic time from which each is listed.
+  std::map<std::string, std::uint64_t, std::less<>> private_;
   std::map<std::string, bool> stuck_;  // the value is true if the path waits for disk space
   // The paths in these three collections are all in `stuck_`, too.
   std::map<std::string, Unsupported> unsupported_;

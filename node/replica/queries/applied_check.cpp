@@ -28,6 +28,11 @@ bool AppliedCheck::blocks(const Tree& tree, const std::string& path) {
   const bool is_successor = std::ranges::any_of(entry.live->context.entries(), is_covered) &&
                             (folder.problems.is_stuck(path) || !tree.has_task(path));
   if (!is_covered(entry.live->dot) && !is_successor) return false;
+  // The version arrives once the directory is open, so its writer must not be told to give it up.
+  if (!folder.problems.private_directory_at(path).empty()) {
+    differences_.held = true;
+    return false;
+  }
   const bool is_unsupported = folder.problems.is_unsupported(path);
   const bool is_unavailable = tree.is_with_absent_member(path);
   differences_.unsupported |= is_unsupported;
@@ -93,13 +98,15 @@ std::optional<AppliedCheck::Differences> AppliedCheck::advance(Tree& tree) {
   if (directory_.empty()) {
     if (tree.changes().unapplied(ClientRole::uploader, upto_).kind != Obstacle::Kind::none)
       return std::nullopt;
+  } else if (!tree.folder().problems.private_directory_at(directory_).empty()) {
+    return Differences{.held = true};
   } else if (tree.folder().problems.is_unsupported(directory_)) {
     return Differences{.unsupported = true};
   } else if (tree.changes().has_unapplied(directory_, upto_) || blocks(tree, directory_)) {
     return std::nullopt;
   }
   if (!has_passed_pending_paths(tree)) return std::nullopt;
-  differences_.held = has_held_path(tree) || has_file_behind_mount(tree.folder());
+  differences_.held |= has_held_path(tree) || has_file_behind_mount(tree.folder());
   return std::exchange(differences_, {});
 }
 

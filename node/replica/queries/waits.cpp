@@ -24,6 +24,8 @@ std::string Waits::find_refusal(const FolderScope& folder, const std::string& pa
   if (path.empty()) return {};
   if (folder.policy.ignores(path, Kind::file))
     return path + ": is ignored by " + std::string(kIgnoreFile);
+  if (const std::string closed = folder.problems.private_directory_at(path); !closed.empty())
+    return closed + ": " + kPrivateDirectory;
   if (folder.peek(path).held == Held::unpublished)
     return path + ": was changed on this server, but this folder is receive-only";
   return {};

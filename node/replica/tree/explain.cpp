@@ -75,6 +75,10 @@ PathView Tree::explain(const std::string& path, Kind on_disk) {
   if (entry.held != Held::no) return {folder_.policy.reason_of_hold(entry)};
   if (folder_.policy.ignores(path, exists(entry) ? live_kind(entry) : on_disk))
     return {PathReason::ignored};
+  if (const std::string closed = folder_.problems.private_directory_at(path); !closed.empty())
+    return {PathReason::unreadable,
+            fmt::format("{}: {}", folder_.env.shown(folder_.id, closed), kPrivateDirectory),
+            folder_.problems.since_ms(closed)};
   if (entry.pending()) return explain_pending(path);
   if (folder_.problems.has_problem(path))
     return {PathReason::unreadable, std::string(folder_.problems.text(path)),

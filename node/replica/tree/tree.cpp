@@ -71,9 +71,16 @@ void Tree::deliver(InternalEvent& event) {
   std::visit(handlers, event.body);
 }
 
+void Tree::on(const PathsChanged& event) {
+  reader_.debouncer.on(event.events);
+  for (const WatchEvent& each : event.events) recheck_obstacles(each);
+}
+
 void Tree::on(const ScanFound& event) {
   for (const Observation& problem : event.problems) {
-    if (!is_out_of_service()) observer_.observe(problem);
+    if (is_out_of_service()) break;
+    update_obstacles(problem);
+    observer_.observe(problem);
   }
   reader_.debouncer.on_scan_found(event.reads);
 }
@@ -85,6 +92,7 @@ void Tree::on(const Observed& event) {
   // Nothing may be published while the folder is stopped or the clock is wrong. A scan finds the
   // change again afterwards.
   if (RULE(stopped_folder_ignores_reads, is_out_of_service())) return reader_.discard(seen);
+  update_obstacles(seen);
   reader_.on(event);
   blocked_.update(seen.path);
 }

@@ -42,7 +42,7 @@ class Tree {
   OutstandingChanges& changes() { return changes_; }
   const BlockedPaths& blocked() const { return blocked_; }
 
-  void on(const PathsChanged& event) { reader_.debouncer.on(event.events); }
+  void on(const PathsChanged& event);
   void on(const ScanFound& event);
   void on(const ScansChanged& event) { folder_.table.on(event); }
   void on(const Observed& event);
@@ -113,6 +113,10 @@ class Tree {
 
  private:
   bool is_out_of_service() const { return folder_.stopped() || clock_wrong_; }
+  // obstacles.cpp
+  void recheck_obstacles(const WatchEvent& event);
+  void update_obstacles(const Observation& seen);
+  // explain.cpp
   PathView explain_pending(const std::string& path);
   PathView explain_entries(const std::string& directory);
   PathView explain_task(const Task& task) const;
