@@ -586,6 +586,8 @@ void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
       RULE(unlisted_directory_stops_recovery,
            error != slice.problems.end() && context_.index.is_recovering(options().id)))
     return stop("after a power loss the whole folder must be scanned: " + error->reason);
+  if (const Status open = check_old_copy_is_open(context_.index, options(), slice.problems); !open)
+    return stop(open.error().message, true);
   const bool has_scanned_all = slice.state == State::done && is_full_scan;
   // A stopped or paused folder goes back into service once a full scan has found nothing wrong.
   const bool resumes = RULE(full_scan_resumes_folder, has_scanned_all && !in_service());

@@ -118,11 +118,19 @@ Status check_roots_directory(FileSystem& fs, const RootDirectory& directory,
 
 Status refuse_other_owner(const RootDirectory& directory, const DirectoryRecord& known,
                           const std::string& path) {
+  // A restore without owners affects every entry. But the site may have moved somebody's private
+  // directory here, before the backup or after the restore. So the command leaves out other owners,
+  // and entries that admit only their owner, unless the top is one of those, too.
+  const bool is_top_closed = (directory.stat.mode & 077) == 0;
+  const std::string chown =
+      fmt::format("find . -xdev ! -user {} -prune -o {} -prune -o -execdir chown -h {} {{}} +",
+                  shell_word(user_name(directory.stat.uid)),
+                  is_top_closed ? "-path ./lost+found" : "! -perm /077",
+                  shell_word(known.user + ':' + group_name(known.gid)));
   // A symlink may have been the site's until a `chown -R root`, so its target gets no command.
-  const std::string chown = fmt::format("chown -h {} .", shell_word(known.user));
   const std::string cure = directory.location == path
                                ? fmt::format("run `{}`", command_for(directory, chown))
-                               : "give it to " + known.user;
+                               : "give it and its files to " + known.user;
   return fail(
       Error::Code::refused,
       fmt::format("{} belongs to {}, but the folder belongs to {}; either its disk is not "

@@ -176,12 +176,29 @@ class Events(SiteTest):
         self.assertNotIn("has stopped", self.two.log.read_text())
 
     def test_a_backup_with_the_wrong_owner_needs_the_advised_chown(self):
-        self.begin()
-        self.restart(f"mv {UPLOADS} old; cp -r old {UPLOADS}")
+        self.begin(fill="chmod -R o= .")
+        self.restart(f"mv {UPLOADS} old; cp -r old {UPLOADS}; cd {UPLOADS}; {SITES} moved; "
+                     "mkdir -m 750 moved/keys; mkdir -m 700 dumps")
         said = self.wait_for_status("belongs to root, but the folder belongs to www-data")
         self.root(said.split("run `")[1].split("`")[0])
+        self.assertEqual({"root"}, {(self.two.folder / path).owner() for path in ("moved/keys", "dumps")})
+        self.root("rm -r moved dumps", self.two.folder)
         self.two.command("folder", "resume", "--restored")
-        self.assert_syncs(self.root)
+        self.assert_syncs()
+        self.assertTrue(self.site_can_read(self.two.folder / "2026/1.jpg"))
+
+    def test_a_backup_whose_subdirectories_have_lost_their_owner(self):
+        self.begin(fill="chmod -R o= .")
+        self.two.command("folder", "pause")
+        self.root(f"mv {UPLOADS}/2026 old; cp -r old {UPLOADS}/2026")
+        self.site("echo newer >2026/1.jpg; rm 2026/2.jpg", self.one.folder)
+        self.two.command("folder", "resume", "--restored", "--yes")
+        self.wait_for_status("only root may enter the directory 2026", "a hacked site")
+        self.assertEqual(1, self.two.cli("ready").returncode)
+        self.root(f"chown -hR www-data: {UPLOADS}")
+        self.two.command("folder", "resume", "uploads")
+        self.assert_syncs()
+        self.assertEqual("newer\n3\n", self.site(f"cat {UPLOADS}/2026/*"))
 
     def test_a_copy_of_roots_folder_needs_a_command(self):
         self.begin(f"{SITES} users; install -d -g www-data -m 2775 users/uploads", "users/uploads")

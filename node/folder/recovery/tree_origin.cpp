@@ -149,6 +149,24 @@ Status settle_origin(Index& index, FileSystem& fs, const FolderOptions& options,
   });
 }
 
+Status check_old_copy_is_open(const Index& index, const FolderOptions& options,
+                              const std::vector<ScanProblem>& problems) {
+  for (const ScanProblem& problem : problems) {
+    if (problem.kind != ProblemKind::private_directory || !index.is_old_copy(options.id) ||
+        !index.has_live_child(options.id, problem.path))
+      continue;
+    return fail(
+        Error::Code::refused,
+        fmt::format(
+            "only root may enter the directory {}, in which the other servers have files; if you "
+            "have checked that it is the site's own, restored without its owner, give it and its "
+            "files to the site's user; otherwise move it out of the folder, because a hacked site "
+            "may have put it there; then run `syncline folder resume {}`",
+            printable(options.shown(problem.path)), shell_word(options.name)));
+  }
+  return {};
+}
+
 std::string origin_question(const FolderOptions& options) {
   return fmt::format(
       "a backup or another copy was put into this folder; if the cluster is right, run `{0} "

@@ -1,5 +1,6 @@
 #pragma once
 #include "node/folder/recovery/generations.h"
+#include "storage/watch/scanner.h"
 
 // When a folder is opened, these functions find out whether it is the directory tree that the index
 // describes, or whether one of the two was restored or copied. They go by the folder's *marker*,
@@ -34,5 +35,11 @@ Status settle_origin(Index& index, FileSystem& fs, const FolderOptions& options,
 // Returns the message that asks the administrator for that decision, with the command for each
 // answer.
 std::string origin_question(const FolderOptions& options);
+
+// Fails with Error::refused if the scan of a restored folder has met a private directory of root's
+// in which the cluster has files. The site could not read those here, and a later scan would take
+// the backup's files for new uploads.
+Status check_old_copy_is_open(const Index& index, const FolderOptions& options,
+                              const std::vector<ScanProblem>& problems);
 
 }  // namespace syncline
