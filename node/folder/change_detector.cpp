@@ -429,6 +429,11 @@ void ChangeDetector::read(ReadPaths reads) {
 void ChangeDetector::scan(const ScanSubtree& order) {
   agenda_.is_awaited |= order.is_awaited;
   agenda_.ticket = std::max(agenda_.ticket, order.ticket);
+  if (agenda_.uncounted.contains(order.path) && open() && open()->fs->stat(order.path)) {
+    agenda_.uncounted.erase(order.path);
+    agenda_.counts_missing_files = true;
+    return request_scan("");
+  }
   request_scan(order.path, order.moved_from);
 }
 
@@ -560,8 +565,9 @@ void ChangeDetector::queue_scan(const std::string& subtree, const std::string& m
   if (marker_.delays_scans()) return;                // the MarkerKeeper will ask for a full scan
   if (in_service()) read_what_scans_skip(subtree.empty());
   const bool has_marker = !condition_.absences_unverified;
-  scans_.add({folder, subtree, moved_from, round_.accepts_deletions, has_marker,
-              has_marker && condition_.state == LifeState::watched});
+  scans_.add(
+      {folder, subtree, moved_from, round_.accepts_deletions, has_marker,
+       has_marker && condition_.state == LifeState::watched && !agenda_.counts_missing_files});
 }
 
 void ChangeDetector::cancel_scans() {
@@ -588,6 +594,7 @@ void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
     return stop("after a power loss the whole folder must be scanned: " + error->reason);
   if (const Status open = check_old_copy_is_open(context_.index, options(), slice.problems); !open)
     return stop(open.error().message, true);
+  note_uncounted(slice.problems);
   const bool has_scanned_all = slice.state == State::done && is_full_scan;
   // A stopped or paused folder goes back into service once a full scan has found nothing wrong.
   const bool resumes = RULE(full_scan_resumes_folder, has_scanned_all && !in_service());
@@ -623,6 +630,16 @@ void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
   drain_watcher();  // a rename may explain why the scan found paths missing
 }
 
+void ChangeDetector::note_uncounted(const std::vector<ScanProblem>& problems) {
+  if (condition_.state == LifeState::watched) return;
+  for (const ScanProblem& problem : problems) {
+    if (problem.kind == ProblemKind::private_directory &&
+        agenda_.uncounted.size() < kUnscannedPathsMax &&
+        context_.index.has_live_child(options().id, problem.path))
+      agenda_.uncounted.insert(problem.path);
+  }
+}
+
 void ChangeDetector::on_files_missing(const ScanSlice& slice) {
   // The watcher's events for these deletions may not have been read yet. So the first time, scan
   // again before stopping the folder.
@@ -650,6 +667,7 @@ void ChangeDetector::on_events_taken() {
 
 void ChangeDetector::end_scans() {
   round_ = {};
+  agenda_.counts_missing_files = false;
   condition_.unverified.clear();
   reads_.missed.end_scan(options());
   blind_scans_.on_scans_ended();

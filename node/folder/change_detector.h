@@ -149,6 +149,7 @@ class ChangeDetector {
   void request_scan(const std::string& subtree, const std::string& moved_from = "");
   void queue_scan(const std::string& subtree, const std::string& moved_from);
   void on_slice(ScanSlice slice, bool is_full_scan);
+  void note_uncounted(const std::vector<ScanProblem>& problems);
   void on_files_missing(const ScanSlice& slice);
   void cancel_scans();
   void read_what_scans_skip(bool is_full_scan);

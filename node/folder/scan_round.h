@@ -1,6 +1,7 @@
 #pragma once
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 
 #include "node/loop/scheduler.h"
@@ -25,6 +26,10 @@ struct ScanAgenda {
   bool has_missed_reads = false;  // a read was refused while the folder was out of service
   std::uint64_t ticket = 0;       // the highest ScanSubtree::ticket so far
   std::map<std::string, ScanProblem> unscanned;  // see ChangeDetector::unscanned()
+  // Known directories that were private to root when the folder was opened. Nobody has counted the
+  // files that went missing there while the node was not watching.
+  std::set<std::string> uncounted;
+  bool counts_missing_files = false;  // one of them has been opened during this round
 };
 
 }  // namespace syncline

@@ -155,6 +155,30 @@ class PrivateDirectories(SiteTest):
         for node in (self.one, self.two):
             node.command("wait", "--strict", node.folder)
 
+    def test_most_files_are_missing_in_one_that_was_private_at_the_start(self):
+        self.begin(LAYOUT, "uploads", "mkdir media; for i in $(seq 120); do echo m$i >media/$i; done")
+        self.restart("rm -r uploads/media; mkdir -m 700 uploads/media")
+        self.wait_reported(self.two, "media")
+        self.root("chown www-data: uploads/media")
+        self.wait_for_status("120 of 123 files have disappeared")
+        self.assertEqual(120, len(list((self.one.folder / "media").iterdir())))
+
+    def test_a_server_joins_with_outdated_files_in_one(self):
+        self.begin(LAYOUT, "uploads")
+        three = self.farm.new_node()
+        self.root(f"cp -r uploads/2026 {three.folder}; chmod 750 {three.folder}/2026")
+        self.site("echo newer >uploads/2026/1.jpg; rm uploads/2026/2.jpg")
+        self.two.command("wait", "--strict", self.two.folder)
+        three.join(self.one.invite())
+        three.start()
+        self.wait_for_status(NAMED, node=three)
+        three.stop()
+        three.start()
+        three.wait_ready(self.deadline(30))
+        self.root("chown -R www-data: 2026", three.folder)
+        self.wait_equal()
+        self.assertEqual("newer\n3\n", self.site("cat uploads/2026/*"))
+
 
 if __name__ == "__main__":
     e2e_case.main()

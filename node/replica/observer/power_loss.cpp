@@ -12,6 +12,8 @@ PowerLoss::PowerLoss(FolderScope& folder) : folder_(folder) {
   for (auto& [name, path] : folder.index.metas(unread_prefix())) {
     if (!path.empty()) unread_.emplace(std::move(path), name);
   }
+  for (auto& [name, path] : folder.index.metas(skipped_prefix()))
+    skipped_.emplace(std::move(path), name);
   on_opened();
   if (!folder.recovering) return;
   folder.env.warn(
@@ -62,8 +64,8 @@ Draft PowerLoss::draft_of(const PathObservation& observation) const {
 
 // During the recovery, a removal has a time only if it is certain; see ReadRunner::removal_time().
 bool PowerLoss::may_be_lost(const PathObservation& observation) const {
-  return folder_.recovering && observation.is_absent() && !observation.seen.removed_ms &&
-         folder_.ledger.members.has_others();
+  return (folder_.recovering || is_skipped(observation.path())) && observation.is_absent() &&
+         !observation.seen.removed_ms && folder_.ledger.members.has_others();
 }
 
 void PowerLoss::on_observed(const PathObservation& observation) {
@@ -78,14 +80,43 @@ void PowerLoss::on_observed(const PathObservation& observation) {
   }
 }
 
-void PowerLoss::add_unread(const std::string& path) {
-  if (unread_.contains(path) || unread_.size() >= kMaxUnreadPaths) return;
+// Stores the path in the index under an unused name, and returns that name.
+std::string PowerLoss::remember(const std::string& prefix, const std::string& path) {
   std::string name;
   do {
-    name = unread_prefix() + std::to_string(next_slot_++);
+    name = prefix + std::to_string(next_slot_++);
   } while (!folder_.env.load(name).empty());
   folder_.env.save(name, path);
-  unread_.emplace(path, std::move(name));
+  return name;
+}
+
+void PowerLoss::add_unread(const std::string& path) {
+  if (!unread_.contains(path) && unread_.size() < kMaxUnreadPaths)
+    unread_.emplace(path, remember(unread_prefix(), path));
+}
+
+void PowerLoss::skip(const std::string& directory) {
+  if (!skipped_.contains(directory) && skipped_.size() < kMaxUnreadPaths)
+    skipped_.emplace(directory, remember(skipped_prefix(), directory));
+}
+
+bool PowerLoss::is_skipped(std::string_view path) const {
+  for (; !skipped_.empty() && !path.empty(); path = parent_path(path)) {
+    if (skipped_.contains(path)) return true;
+  }
+  return false;
+}
+
+void PowerLoss::on_scans_ended() {
+  if (!folder_.scanned) return;
+  std::erase_if(skipped_, [this](const auto& each) {
+    const auto& [directory, name] = each;
+    if (!folder_.problems.private_directory_at(directory).empty() ||
+        folder_.table.is_being_scanned(directory))
+      return false;
+    folder_.env.discard(name);
+    return true;
+  });
 }
 
 // After each scan that follows the recovery, the paths that are still unread are read explicitly. A
@@ -103,6 +134,7 @@ void PowerLoss::on_scan_finished() {
 }
 
 void PowerLoss::forget_all() {
+  for (const auto& [path, name] : std::exchange(skipped_, {})) folder_.env.discard(name);
   for (const auto& [path, name] : std::exchange(unread_, {})) folder_.env.save(name, "");
   end();
 }

@@ -27,7 +27,7 @@ class PowerLoss {
 
   // True if a read of the path may find what the power loss has left.
   bool covers(const std::string& path) const {
-    return (folder_.recovering && !folder_.scanned) || unread_.contains(path);
+    return (folder_.recovering && !folder_.scanned) || unread_.contains(path) || is_skipped(path);
   }
   // Returns the version to publish for an observation at a path for which covers() is true.
   Draft draft_of(const PathObservation& observation) const;
@@ -42,12 +42,21 @@ class PowerLoss {
   // Call for each read that the Observer has processed.
   void on_observed(const PathObservation& observation);
   void on_scan_finished();
+  // Call when the scan of a recovery, or of a copy that may be outdated, cannot enter the
+  // directory. covers() is then true below it, also across restarts, until it has been opened and
+  // scanned.
+  void skip(const std::string& directory);
+  // Call when no scan is running any more.
+  void on_scans_ended();
   // Call when this node stops syncing the folder for good.
   void forget_all();
 
  private:
   bool is_emptied(const PathObservation& observation) const;
   std::string unread_prefix() const { return "unread/" + std::to_string(folder_.id) + '/'; }
+  std::string skipped_prefix() const { return "skipped/" + std::to_string(folder_.id) + '/'; }
+  bool is_skipped(std::string_view path) const;
+  std::string remember(const std::string& prefix, const std::string& path);
   void add_unread(const std::string& path);
   void end();
 
@@ -56,6 +65,7 @@ class PowerLoss {
   // The paths that the scan found open for writing or unreadable. Each maps to the name of the
   // value in the index that remembers it across restarts.
   std::map<std::string, std::string> unread_;
+  std::map<std::string, std::string, std::less<>> skipped_;  // the same for skip()
   std::size_t next_slot_ = 0;
   std::uint64_t lost_files_ = 0;
 };

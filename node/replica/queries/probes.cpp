@@ -66,14 +66,16 @@ void Probes::inspect(Open& open) {
   if (!tree) return;
   const FolderScope& folder = tree->folder();
   const PathEntry entry = folder.get(probe.path);
-  if (shows(entry, probe, env_.index.vector()))
+  if (shows(entry, probe, env_.index.vector())) {
     open.shown = probe.durable ? durability_.request() : 0;
-  else if (folder.problems.is_unsupported(probe.path) && origin_of(*entry.live).hlc >= probe.hlc)
-    std::tie(open.never, open.unsupported) =
-        std::pair(true, folder.problems.private_directory_at(probe.path).empty());
-  else
+  } else if (folder.problems.is_unsupported(probe.path) &&
+             origin_of(*entry.live).hlc >= probe.hlc) {
+    open.never = true;
+    open.unsupported = folder.problems.private_directory_at(probe.path).empty();
+  } else {
     open.never = entry.held != Held::no || folder.policy.ignores(probe.path, Kind::file) ||
                  (folder.policy.send_only() && !folder.ledger.members.is_own(probe.dot));
+  }
 }
 
 bool can_become_durable(const Trees& trees, FolderId folder) {

@@ -24,8 +24,13 @@ void Tree::update_obstacles(const Observation& seen) {
   Problems& problems = folder_.problems;
   if (seen.problem_kind == ProblemKind::private_directory) {
     const std::string& directory = seen.private_directory;
-    if (!directory.empty() && !folder_.policy.ignores(directory, Kind::directory))
+    if (!directory.empty() && !folder_.policy.ignores(directory, Kind::directory)) {
       problems.report_private(directory);
+      // Its files may be damaged or outdated, and must not pass for new uploads when it opens.
+      const bool may_be_copy = folder_.was_never_scanned() && folder_.ledger.members.has_others();
+      if (may_be_copy || observer_.power_loss.covers(directory))
+        observer_.power_loss.skip(directory);
+    }
     // It was private only for a moment. Unless that moment was reported, no other scan follows.
     if (directory.empty() && problems.private_directory_at(seen.path).empty())
       folder_.table.order_scan(seen.path, "");

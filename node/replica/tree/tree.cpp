@@ -85,6 +85,11 @@ void Tree::on(const ScanFound& event) {
   reader_.debouncer.on_scan_found(event.reads);
 }
 
+void Tree::on(const ScansChanged& event) {
+  folder_.table.on(event);
+  if (!event.are_running) observer_.power_loss.on_scans_ended();
+}
+
 void Tree::on(const Observed& event) {
   const Observation& seen = event.observation;
   // The read may have been started before this folder was removed and added again.

@@ -44,7 +44,7 @@ class Tree {
 
   void on(const PathsChanged& event);
   void on(const ScanFound& event);
-  void on(const ScansChanged& event) { folder_.table.on(event); }
+  void on(const ScansChanged& event);
   void on(const Observed& event);
   void on(const FolderStopped& event);
   void on(const ScanFinished& event);
