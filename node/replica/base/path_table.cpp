@@ -26,6 +26,8 @@ const PendingRead* PathTable::waiting(std::string_view path) const {
 void PathTable::mark(PendingRead read) {
   read.due_ms = std::max(read.due_ms, env_.now.mono_ms);
   read.is_of_scan = read.cause == ReadCause::scan;
+  if (read.cause == ReadCause::watcher) read.reported = last_report_;
+  if (read.request.only_attributes) read.reported.of_data = {};
   const auto [at, is_new] = waiting_.try_emplace(read.request.path);
   PendingRead& kept = at->second;
   scan_backlog_ += read.is_of_scan && !kept.is_of_scan;
@@ -127,6 +129,7 @@ void PathTable::collapse() {
   }
   changes_ = ChangeQueue<Change>(SIZE_MAX);
   for (const ChangeSize size : kChangeSizes) changes_.overflow(size);
+  add_change("", ChangeSize::large, ChangeKind::scan);  // dates what the scan finds
   scans_.clear();
   order_scan("", "");
 }
@@ -149,6 +152,21 @@ std::vector<const PendingRead*> PathTable::reads_below(const std::string& direct
        at != waiting_.end() && is_below(at->first, directory); ++at)
     reads.push_back(&at->second);
   return reads;
+}
+
+ReportTime PathTable::report_time(const std::string& path) const {
+  ReportTime time;
+  for (const PendingRead* read : {read_at(path), waiting(path)}) {
+    if (read) time.merge(read->reported);
+  }
+  const auto add_change_of = [&](std::string_view at) {
+    if (const ChangeTicket last = changes_.last_ticket(at); last != 0)
+      time.merge(changes_.of(changes_.size_of(last)).at(last).goal.reported);
+  };
+  for (std::string_view at = path; !at.empty(); at = parent_path(at)) add_change_of(at);
+  // A change of the whole folder is a loss of events, which only says by when things had happened.
+  if (time.of_data == Hlc{}) add_change_of("");
+  return time;
 }
 
 // Returns the waiting read of the outermost new directory above `read`, or else `read` itself. If a

@@ -47,6 +47,9 @@ class PathTable {
 
   // ---- Paths that have to be read
 
+  // Call before each batch of the watcher's events, with the logical clock's reading. It dates the
+  // reads and changes that the batch brings.
+  void begin_report(Hlc now) { last_report_ = {now, now, env_.now.wall_ms}; }
   // Queues a read of `read.request.path`, or merges it into the path's waiting read. A read that is
   // running already does not count, because it may have missed the change.
   void mark(PendingRead read);
@@ -86,6 +89,9 @@ class PathTable {
   // Returns the read that has claimed the path, or null. Its ReadRequest::moved_from is set only if
   // the index has the old name on disk and not the new one. The read has then claimed both names.
   const PendingRead* read_at(const std::string& path) const;
+  // Returns when the watcher reported what the path's running read has found. The report may be of
+  // a directory above it, because the files in a renamed directory get no events of their own.
+  ReportTime report_time(const std::string& path) const;
   // Keeps the claim after the read, while a worker computes the delta that is sent with the change.
   void begin_publishing(const std::string& path);
   // Ends the claim. Returns true if a closed file was found open again, and flush() has given up
@@ -172,6 +178,7 @@ class PathTable {
   };
   struct Change {
     ChangeKind kind = ChangeKind::read;
+    ReportTime reported{};
     unsigned failed_reads = 0;
   };
   using Waiting = std::map<std::string, PendingRead, std::less<>>;
@@ -219,6 +226,7 @@ class PathTable {
   // The total cost of the running reads; see has_capacity().
   std::map<Priority, std::uint64_t> load_;
   ChangeQueue<Change> changes_;
+  ReportTime last_report_;
   // The ordered scans that have not ended, by directory.
   std::map<std::string, ChangeTicket> scans_;
   std::size_t running_reads_ = 0, publishing_ = 0, scan_backlog_ = 0;

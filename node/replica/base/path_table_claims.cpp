@@ -164,6 +164,7 @@ void PathTable::begin_publishing(const std::string& path) {
 static PendingRead repetition_of(PendingRead&& read, bool was_busy, std::uint64_t now_ms) {
   PendingRead again{std::move(read.request), ReadCause::watcher, now_ms};
   again.request.scan_generation = 0;
+  again.reported = read.reported;
   again.since_ms = read.busy_reads > 0 ? read.since_ms : now_ms;
   if (was_busy) {
     again.due_ms += std::min(kFirstBusyPauseMs << std::min(read.busy_reads, 8U), kMaxBusyPauseMs);

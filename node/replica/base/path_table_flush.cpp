@@ -20,7 +20,8 @@ void PathTable::add_change(const std::string& path, ChangeSize size, ChangeKind 
       own != claims_.end() && own->second.read ? own->second.covers_upto : 0;
   const ChangeTicket last = changes_.last_ticket(path);
   if (kind != ChangeKind::read || last <= covered || changes_.goal(last).kind != kind)
-    changes_.add(++env_.last_change, ChangeSize::small, {path, env_.now.mono_ms, {kind}});
+    changes_.add(++env_.last_change, ChangeSize::small,
+                 {path, env_.now.mono_ms, {kind, last_report_}});
   if (size == ChangeSize::large ||
       changes_.size_of(changes_.first_ticket(path)) == ChangeSize::large)
     changes_.make_large(path);

@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "node/replica/base/change_queue.h"
+#include "node/replica/base/report_time.h"
 #include "protocol/priority.h"
 #include "storage/folder/folder.h"
 #include "storage/watch/read_request.h"
@@ -48,6 +49,7 @@ struct PendingRead {
   bool claims_subtree = false;  // no job may run below the path during the read
   Priority priority = Priority::ordinary;
   std::string flow{};  // the group of similar reads in which bursts are detected, or ""
+  ReportTime reported{};
 };
 
 // Merges a later request for the same path into `read`. The read never becomes less thorough or

@@ -27,6 +27,8 @@ class LogicalClock {
     if (epoch() != epoch_start_.epoch() || is_far_future(epoch_start_))
       epoch_start_ = Hlc::at_ms(env_.now.wall_ms, epoch());
   }
+  // Reads the clock without advancing it. No timestamp that the node has seen is greater.
+  Hlc now() const { return std::max(last(), Hlc::at_ms(env_.now.wall_ms, epoch())); }
   Hlc tick() { return clock_.tick(env_.now.wall_ms); }
   // Returns the timestamp for a write that happened at `wall_ms` in the past. A write from before
   // the current epoch gets epoch 0, because it would otherwise win against writes that came after

@@ -166,7 +166,8 @@ void Observer::compare(PathObservation& observation) {
 void Observer::remove_files_above(const PathObservation& observation) {
   for (auto above = parent_of(observation.path()); !above.empty(); above = parent_of(above)) {
     if (is_leaf_on_disk(folder_.peek(above)))
-      publisher.remove(above, folder_.get(above), {observation.offline}, observation.interrupted);
+      publisher.remove(above, folder_.get(above), publisher.removal_time(observation),
+                       observation.interrupted);
   }
 }
 
@@ -185,7 +186,7 @@ void Observer::on_present(PathObservation& observation) {
     return folder_.problems.report_unreadable(path, std::move(why), ProblemKind::unsupported_file,
                                               false);
   }
-  if (replaces_directory) publisher.remove_below(path, {observation.offline});
+  if (replaces_directory) publisher.remove_below(path, publisher.removal_time(observation));
   if (path == kRootPath && !is_on_disk(entry) && folder_.ledger.members.may_have_joined_later() &&
       !folder_.policy.receive_only()) {
     // A new member's root directory gets the earliest date, so that the cluster's attributes win.

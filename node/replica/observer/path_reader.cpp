@@ -21,6 +21,11 @@ static bool is_large(const ReadRequest& request) {
   return size_of_change(request.file_bytes.value_or(0)) == ChangeSize::large;
 }
 
+void PathReader::on(const PathsChanged& event) {
+  folder_.table.begin_report(folder_.ledger.clock.now());
+  debouncer.on(event.events);
+}
+
 void PathReader::start_reads() {
   debouncer.order_scans();
   retry_ms_ = kNever;

@@ -27,6 +27,7 @@ class PathReader {
   void start_reads();
   // Starts a read that has waited for the jobs below its directory.
   void on_turn(const std::string& path);
+  void on(const PathsChanged& event);
   void on(const Observed& event);
   // Ends a read without looking at its result.
   void discard(const Observation& seen);

@@ -1,5 +1,7 @@
 #include "node/replica/observer/publisher.h"
 
+#include <utility>
+
 #include "protocol/old_copy.h"
 #include "protocol/rule.h"
 
@@ -18,9 +20,36 @@ static bool changes_only_attributes(const PathObservation& observation) {
   return same_data(known, observation.content()) && !is_written;
 }
 
-// Records in the draft which version the application has replaced. `is_preexisting` means that the
-// file was in the folder before this node first scanned it.
-static void follow_disk(Draft& draft, const PathObservation& observation, bool is_preexisting) {
+// True if the disk may show a later change than the watcher has reported so far. The ctime of a
+// directory cannot tell, because it changes with the directory's entries.
+static bool is_ahead_of_report(const PathTable& table, const PathObservation& observation,
+                               const ReportTime& report) {
+  if (observation.is_absent()) {
+    const PendingRead* read = table.read_at(observation.path());
+    if (!read) read = table.waiting(observation.path());  // the old name of a renamed file
+    return !read || !read->request.missing || read->reported.of_data == Hlc{};
+  }
+  const std::int64_t ctime_ms = observation.seen.disk.fingerprint.ctime_ns / 1'000'000;
+  return !observation.is_directory() && std::cmp_greater(ctime_ms, report.wall_ms);
+}
+
+// Returns the logical clock's reading when the watcher reported the change, if it has done so.
+static std::optional<Hlc> time_of_report(const FolderScope& folder,
+                                         const PathObservation& observation) {
+  if (observation.offline) return std::nullopt;
+  const ReportTime report = folder.table.report_time(observation.path());
+  const Hlc time = changes_only_attributes(observation) ? report.of_any : report.of_data;
+  const Hlc now = folder.ledger.clock.now();
+  const bool is_clock_corrected = time > now || time.epoch() != now.epoch();
+  if (!RULE(change_is_dated_by_its_report, time != Hlc{}) || is_clock_corrected ||
+      RULE(unreported_change_is_dated_now, is_ahead_of_report(folder.table, observation, report)))
+    return std::nullopt;
+  return time;
+}
+
+// Records in the draft which version the application has replaced. `predates_tombstone` means that
+// the file was there before this node knew of the path's deletion, if there is one.
+static void follow_disk(Draft& draft, const PathObservation& observation, bool predates_tombstone) {
   const PathEntry& entry = observation.entry;
   if (changes_only_attributes(observation)) {
     const OnDisk& disk = *entry.disk;
@@ -51,7 +80,7 @@ static void follow_disk(Draft& draft, const PathObservation& observation, bool i
       draft.follow(*entry.disk);
       break;
     case Shown::nothing:  // the path was empty, so the writer has seen the effect of its deletion
-      if (has_tombstone(entry) && !is_preexisting) draft.follow(*entry.live);
+      if (has_tombstone(entry) && !predates_tombstone) draft.follow(*entry.live);
       break;
     case Shown::placeholder:
       break;
@@ -89,9 +118,23 @@ Draft Publisher::draft_of(const PathObservation& observation) const {
   // the cluster's later changes.
   const bool is_preexisting = observation.offline && folder_.was_never_scanned();
   Draft draft(folder_.id, observation.path(), observation.content());
-  follow_disk(draft, observation, is_preexisting);
+  const std::optional<Hlc> reported = time_of_report(folder_, observation);
+  const auto& live = observation.entry.live;
+  const bool is_live_own = live && origin_of(*live).dot.actor == folder_.env.options.actor;
+  // A peer has changed the path while this file waited for its read.
+  const bool is_overtaken = reported && live && !is_live_own && !observation.is_directory() &&
+                            origin_of(*live).hlc > reported->next();
+  follow_disk(draft, observation,
+              is_preexisting || RULE(waiting_file_has_not_seen_deletion, is_overtaken));
   draft.date_after(observation.interrupted.value_or(Hlc{}));
   draft.written_ms = written_ms(observation, is_preexisting);
+  if (!reported) return draft;
+  // A node's versions of a path must ascend with their dots, because a context that covers one of
+  // them covers all earlier ones.
+  if (is_live_own) draft.date_after(live->hlc);
+  draft.date_after(draft.record.hlc, Lead::watched_change);
+  draft.date_after(*reported);
+  draft.written_ms = reported->ms();
   return draft;
 }
 
@@ -105,8 +148,8 @@ static std::uint64_t date_of_old_copy(const PathObservation& observation, std::u
   return std::min(old_copy_ms(now_ms), std::max<std::uint64_t>(live_ms, 1) - 1);
 }
 
-// Returns the wall-clock time of the change, or nullopt for now. A change that happened while the
-// node was not watching is dated by the file's ctime, which an application cannot set.
+// Returns the wall-clock time of an unreported change, or nullopt for now. One that happened while
+// the node was not watching is dated by the file's ctime, which an application cannot set.
 std::optional<std::uint64_t> Publisher::written_ms(const PathObservation& observation,
                                                    bool is_preexisting) const {
   const Content& content = observation.content();
@@ -220,10 +263,19 @@ void Publisher::remove_below(const std::string& directory, const RemovalTime& ti
   }
 }
 
+// The read brings no time if something has taken the path's place, or if it has waited for longer
+// than the watcher's Removals are kept.
+RemovalTime Publisher::removal_time(const PathObservation& observation) const {
+  RemovalTime time{observation.offline, std::nullopt, power_loss_.may_be_lost(observation)};
+  if (observation.is_absent() && observation.seen.removed_ms)
+    time.reported_ms = observation.seen.removed_ms;
+  else if (const auto reported = time_of_report(folder_, observation))
+    time.reported_ms = reported->ms();
+  return time;
+}
+
 void Publisher::remove_tree(const PathObservation& observation) {
-  const RemovalTime time{observation.offline,
-                         observation.is_absent() ? observation.seen.removed_ms : std::nullopt,
-                         power_loss_.may_be_lost(observation)};
+  const RemovalTime time = removal_time(observation);
   if (disk_kind(observation.entry) == Kind::directory) remove_below(observation.path(), time);
   remove(observation.path(), observation.entry, time, observation.interrupted);
   discard_if_unused(parent_of(observation.path()));

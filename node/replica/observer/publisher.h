@@ -31,6 +31,9 @@ class Publisher {
   // Publishes the removal of the observed path, with everything below it.
   void remove_tree(const PathObservation& observation);
 
+  // Returns when the application removed what the observation has found missing or replaced.
+  RemovalTime removal_time(const PathObservation& observation) const;
+
   // Has something removed from the disk that belongs to no version, by writing a tombstone (the
   // record of a deletion) that loses to every real version.
   void discard(const std::string& path, const PathEntry& entry);

@@ -72,7 +72,7 @@ void Tree::deliver(InternalEvent& event) {
 }
 
 void Tree::on(const PathsChanged& event) {
-  reader_.debouncer.on(event.events);
+  reader_.on(event);
   for (const WatchEvent& each : event.events) recheck_obstacles(each);
 }
 
