@@ -63,16 +63,19 @@ void PathTable::mark(const std::string& path, ReadCause cause) {
 
 // Gives the read its priority, and enters it in the queue.
 //
-// A *flow* is the small files, or the large files, of one directory. A directory that has not been
-// read yet is part of its parent's flow, so that an unpacked tarball is one flow. An ordinary
-// upload is among the first of its flow, and so overtakes the reads that wait in long flows.
+// A *flow* is the small files, the large files or the single deletions of one directory. A
+// directory that has not been read yet is part of its parent's flow, so that an unpacked tarball is
+// one flow. An ordinary upload is among the first of its flow, and so overtakes the reads in long
+// flows.
 void PathTable::enqueue(PendingRead& read) {
   const ReadRequest& request = read.request;
   bool is_in_burst = false;
-  if (read.busy_reads == 0 && priority_of(read, false) != Priority::background) {
+  if (read.busy_reads == 0 && read.deletion != Deletion::mass &&
+      priority_of(read, false) != Priority::background) {
     const std::string_view directory = parent_path(request.path);
     const PendingRead* above = waiting(directory);
     read.flow = size_of_change(request.file_bytes.value_or(0)) == ChangeSize::large ? "L" : "S";
+    if (read.deletion == Deletion::single) read.flow = "D";
     read.flow +=
         above && !above->flow.empty() ? std::string_view(above->flow).substr(1) : directory;
     is_in_burst = ++flows_[read.flow] > limits_.burst_reads;
@@ -140,6 +143,17 @@ void PathTable::pace(const std::string& path) {
   read.is_paced = true;
   enqueue(read);
   changes_.make_burst(path);
+}
+
+void PathTable::set_deletion(const std::string& path, Deletion deletion) {
+  const auto at = waiting_.find(path);
+  if (at == waiting_.end() || !at->second.request.missing) return;
+  PendingRead& read = at->second;
+  dequeue(read);
+  read.deletion = deletion;
+  read.is_paced = false;
+  enqueue(read);
+  if (deletion == Deletion::mass) changes_.make_burst(path);
 }
 
 std::vector<const PendingRead*> PathTable::reads_below(const std::string& directory) const {

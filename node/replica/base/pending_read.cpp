@@ -41,6 +41,7 @@ void merge(PendingRead& read, PendingRead&& later) {
   merge_due_time(read, later);
   if (later.request.closed || later.request.whole || later.request.missing) read.busy_reads = 0;
   merge_request(read.request, std::move(later.request), later.cause);
+  if (!read.request.missing) read.deletion = Deletion::none;
   read.cause = std::min(read.cause, later.cause);
   read.reported.merge(later.reported);
   read.is_of_scan |= later.is_of_scan;
@@ -57,6 +58,7 @@ Priority priority_of(const PendingRead& read, bool is_in_burst) {
   // not delay uploads.
   const bool is_large = size_of_change(request.file_bytes.value_or(0)) == ChangeSize::large;
   if (read.cause == ReadCause::retry && is_large) return Priority::background;
+  if (read.deletion == Deletion::mass) return Priority::bulk;
   if (read.cause == ReadCause::backlog || read.is_paced || is_in_burst) return Priority::bulk;
   return Priority::ordinary;
 }

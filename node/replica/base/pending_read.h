@@ -26,6 +26,13 @@ enum class Delay : std::uint8_t {
   backoff,   // a large file keeps growing; see ReadBackoff
 };
 
+// Whether a read is to publish a deletion that the watcher has reported; see MassDeletions.
+enum class Deletion : std::uint8_t {
+  none,
+  single,  // does not wait for a burst, even in the burst's own directory
+  mass,    // waits behind the files that were written before it, which may be its copies
+};
+
 // The next read of one path, which examines it for local changes. All requests since the path's
 // last read began are merged into one PendingRead.
 struct PendingRead {
@@ -50,6 +57,7 @@ struct PendingRead {
   Priority priority = Priority::ordinary;
   std::string flow{};  // the group of similar reads in which bursts are detected, or ""
   ReportTime reported{};
+  Deletion deletion = Deletion::none;
 };
 
 // Merges a later request for the same path into `read`. The read never becomes less thorough or

@@ -146,12 +146,29 @@ void Debouncer::on_entry(const WatchEvent& event) {
     mark(request_for(event), kAttributesMs);
   else
     mark(request_for(event), is_unclosed ? unclosed_delay_ms() : 0);
+  if (event.kind == EventKind::vanished) classify_deletion(event);
   // Web requests on other servers wait for the changes that are registered below. They do not wait
   // for changes of attributes. Nor do they wait for an empty new file: that would have it read at
   // once, perhaps before its writer's open() has returned.
   if (event.kind == EventKind::attributes || (is_unclosed && event.file_bytes == 0U)) return;
   table_.add_change(event.path, size_of_event(event),
                     is_unclosed ? ChangeKind::link : ChangeKind::read);
+}
+
+// After `cp -a old new && rm -r old`, the deletions must not overtake the copies, or the peers
+// would have the files under neither name.
+void Debouncer::classify_deletion(const WatchEvent& event) {
+  const std::string& path = event.path;
+  // Neither a temporary file nor the node's own removal leads to a version.
+  if (!is_known_on_disk(path) || table_.step_of(path) == PathTable::Step::applying) return;
+  std::vector<std::string> mass = deletions_.add(path, env_.now.mono_ms);
+  // The read of a directory would publish the deletion of all that was in it.
+  if (mass.empty() && event.directory &&
+      std::ranges::count(table_.reads_below(path), Deletion::mass, &PendingRead::deletion) > 0)
+    mass.push_back(path);
+  if (!RULE(mass_deletion_waits_in_order, !mass.empty()))
+    return table_.set_deletion(path, Deletion::single);
+  for (const std::string& each : mass) table_.set_deletion(each, Deletion::mass);
 }
 
 void Debouncer::on_moved(const WatchEvent& event) {
@@ -309,7 +326,9 @@ void Debouncer::recheck_below(const std::string& directory) {
   std::erase(paths, directory);
   const auto known = env_.index.below(folder_, directory, "", env_.options.queues.rechecked_paths);
   for (const auto& [path, entry] : known) {
-    if (is_on_disk(entry)) paths.push_back(path);
+    const PendingRead* read = table_.waiting(path);
+    const bool keeps_its_turn = read && read->deletion == Deletion::mass;
+    if (is_on_disk(entry) && !keeps_its_turn) paths.push_back(path);
   }
   for (std::string& path : paths)
     on({EventKind::attributes, std::move(path), {}, false, false, {}});

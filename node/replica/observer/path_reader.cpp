@@ -42,6 +42,15 @@ bool PathReader::is_paced(const ReadRequest& request) const {
          sender_.window().is_full_for(folder_.id, request.path);
 }
 
+// True if the read is of a mass deletion, and an earlier upload still waits for a worker. The queue
+// keeps the order only within one priority.
+static bool would_overtake_upload(const PathTable& table, const PendingRead& read) {
+  if (read.deletion != Deletion::mass || read.priority != Priority::bulk) return false;
+  PathTable::Cursor cursor;
+  const PendingRead* upload = table.next_read(Priority::ordinary, cursor);
+  return RULE(mass_deletion_waits_for_uploads, upload && upload->ticket < read.ticket);
+}
+
 bool PathReader::may_overtake(const ReadRequest& request) {
   const auto& directory = folder_.peek(parent_of(request.path)).live;
   const bool is_new =
@@ -86,7 +95,7 @@ void PathReader::start_reads(Priority priority) {
       table.pace(path);
       continue;
     }
-    if (must_wait_for_peers(priority, read->request)) {
+    if (must_wait_for_peers(priority, read->request) || would_overtake_upload(table, *read)) {
       retry_ms_ = folder_.now_ms() + kBackgroundPauseMs;
       break;
     }

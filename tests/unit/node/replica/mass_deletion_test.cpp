@@ -1,0 +1,100 @@
+// A mass deletion waits behind the files that were written before it, and a single one does not.
+#include <gtest/gtest.h>
+
+#include "tests/unit/node/replica/farm.h"
+
+namespace syncline::mass_deletion_cases {
+namespace {
+
+using EventKind = WatchEvent::Kind;
+constexpr std::size_t kFiles = 40;
+
+// The reads of the node begin, but do not end, so that a burst keeps waiting.
+class MassDeletionTest : public ::testing::Test {
+ protected:
+  MassDeletionTest() {
+    farm_.feed(0, ScanFinished{1});
+    for (const char* directory : {"site", "site/old", "site/new", "site/sessions"}) {
+      farm_.machines[0].disk->app_make_directory(directory);
+      farm_.observe(0, directory);
+      for (std::size_t n = 0; n < kFiles; ++n)
+        farm_.upload(0, directory + ('/' + std::to_string(n)), "bytes");
+    }
+    farm_.run();
+    farm_.machines[0].blind = true;
+  }
+
+  // Reports the paths from PREFIX0 on.
+  void report(EventKind kind, const std::string& prefix, std::size_t count) {
+    std::vector<WatchEvent> events;
+    for (std::size_t n = 0; n < count; ++n) {
+      events.push_back({kind, prefix + std::to_string(n), {}, false, false, {}});
+      if (kind == EventKind::closed_write) events.back().file_bytes = 200'000;
+    }
+    farm_.feed(0, PathsChanged{1, events});
+  }
+  void report_removal(const std::string& path, bool is_directory = false) {
+    farm_.feed(0, PathsChanged{1, {{EventKind::vanished, path, {}, is_directory, false, {}}}});
+  }
+  std::size_t begun(const std::string& prefix) {
+    const auto matches = [&](const auto& read) { return read.request.path.starts_with(prefix); };
+    return static_cast<std::size_t>(std::ranges::count_if(farm_.machines[0].reads, matches));
+  }
+  // Leaves a long queue of bulk reads, and no ordinary one.
+  void write_burst() {
+    report(EventKind::closed_write, "site/new/copy", 200);
+    for (int n = 0; n < 80; ++n) farm_.read_once(0);
+  }
+
+  testing::ReplicaFarm farm_{1};
+};
+
+TEST_F(MassDeletionTest, ItWaitsBehindABurstAndSoDoesItsDirectory) {
+  write_burst();
+  report(EventKind::vanished, "site/old/", kFiles);
+  farm_.advance(1000);
+  report_removal("site/old", true);
+  EXPECT_EQ(begun("site/old"), 0u);
+}
+
+TEST_F(MassDeletionTest, ItGoesOnWaitingIfItsDirectoryIsMadeAgain) {
+  write_burst();
+  report(EventKind::vanished, "site/old/", kFiles);
+  report_removal("site/old", true);
+  farm_.feed(0, PathsChanged{1, {{EventKind::arrived, "site/old", {}, true, false, {}}}});
+  farm_.advance(1000);
+  EXPECT_TRUE(farm_.take_read(0, "site/old")) << "new uploads need its permissions";
+  EXPECT_EQ(begun("site/old"), 0u);
+}
+
+TEST_F(MassDeletionTest, ItWaitsForCopiesThatAreTooFewForABurst) {
+  report(EventKind::closed_write, "site/new/copy", 30);
+  report(EventKind::vanished, "site/old/", kFiles);
+  EXPECT_EQ(begun("site/old"), 0u);
+}
+
+TEST_F(MassDeletionTest, ItBeginsAtOnceIfNothingElseWaits) {
+  report(EventKind::vanished, "site/old/", kFiles);
+  EXPECT_EQ(begun("site/old"), kFiles);
+}
+
+TEST_F(MassDeletionTest, ALogoutOvertakesItAndSoDoesAnUploadUnderADeletedName) {
+  write_burst();
+  report(EventKind::vanished, "site/old/", kFiles);
+  report_removal("site/sessions/0");
+  EXPECT_EQ(begun("site/sessions"), 1u);
+  EXPECT_FALSE(farm_.holds_back(0, "site/old/39"));
+}
+
+TEST_F(MassDeletionTest, SteadySingleDeletionsOvertakeABurstInTheirOwnDirectory) {
+  write_burst();
+  for (std::size_t n = 0; n < kFiles; ++n) {
+    const std::string path = "site/new/" + std::to_string(n);
+    report_removal(path);
+    EXPECT_TRUE(farm_.take_read(0, path)) << path;
+    farm_.advance(25);
+  }
+}
+
+}  // namespace
+}  // namespace syncline::mass_deletion_cases
