@@ -7,6 +7,7 @@
 
 #include "node/replica/api/conflict_limit.h"
 #include "tests/sim/exemptions.h"
+#include "tests/sim/later_wins.h"
 #include "tests/sim/trace.h"
 
 namespace syncline::sim {
@@ -503,6 +504,7 @@ void check_all(World& world, std::vector<NodeView> nodes) {
   check_lost_writes(world, nodes, exemptions);
   check_removed_directories(world, nodes.front(), exemptions);
   check_closed(world, nodes.front(), exemptions);
+  check_later_wins(world, nodes.front().tree, exemptions);
   for (const NodeView& node : nodes) {
     if (node.mode == FolderMode::send_receive)
       check_conflicts_are_concurrent(world, node, exemptions);

@@ -38,6 +38,7 @@ std::string Node::restore_report() {
 
 void Node::open_folder() {
   Process& p = *process_;
+  world_.watched_since_us.erase(number_);
   FolderOptions options = folder_options(folder_identity());
   p.detector = p.detectors
                    .emplace_back(std::make_unique<ChangeDetector>(
@@ -99,8 +100,10 @@ void Node::note_event(const Event& event) {
     p.awaits_scan = true;
   } else if (std::holds_alternative<ScanFinished>(event)) {
     p.awaits_scan = false;
+    world_.watched_since_us.try_emplace(number_, world_.queue.now_us());
     world_.history.mark_verified(number_);
   } else if (const auto* stopped = std::get_if<FolderStopped>(&event)) {
+    if (!stopped->reason.empty()) world_.watched_since_us.erase(number_);
     // The administrator confirms at once that the folder was emptied on purpose.
     if (!p.paused && !given_up_ && stopped->reason.ends_with("--accept-deletions"))
       p.detector->resume(true);

@@ -12,6 +12,7 @@
 #include <iterator>
 
 #include "tests/sim/elastic.h"
+#include "tests/sim/later_wins.h"
 #include "tests/sim/rules.h"
 
 namespace {
@@ -158,7 +159,7 @@ int main(int argc, char** argv) {
   bool trace = false, fair = false, mixed = false, history = false, strict = false, windows = false;
   bool barriers = false, intruders = false, rollbacks = false, small_limits = false;
   bool bursts = false, hostile = false, elastic = false, many_logs = false, choked = false;
-  bool absences = false;
+  bool absences = false, overlaps = false;
   std::size_t events = 1000, replacements = 0;
   bool rules = false;
   std::uint64_t reseeds = 0;
@@ -180,6 +181,7 @@ int main(int argc, char** argv) {
   app.add_flag("--mixed", mixed, "each of these profiles, and the common one, in turn");
   app.add_flag("--bursts", bursts,
                "instead of a profile: no faults, but more than any queue holds");
+  app.add_flag("--overlaps", overlaps, "instead of a profile: edits of files that wait in a burst");
   app.add_flag("--barriers", barriers, "instead of a profile: requests and uploads in chunks");
   app.add_flag("--rollbacks", rollbacks, "instead of a profile: disks and machines go back");
   app.add_flag("--absences", absences,
@@ -224,6 +226,7 @@ int main(int argc, char** argv) {
   const auto chosen = std::ranges::find(profiles, true, &Choice::chosen);
   const Make make = [&](std::uint64_t number) {
     if (bursts) return make_burst_schedule(number);
+    if (overlaps) return make_overlap_schedule(number);
     if (barriers) return make_barrier_schedule(number);
     if (rollbacks) return make_rollback_schedule(number);
     if (absences)

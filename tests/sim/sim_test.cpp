@@ -5,6 +5,7 @@
 #include <fstream>
 #include <iterator>
 
+#include "tests/sim/later_wins.h"
 #include "tests/sim/rules.h"
 #include "tests/sim/simulator.h"
 
@@ -184,6 +185,22 @@ TEST(BurstSeedTest, NoNodeIsIdle) {
       ADD_FAILURE() << v.checker << ": " << v.text << "; again: scripts/sim --bursts --seed "
                     << seed;
   }
+}
+
+TEST(OverlapSeedTest, TheLaterChangeWins) {
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    for (const Violation& v : simulate(make_overlap_schedule(seed)).violations)
+      ADD_FAILURE() << v.checker << ": " << v.text << "; again: scripts/sim --overlaps --seed "
+                    << seed;
+  }
+}
+
+// Without this rule, a write is dated when it is read, as it was in release 1.6.
+TEST(OverlapSeedTest, FindsTheBurstThatUndoesLaterChanges) {
+  const RuleWatch watch("change_is_dated_by_its_report");
+  const auto violations = simulate(make_overlap_schedule(1)).violations;
+  EXPECT_FALSE(violations.empty());
+  for (const Violation& v : violations) EXPECT_EQ(v.checker, kLaterWinsChecker) << v.text;
 }
 
 // A kill -9, and an error of the disk, at every operation of every kind of apply.

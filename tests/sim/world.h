@@ -122,6 +122,8 @@ struct World {
   std::map<ActorId, LogSigner> next_release_actors;
   std::vector<ReplacedFile> replaced;
   std::uint64_t latest_wall_ms = 0;  // that any replica has read
+  // By node: when the scan after the last start or stop of its folder ended; absent until then.
+  std::map<std::size_t, std::uint64_t> watched_since_us;
   std::set<ActorId> windows_actors;
   std::set<ActorId> reverted_actors;  // they cannot help using dots twice
   std::set<Hash128> rotten;           // contents that nobody wrote
