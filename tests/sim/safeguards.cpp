@@ -9,17 +9,19 @@
 namespace syncline::sim {
 
 const char* name_of(Safeguard safeguard) {
-  constexpr std::array names{"fork restart", "fork rewrite",      "power loss recovery",
-                             "old copy",     "origin question",   "missing files stop",
-                             "folder stop",  "restore report",    "lost content",
-                             "wrong clock",  "mass-change alarm", "backlog warning"};
+  constexpr std::array names{"fork restart",      "fork rewrite",    "power loss recovery",
+                             "old copy",          "origin question", "missing files stop",
+                             "folder stop",       "restore report",  "repeated deletion",
+                             "ended session",     "lost content",    "wrong clock",
+                             "mass-change alarm", "backlog warning"};
   static_assert(names.size() == kSafeguards);
   return names[static_cast<std::size_t>(safeguard)];
 }
 
 // ---- the events
 
-bool Safeguards::has_had_event(Safeguard safeguard, std::size_t node) const {
+bool Safeguards::has_had_event(Safeguard safeguard, std::size_t node,
+                               const std::string& path) const {
   constexpr std::size_t kMissingFilesMin = 100;          // as stops.md promises
   constexpr std::uint64_t kSlowLinkBytesMs = 1'000;      // a few files take it a minute
   constexpr std::uint64_t kSlowDiskUs = 10 * kSecondUs;  // for one of each file's several jobs
@@ -47,6 +49,10 @@ bool Safeguards::has_had_event(Safeguard safeguard, std::size_t node) const {
     case Safeguard::folder_stop:
       return conditions.disk_bytes != 0 || was_restored(node) ||
              has_step({Verb::full, Verb::broken, Verb::glitch}, node);
+    case Safeguard::repeated_deletion:
+      return was_removed_long_ago(path);
+    case Safeguard::ended_session:
+      return may_have_ended(path);
     case Safeguard::lost_content:  // a writer that ignores a file does not hand it out any more
       return was_restored() || has_step({Verb::power, Verb::evict, Verb::leave, Verb::give_up,
                                          Verb::rot, Verb::ignore});
@@ -61,6 +67,24 @@ bool Safeguards::has_had_event(Safeguard safeguard, std::size_t node) const {
              has_step({Verb::choke, Verb::slow, Verb::clock});
   }
   return false;
+}
+
+// Returns whether the path was removed so long ago that its tombstone may have been collected.
+bool Safeguards::was_removed_long_ago(const std::string& path) const {
+  constexpr std::uint64_t kRememberedUs = 30 * 86'400 * kSecondUs;  // as limits.md promises
+  return std::ranges::any_of(world_.history.writes(), [&](const Write& w) {
+    return w.path == path && !w.after && w.at_us + kRememberedUs <= world_.queue.now_us();
+  });
+}
+
+// A session also ends if its server loses power before any other has heard of it (KNOWN.md).
+bool Safeguards::may_have_ended(const std::string& session) const {
+  return std::ranges::any_of(steps_, [&](const Step& step) {
+    if (step.path != session) return false;
+    return step.verb == Verb::log_out ||
+           (step.verb == Verb::log_in && has_step({Verb::power}, step.node) &&
+            !replicated_sessions_.contains(session));
+  });
 }
 
 bool Safeguards::has_step(std::initializer_list<Verb> verbs,
@@ -111,6 +135,19 @@ void Safeguards::on_action(Safeguard safeguard, std::size_t node, const std::str
   if (has_had_event(safeguard, node)) return;
   world_.violation(kChecker,
                    fmt::format("{} without its event, on n{}: {}", name_of(safeguard), node, text));
+}
+
+void Safeguards::on_version(std::size_t node, const Record& version) {
+  const bool is_dated = origin_of(version).hlc.ms() > 0;  // what a power loss has left is not
+  if (version.folder == kSessionFolder && version.content.kind == Kind::file && is_dated)
+    replicated_sessions_.insert(version.path);
+  if (version.cause != Cause::repeat) return;
+  const Safeguard safeguard =
+      version.folder == kSessionFolder ? Safeguard::ended_session : Safeguard::repeated_deletion;
+  world_.stats.safeguards.insert(safeguard);
+  if (has_had_event(safeguard, node, version.path)) return;
+  world_.violation(kChecker, fmt::format("{} without its event: n{} sends the deletion of {}",
+                                         name_of(safeguard), node, version.path));
 }
 
 void Safeguards::on_log_line(std::size_t node, const LogLine& line) {

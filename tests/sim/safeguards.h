@@ -24,6 +24,8 @@ enum class Safeguard : std::uint8_t {
   missing_files_stop,
   folder_stop,
   restore_report,
+  repeated_deletion,
+  ended_session,  // the three rows that delete a session, whose tombstones look alike
   lost_content,
   wrong_clock,
   mass_change_alarm,
@@ -50,11 +52,16 @@ class Safeguards {
   void on_stopped(std::size_t node, const FolderStopped& stop, const std::string& origin_question);
   void on_old_copy(std::size_t node);
   void inspect(Node& node);
+  // Call this for each version that `node` sends. Judges every tombstone that a safeguard writes.
+  void on_version(std::size_t node, const Record& version);
 
  private:
   // `node` is the one that acts, except for an alarm, where it is the one that is accused.
   void on_action(Safeguard safeguard, std::size_t node, const std::string& text);
-  bool has_had_event(Safeguard safeguard, std::size_t node) const;
+  // `path` matters only for the safeguards that delete a file.
+  bool has_had_event(Safeguard safeguard, std::size_t node, const std::string& path = "") const;
+  bool was_removed_long_ago(const std::string& path) const;
+  bool may_have_ended(const std::string& session) const;
   bool has_step(std::initializer_list<Verb> verbs, std::optional<std::size_t> node = {}) const;
   bool was_restored(std::optional<std::size_t> node = {}) const;
   bool was_reverted(std::size_t node) const;
@@ -65,6 +72,7 @@ class Safeguards {
   std::vector<Step> steps_;  // that have been performed
   // By node: the number of all writes at each of its rests.
   std::map<std::size_t, std::vector<std::size_t>> rests_;
+  std::set<std::string> replicated_sessions_;
   std::set<std::pair<Safeguard, std::size_t>> judged_;  // each with its node
 };
 

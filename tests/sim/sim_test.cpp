@@ -290,6 +290,11 @@ TEST(CheckerTest, SeesEachSafeguardActOnItsEvent) {
       {Safeguard::old_copy, snapshot + "0 n0 roll_back folder"},
       {Safeguard::origin_question, snapshot + "0 n0 roll_back folder"},
       {Safeguard::missing_files_stop, "0 n0 unpack u 120\n0 n0 agree\n0 n0 stop\n0 n0 remove u"},
+      {Safeguard::repeated_deletion,
+       "0 n0 put kept 1\n" + snapshot + "0 n1 remove a\n0 n0 pass 100000\n0 n0 roll_back both"},
+      {Safeguard::ended_session,
+       "set sessions 1\n0 n0 log_in s0\n0 n0 log_in s1\n0 n0 agree\n0 n2 stop\n0 n0 log_out s0\n"
+       "0 n0 pass 120"},
       {Safeguard::lost_content,
        "set rate_bytes_ms 100\n0 n0 agree\n0 n2 write a 700000\n2000 n0 evict n2"},
       {Safeguard::wrong_clock, "0 n0 agree\n0 n0 clock 600000\n0 n0 put a 1\n5000 n0 rescan"},
@@ -303,6 +308,23 @@ TEST(CheckerTest, SeesEachSafeguardActOnItsEvent) {
     EXPECT_TRUE(outcome.stats.safeguards.contains(safeguard)) << name_of(safeguard);
     for (const Violation& v : outcome.violations) ADD_FAILURE() << v.checker << ": " << v.text;
   }
+}
+
+TEST(CheckerTest, ASafeguardMayDeleteOnlyWhatAUserHasDeleted) {
+  const Schedule schedule;
+  World world(schedule, false);
+  const auto objects = [&](FolderId folder, const char* path) {
+    world.safeguards.on_version(0, {.folder = folder, .path = path, .cause = Cause::repeat});
+    return !std::exchange(world.violations, {}).empty();
+  };
+  world.history.wrote(0, 1, "removed", State{}, std::nullopt);
+  EXPECT_TRUE(objects(1, "removed")) << "no node can have forgotten that yet";
+  world.queue.leap(31 * 86'400 * kSecondUs);
+  EXPECT_FALSE(objects(1, "removed"));
+  EXPECT_TRUE(objects(1, "kept"));
+  world.safeguards.on_step({0, 1, Verb::log_out, "s0", "", 0});
+  EXPECT_FALSE(objects(kSessionFolder, "s0"));
+  EXPECT_TRUE(objects(kSessionFolder, "s1"));
 }
 
 std::vector<std::filesystem::path> texts(const char* directory) {

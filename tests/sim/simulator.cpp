@@ -144,6 +144,7 @@ void Simulator::watch(std::size_t from, std::size_t to, const Message& message) 
     for (const auto& item : entries->items) {
       dots_.saw(world_, nodes_[from]->name(), item);
       const auto* record = std::get_if<Record>(&item.entry);
+      if (record != nullptr) world_.safeguards.on_version(from, *record);
       if (record != nullptr && world_.rotten.contains(record->content.hash))
         world_.violation("rot is not published",
                          fmt::format("n{} tells of {} as it rotted", from, record->path));
