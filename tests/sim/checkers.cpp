@@ -133,24 +133,29 @@ bool listed(const History& history, const NodeView& node, const Write& w) {
 // Returns whether `w` lost a conflict at a path that an application removed, or that has had more
 // conflicts than stay open, and some node still has its bytes in the history. A removal before `w`
 // counts only if it took a version that the writer of `w` had not seen, because its node may hear
-// of the conflict before it notices the removal.
+// of the conflict before it notices the removal. The bytes may be gone only if the history's days
+// have passed since that removal, or since the write that has crowded `w` out.
 bool went_into_history(const World& world, const std::vector<NodeView>& nodes, const Write& w) {
   const History& history = world.history;
-  const bool may_have_expired =
-      w.at_us + world.conditions.history_days * 86'400 * kSecondUs <= world.passed_us;
-  const auto removes_winner = [&](const Write& other) {
-    return other.path == w.path && !other.after && !other.by_crash &&
-           (other.id > w.id || other.before != w.before);
-  };
-  const auto keeps_it = [&](const NodeView& node) {
+  const bool is_kept = std::ranges::any_of(nodes, [&](const NodeView& node) {
     return std::ranges::any_of(node.conflicts, [&](const ConflictView& c) {
       return c.path == w.path && c.past && history.may_become(w, *c.past);
     });
-  };
+  });
+  const std::uint64_t kept_us = world.conditions.history_days * 86'400 * kSecondUs;
+  const std::size_t most = max_open_conflicts_of_a_path(1);
   const auto conflicts = std::ranges::count(nodes.front().conflicts, w.path, &ConflictView::path);
-  const bool is_crowded = static_cast<std::size_t>(conflicts) > max_open_conflicts_of_a_path(1);
-  return (is_crowded || std::ranges::any_of(history.writes(), removes_winner)) &&
-         (may_have_expired || std::ranges::any_of(nodes, keeps_it));
+  std::size_t rivals = 0;
+  for (const Write& other : history.writes()) {
+    if (other.path != w.path) continue;
+    if (!is_kept && std::max(w.at_us, other.at_us) + kept_us > world.passed_us) return false;
+    if (!other.after && !other.by_crash && (other.id > w.id || other.before != w.before))
+      return true;
+    // A write from the minute before `w` can be the newer one by its clock.
+    rivals += other.id != w.id && other.at_us + 60 * kSecondUs > w.at_us;
+    if (std::cmp_greater(conflicts, most) && (is_kept || rivals >= most)) return true;
+  }
+  return false;
 }
 
 // Returns whether another write put `state` at the path as new content. If the bytes are those of

@@ -278,6 +278,25 @@ TEST(CheckerTest, AChmodExcusesOnlyTheModesThatTheMergeCanMake) {
   EXPECT_FALSE(history.may_become(edit, file("old", 0644)));
 }
 
+TEST(CheckerTest, ALoserExpiresOnlyAWeekAfterItsFileWasRemoved) {
+  const auto is_lost = [](std::uint64_t day_of_removal) {
+    constexpr std::uint64_t kDayUs = 86'400 * kSecondUs;
+    const Schedule schedule = parse_schedule("set history_days 7").value();
+    World world(schedule, false);
+    const auto file = [&](const char* bytes) {
+      return State{FileType::file, world.history.content(bytes), 0644, {}};
+    };
+    world.history.wrote(1, 0, "a", std::nullopt, file("loser"));
+    world.history.wrote(2, 1, "a", std::nullopt, file("winner"));
+    world.history.wrote(day_of_removal * kDayUs, 1, "a", file("winner"), std::nullopt);
+    world.passed_us = 10 * kDayUs;
+    check_all(world, {NodeView{}});
+    return !world.violations.empty();
+  };
+  EXPECT_FALSE(is_lost(2));
+  EXPECT_TRUE(is_lost(9));
+}
+
 // The checker recognises most actions by their messages, and must not go blind if one is reworded.
 TEST(CheckerTest, SeesEachSafeguardActOnItsEvent) {
   const std::string snapshot =
