@@ -27,9 +27,12 @@ NodeId MassChangeGuard::writer_to_watch(const Record& version, std::uint64_t at_
     return {};
   const NodeId writer = folder_.ledger.members.node_of(author_of(version).actor);
   const auto [judged, approves] = book_.last_verdict(writer);
-  if (writer == folder_.env.options.self ||
-      at_ms <= judged.last_ms + (approves ? DamageMeter::kWindowMs : 0))
-    return {};
+  const bool is_judged = at_ms <= judged.last_ms + (approves ? DamageMeter::kWindowMs : 0);
+  // A change that a rejection has undone does not get here, because it loses against the restored
+  // version. So this one was still waiting at its writer, and nobody has undone it.
+  const bool has_escaped =
+      RULE(late_change_escapes_rejection, is_judged && !approves && at_ms > judged.first_ms);
+  if (writer == folder_.env.options.self || (is_judged && !has_escaped)) return {};
   const MassChange own = book_.own(writer);
   // Once the alarm is open, only a change that is dated before its start counts, because that may
   // move the start back. Changes arrive out of order, since the writer reads several paths at once.

@@ -77,6 +77,23 @@ TEST_F(UndoneTest, TheRewindThatTheAlarmNamesUndoesDeletionsThatArriveOutOfOrder
     EXPECT_TRUE(farm.shown(n, "p0") == bytes('a') && farm.shown(n, "p1") == bytes('b')) << n;
 }
 
+TEST_F(UndoneTest, WhatWasStillUnreadAtARejectRaisesANewAlarm) {
+  start({.mass_change = MassChangeMode::hold, .mass_change_files = 2});
+  write_old("abcdef");
+  std::vector<Observation> absences;
+  for (const char* path : {"p0", "p1", "p2", "p3", "p4", "p5"})
+    absences.push_back(remove_unread(path));
+  for (const std::size_t first : {0u, 3u}) {
+    for (std::size_t n = first; n < first + 3; ++n) farm.tell(0, absences[n]);
+    pass(10);
+    ASSERT_THAT(counts(), Each(3u));
+    EXPECT_EQ(reject().failed, 0u);
+    pass(10);
+    EXPECT_THAT(counts(), Each(0u));
+  }
+  EXPECT_EQ(farm.shown(0, "p5"), bytes('f'));
+}
+
 TEST_F(UndoneTest, ARejectUndoesALateDeletionOfTheBurstButNoneFromBeforeAPause) {
   start({.mass_change_files = 3});
   write_old("abcde");
