@@ -217,7 +217,7 @@ void ChangeDetector::try_open() {
   if (!is_same_tree) {
     // A cleanup job of the site may have removed the marker, the file that identifies the folder.
     const Status marked = create_marker(**disk, options().identity);
-    return marked ? forget_tree() : stop(marked.error().message);
+    return marked ? forget_tree(copy_lookup(*origin, *disk)) : stop(marked.error().message);
   }
   if (origin == TreeOrigin::ahead) recover_outdated_index();
   // Do not replace the Folder object while its jobs are replacing files, because only that object
@@ -261,26 +261,26 @@ void ChangeDetector::serve(std::shared_ptr<FileSystem> disk) {
   check_up_soon();
 }
 
-// Makes the index forget what was on the disk. The folder is then scanned like that of a new
-// member, so that missing files are fetched instead of being published as deleted.
-void ChangeDetector::forget_tree() {
+// Makes the index forget what was on the disk and is not in `copy`. The folder is then scanned like
+// that of a new member, so that missing files are fetched instead of being published as deleted.
+void ChangeDetector::forget_tree(CopyLookup copy) {
   const bool is_damaged = tree_mark(context_.index, options().id) == TreeMark::unsynced;
   spdlog::warn("{} was {}: its outdated files are replaced by the cluster's", options().path,
                is_damaged ? "mounted again after a disk error" : "replaced by a copy or a backup");
-  forget_cursor_ = "";
+  forget_cursor_ = ForgetCursor{"", std::move(copy)};
   forget_slice();
 }
 
 void ChangeDetector::forget_slice() {
   if (options().is_index_stalled()) return set_timer(forget_timer_, kForgetRetry);
-  forget_cursor_ = options().forget_disk(*forget_cursor_);
-  if (forget_cursor_->empty()) set_tree_mark(context_.index, options().id, TreeMark::none);
+  forget_cursor_->path = options().forget_disk(forget_cursor_->path, forget_cursor_->copy);
+  if (forget_cursor_->path.empty()) set_tree_mark(context_.index, options().id, TreeMark::none);
   context_.tell(Tick{});  // any event makes the daemon commit the index
   context_.scheduler.next_turn([this] {
-    if (!forget_cursor_->empty()) return forget_slice();
+    if (!forget_cursor_->path.empty()) return forget_slice();
     forget_cursor_.reset();
     if (is_paused()) return;
-    // A stop for missing files is over, because the index no longer expects any files.
+    // A stop for missing files is over, because the index no longer expects them.
     transition(LifeEvent::tree_forgotten);
     try_open();
   });

@@ -127,7 +127,7 @@ class ChangeDetector {
   void serve(std::shared_ptr<FileSystem> disk);
   void reconfigure();
   void recover_outdated_index();
-  void forget_tree();
+  void forget_tree(CopyLookup copy);
   void forget_slice();
   void stop(const std::string& reason, bool needs_full_scan = false);
   void close();
@@ -184,8 +184,12 @@ class ChangeDetector {
   // Set while the folder's path leads nowhere, or to another directory than the open one.
   std::optional<Clock::time_point> path_wrong_since_;
   // Set while the index's record of the disk is erased, page by page, because the directory was
-  // replaced. The value is the last path that is done.
-  std::optional<std::string> forget_cursor_;
+  // replaced.
+  struct ForgetCursor {
+    std::string path;  // the last one that is done
+    CopyLookup copy;
+  };
+  std::optional<ForgetCursor> forget_cursor_;
 };
 
 }  // namespace syncline

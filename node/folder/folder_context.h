@@ -9,6 +9,7 @@
 #include "node/folder/life_cycle.h"
 #include "node/folder/unverified_subtrees.h"
 #include "node/loop/scheduler.h"
+#include "node/replica/api/copy_lookup.h"
 #include "node/replica/api/events.h"
 #include "node/replica/api/queue_limits.h"
 #include "storage/index/index.h"
@@ -47,7 +48,7 @@ struct FolderOptions {
   std::function<std::size_t()> scan_backlog = [] { return 0U; };  // PathTable::scan_backlog()
   std::function<std::string(const std::string& path)> shown = std::identity{};
   std::function<bool()> is_busy = [] { return false; };
-  std::function<std::string(const std::string& after)> forget_disk;
+  std::function<std::string(const std::string& after, const CopyLookup&)> forget_disk;
   // Holds the folder while it is open.
   std::shared_ptr<FolderSlot> slot = std::make_shared<FolderSlot>();
   // Locked while the folder's marker file (.syncline/folder, which identifies it) is replaced, or

@@ -32,7 +32,7 @@ enum class LifeEvent : std::uint8_t {
   resume,          // `syncline folder resume`
   fault,           // the folder cannot be opened, or what it shows cannot be believed
   scanned,         // a full scan has found nothing wrong
-  tree_forgotten,  // the index no longer expects any files, because the directory was replaced
+  tree_forgotten,  // the index expects no missing file now, because the directory was replaced
 };
 
 // True if a folder in this state is replicated.

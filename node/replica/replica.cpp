@@ -2,6 +2,7 @@
 
 #include "node/replica/dispatcher.h"
 #include "node/replica/tree/restore.h"
+#include "protocol/rule.h"
 
 namespace syncline {
 
@@ -91,12 +92,20 @@ std::string Replica::shown(FolderId folder, const std::string& path) const {
 void Replica::remove_folder(FolderId folder, Now now) { at(now).remove_folder(folder); }
 bool Replica::is_busy(FolderId folder) const { return core_->is_busy(folder); }
 
-std::string Replica::forget_disk(FolderId folder, const std::string& after) {
+std::string Replica::forget_disk(FolderId folder, const std::string& after,
+                                 const CopyLookup& is_in_copy) {
   const Index& index = core_->env.index;
   core_->env.save(core::FolderScope::scanned_key(folder), "");
   const auto page = index.below(folder, "", after, core::kPageEntries);
   for (const auto& [path, entry] : page) {
-    if (entry.disk || entry.held != Held::no) core_->ledger.forget_disk(folder, path);
+    // No scan would verify an ignored path.
+    if (RULE(copied_path_keeps_its_version, is_in_copy && core::shows_version(entry) &&
+                                                entry.held != Held::ignored &&
+                                                is_in_copy(path, entry.disk->state.content))) {
+      core_->ledger.forget_fingerprint(folder, path);
+    } else if (entry.disk || entry.held != Held::no) {
+      core_->ledger.forget_disk(folder, path);
+    }
   }
   return page.empty() ? std::string() : page.back().first;
 }

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "node/replica/api/copy_lookup.h"
 #include "node/replica/api/events.h"
 #include "node/replica/api/history.h"
 #include "node/replica/api/invariants.h"
@@ -78,8 +79,10 @@ class Replica {
   // True while jobs may change the folder.
   bool is_busy(FolderId folder) const;
   // Makes the index forget what is on disk, for one page of paths after `after` (pass "" for the
-  // first page). Returns the last of these paths, or "" at the end.
-  std::string forget_disk(FolderId folder, const std::string& after);
+  // first page). Returns the last of these paths, or "" at the end. The paths that
+  // `is_in_copy` finds keep their versions, which the next scan verifies.
+  std::string forget_disk(FolderId folder, const std::string& after,
+                          const CopyLookup& is_in_copy = {});
   // True if this node has ever scanned the folder, or forget_disk() was called for it.
   bool has_had_folder(FolderId folder) const;
   // Like forget_disk(), for one path of a stopped folder. If `found` describes an existing entry,

@@ -21,9 +21,9 @@ FolderOptions Node::folder_options(const Folder::Identity& identity) {
     return table ? table->scan_backlog() : 0;
   };
   options.is_busy = [&p, id] { return p.replica->is_busy(id); };
-  options.forget_disk = [this, &p, id](const std::string& after) {
+  options.forget_disk = [this, &p, id](const std::string& after, const CopyLookup& copy) {
     world_.safeguards.on_old_copy(number_);
-    return p.replica->forget_disk(id, after);
+    return p.replica->forget_disk(id, after, copy);
   };
   return options;
 }

@@ -273,8 +273,8 @@ LocalFolder& Folders::open_folder(HomeFolder home) {
     return driver_.replica().shown(id, path);
   };
   options.is_busy = [this, id = f.id()] { return driver_.replica().is_busy(id); };
-  options.forget_disk = [this, id = f.id()](const std::string& after) {
-    return driver_.replica().forget_disk(id, after);
+  options.forget_disk = [this, id = f.id()](const std::string& after, const CopyLookup& copy) {
+    return driver_.replica().forget_disk(id, after, copy);
   };
   slots_->put(f.id(), options.slot);
   const auto tell = [this, id = f.id()](Event e) {

@@ -139,6 +139,19 @@ Result<TreeOrigin> tree_origin(Index& index, FileSystem& fs, const FolderOptions
   return origin;
 }
 
+CopyLookup copy_lookup(TreeOrigin origin, std::shared_ptr<FileSystem> fs) {
+  if (origin != TreeOrigin::copied) return {};
+  return [disk = std::move(fs)](const std::string& path, const Content& version) {
+    const auto found = disk->stat(path == kRootPath ? "" : path);
+    if (!found || found->type == FileType::other) return false;
+    const Content content = content_of(*found);
+    // A `cp` that fails leaves a short file whose mtime has never been set.
+    const bool may_be_cut_short = content.kind == Kind::file && content.size < version.size &&
+                                  found->fingerprint.mtime_ns == found->fingerprint.ctime_ns;
+    return content.kind == version.kind && !may_be_cut_short;
+  };
+}
+
 Status settle_origin(Index& index, FileSystem& fs, const FolderOptions& options, WhoIsRight who) {
   // If the system has no mount ids, trust the administrator to have mounted the disk again.
   if (const Status usable = check_mounted_again(index, options.id, fs);

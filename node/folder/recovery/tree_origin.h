@@ -26,6 +26,10 @@ enum class TreeOrigin : std::uint8_t {
 // inconclusive, this takes one stat of each known file.
 Result<TreeOrigin> tree_origin(Index& index, FileSystem& fs, const FolderOptions& options);
 
+// Returns a lookup that takes one stat in `fs` for each path, and keeps `fs` alive. Returns an
+// empty one unless the origin is `copied`, because an old copy does not have the index's versions.
+CopyLookup copy_lookup(TreeOrigin origin, std::shared_ptr<FileSystem> fs);
+
 enum class WhoIsRight : std::uint8_t { cluster, folder };
 // Records an administrator's decision whether the cluster's files or the folder's are right, and
 // gives the folder a marker if it has none. The folder must be opened anew afterwards. Fails if an

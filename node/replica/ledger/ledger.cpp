@@ -40,6 +40,14 @@ void Ledger::forget_disk(FolderId folder, const std::string& path) {
   index_.put(folder, path, {.live = get(folder, path).live});
 }
 
+void Ledger::forget_fingerprint(FolderId folder, const std::string& path) {
+  PathEntry entry = get(folder, path);
+  CHECK(shows_version(entry), path);
+  entry.disk->state.fingerprint = {};
+  entry.held = Held::no;
+  index_.put(folder, path, entry);
+}
+
 Hlc Ledger::time_of(const Draft& draft) {
   if (draft.written_ms) return std::max(draft.record.hlc.next(), clock.at(*draft.written_ms));
   clock.observe({draft.record.hlc.value + static_cast<unsigned>(Lead::watched_change) - 1});

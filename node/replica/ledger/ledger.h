@@ -47,6 +47,9 @@ class Ledger {
   // Reduces the path's entry to its live version, as if nothing were on the disk. For a folder that
   // this node no longer syncs, or whose directory was replaced.
   void forget_disk(FolderId folder, const std::string& path);
+  // Like forget_disk(), but remembers which version was on the disk, because a copy of it has taken
+  // its place. The path must show a version. See observer/copied_paths.h.
+  void forget_fingerprint(FolderId folder, const std::string& path);
 
   // Makes a local version from the draft, merges it into the index, and queues it for the peers.
   // `entry` must be the path's current entry.

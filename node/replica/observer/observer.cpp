@@ -1,6 +1,7 @@
 #include "node/replica/observer/observer.h"
 
 #include "node/replica/api/rollback_keys.h"
+#include "node/replica/observer/copied_paths.h"
 #include "node/replica/observer/inheritance.h"
 #include "protocol/rule.h"
 
@@ -55,6 +56,7 @@ void Observer::inspect(PathObservation& observation) {
   // The path is missing because this node was killed while renaming its directory, and not because
   // an application has deleted it.
   if (RULE(crashed_rename_explains_absence, crash.follow_rename(observation))) return;
+  verify_copied_path(folder_, observation);
   update_problem(observation);
   if (lacks_live_metadata(crash, observation))
     await_live_metadata(observation);

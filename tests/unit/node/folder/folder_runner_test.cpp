@@ -51,7 +51,9 @@ class FolderRunnerTest : public ::testing::Test {
     options.slot = slot_;
     options.is_disposable = [this] { return is_disposable_; };
     options.is_index_stalled = [this] { return held_up_; };
-    options.forget_disk = [this](const std::string& after) { return forget_disk_(after); };
+    options.forget_disk = [this](const std::string& after, const CopyLookup&) {
+      return forget_disk_(after);
+    };
     runner_ = new (place_)
         FolderRunner(std::move(options), loop_, executor_, *index_, *kv_, [this](Event e) {
           events_.push_back(e);
