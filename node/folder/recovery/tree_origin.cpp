@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <utility>
+
 #include "node/folder/recovery/failed_sync.h"
 #include "protocol/rule.h"
 #include "protocol/text/text.h"
@@ -20,8 +22,9 @@ std::string unverified_name(FolderId folder) { return "doubt/" + std::to_string(
 // How the files that the index knows look on the disk now.
 struct FileCounts {
   std::size_t known = 0, present = 0;
-  std::size_t untouched = 0;  // unchanged, except perhaps for owner and mode
-  std::size_t older = 0;      // their mtime is earlier than the one in the index
+  std::size_t untouched = 0;            // unchanged, except perhaps for owner and mode
+  std::size_t older = 0;                // their mtime is earlier than the one in the index
+  std::uint64_t newest_missing_ms = 0;  // the latest date of a missing file's version
 };
 
 // `were_times_cut` says that a backup program may have cut the files' mtimes to whole seconds.
@@ -37,7 +40,10 @@ FileCounts compare_files(const Index& index, FileSystem& fs, FolderId id,
       const Fingerprint& known = entry.disk->state.fingerprint;
       ++files.known;
       auto stat = fs.stat(path);
-      if (!stat) continue;
+      if (!stat) {
+        files.newest_missing_ms = std::max(files.newest_missing_ms, entry.disk->hlc.ms());
+        continue;
+      }
       if (were_times_cut && stat->fingerprint.mtime_ns == whole_seconds_of(known.mtime_ns))
         stat->fingerprint.mtime_ns = known.mtime_ns;
       ++files.present;
@@ -51,14 +57,20 @@ FileCounts compare_files(const Index& index, FileSystem& fs, FolderId id,
 // Judges by the files when the marker file is missing or was touched. A cleanup job that does this
 // leaves most files as they are, and makes none older; anything else may be a restore. Missing
 // files are fetched again instead of being deleted everywhere, because a backup without a marker
-// would lack the latest uploads in just the same way.
+// would lack the latest uploads in just the same way. But a marker whose time was cut still dates
+// the tree, and even a backup of that time would have all earlier files.
 Result<TreeOrigin> origin_by_files(const Index& index, FileSystem& fs, FolderId id,
                                    const Result<Marker>& found, bool were_times_cut) {
   const FileCounts files = compare_files(index, fs, id, were_times_cut);
   if (files.known == 0 && fs.stat(kOwnDirectory)) return TreeOrigin::known;
   if (files.present == 0 && !found) return tl::unexpected(found.error());
   if (files.older > 0 || 2 * files.untouched <= files.known) return TreeOrigin::unverified;
-  return files.present == files.known ? TreeOrigin::known : TreeOrigin::copied;
+  // After a stop, the marker can be up to kRsyncTime ahead of the clock.
+  const bool were_deleted =
+      RULE(file_older_than_marker_was_deleted,
+           were_times_cut && std::cmp_less(files.newest_missing_ms + to_ms(kRsyncTime),
+                                           found->fingerprint.mtime_ns / 1'000'000));
+  return files.present == files.known || were_deleted ? TreeOrigin::known : TreeOrigin::copied;
 }
 
 // Judges a marker that has another inode than the index expects. That need not mean a copy: the
@@ -139,16 +151,23 @@ Result<TreeOrigin> tree_origin(Index& index, FileSystem& fs, const FolderOptions
   return origin;
 }
 
+// A `cp` that runs out of space leaves short files whose mtimes have never been set.
+static bool may_be_cut_short(const FileStat& found, const Content& version,
+                             std::int64_t copied_ns) {
+  const Fingerprint& file = found.fingerprint;
+  return found.type == FileType::file && file.size < version.size &&
+         file.mtime_ns == file.ctime_ns && file.mtime_ns <= copied_ns;
+}
+
 CopyLookup copy_lookup(TreeOrigin origin, std::shared_ptr<FileSystem> fs) {
   if (origin != TreeOrigin::copied) return {};
-  return [disk = std::move(fs)](const std::string& path, const Content& version) {
+  // The last step of a copy is to set the attributes of its top directory.
+  const auto root = fs->stat("");
+  const std::int64_t copied_ns = root ? root->fingerprint.ctime_ns : INT64_MAX;
+  return [disk = std::move(fs), copied_ns](const std::string& path, const Content& version) {
     const auto found = disk->stat(path == kRootPath ? "" : path);
-    if (!found || found->type == FileType::other) return false;
-    const Content content = content_of(*found);
-    // A `cp` that fails leaves a short file whose mtime has never been set.
-    const bool may_be_cut_short = content.kind == Kind::file && content.size < version.size &&
-                                  found->fingerprint.mtime_ns == found->fingerprint.ctime_ns;
-    return content.kind == version.kind && !may_be_cut_short;
+    return found && found->type != FileType::other && content_of(*found).kind == version.kind &&
+           !may_be_cut_short(*found, version, copied_ns);
   };
 }
 
