@@ -20,8 +20,6 @@ void FolderHistory::deliver(const InternalEvent& event) {
     on_replaced(*replaced);
     close_conflicts(*replaced);
   }
-  const auto* arrived = std::get_if<VersionArrived>(&event.body);
-  if (arrived && arrived->kind == Kind::file) guard.on_announced(event.path);
 }
 
 HistoryRow FolderHistory::row_of(const Record& version, const Record& successor) const {
@@ -82,6 +80,8 @@ void FolderHistory::on_replaced(const VersionReplaced& event) {
   if (version && needs_bytes(version->content)) store.ages.on_replaced(version->content.hash);
   if (needs_bytes(successor.content))
     store.ages.on_arrived(successor, store.table.references(successor.content.hash) > 0);
+  if (needs_bytes(successor.content) && !(version && needs_bytes(version->content)))
+    guard.on_new_file(successor);
   if (version) {
     HistoryRow row = row_of(*version, successor);
     row.until_ms = std::max(row.until_ms, dates.date_of(successor));

@@ -2,12 +2,15 @@
 
 #include <algorithm>
 
+#include "protocol/rule.h"
+
 namespace syncline::core {
 
 constexpr std::uint64_t kSlotMs = 20'000;
 // An image optimiser is assumed to shrink a file by less than this factor.
 constexpr std::uint64_t kBestOptimiser = 20;
-// Limits the entries of Slot::losses and Slot::copies in all slots. An entry takes 64 bytes.
+// Limits the entries of Slot::losses and Slot::copies in all slots, and separately those of
+// Slot::possible_copies. An entry takes 64 bytes.
 constexpr std::size_t kMaxUnpaired = 250'000;
 // Further paths are not remembered, so each repeated change of them counts again.
 constexpr std::size_t kMaxPathsInSlot = 4'096;
@@ -28,6 +31,16 @@ DamageMeter::Slot* DamageMeter::take(Files Slot::*files, const Content& content)
   return nullptr;
 }
 
+bool DamageMeter::take_possible_copy(const Hash128& content) {
+  for (auto& [start, slot] : slots_) {
+    const auto found = slot.possible_copies.lower_bound({content, 0});
+    if (found == slot.possible_copies.end() || found->first != content) continue;
+    slot.possible_copies.erase(found);
+    return true;
+  }
+  return false;
+}
+
 bool DamageMeter::has_capacity() const {
   std::size_t unpaired = 0;
   for (const auto& [start, slot] : slots_) unpaired += slot.losses.size() + slot.copies.size();
@@ -46,26 +59,35 @@ void DamageMeter::add(std::uint64_t at_ms, const Record& replaced, const Content
                       std::uint64_t folder_bytes) {
   const Content& before = replaced.content;
   Slot& slot = slot_at(at_ms);
+  const std::size_t path_hash = std::hash<std::string>{}(replaced.path);
+  // A file is no copy of itself, or the deletion of a fresh import would go unnoticed.
+  for (auto& [start, each] : slots_) each.possible_copies.erase(std::pair(before.hash, path_hash));
   const bool is_optimised = after.size < before.size && after.size > before.size / kBestOptimiser;
   if (!needs_bytes(before) || is_optimised) return timeline_.add(at_ms, 0, 0);
-  const std::size_t path_hash = std::hash<std::string>{}(replaced.path);
   if (has_counted(path_hash)) return timeline_.add(at_ms, 0, 0);
   if (slot.paths.size() < kMaxPathsInSlot) slot.paths.insert(path_hash);
   timeline_.add(at_ms, 1, before.size);
   ++slot.files;
   slot.folder_bytes = std::max(slot.folder_bytes, folder_bytes);
   if (take(&Slot::copies, before)) return;
+  if (RULE(unapplied_file_can_be_renamed, take_possible_copy(before.hash))) return;
   slot.bytes += before.size;
   if (has_capacity()) slot.losses.emplace(before.hash, before.size);
 }
 
-bool DamageMeter::add_file(std::uint64_t at_ms, const Content& content, bool is_copy) {
+bool DamageMeter::add_file(std::uint64_t at_ms, const Record& file, IsCopy is_copy) {
+  const Content& content = file.content;
   Slot& slot = slot_at(at_ms);
   Slot* const lost = take(&Slot::losses, content);
   if (lost) {
     lost->bytes -= content.size;
-  } else if (is_copy && has_capacity()) {
+  } else if (is_copy == IsCopy::yes && has_capacity()) {
     slot.copies.emplace(content.hash, content.size);
+  } else if (is_copy == IsCopy::unknown) {
+    std::size_t remembered = 0;
+    for (const auto& [start, each] : slots_) remembered += each.possible_copies.size();
+    if (remembered < kMaxUnpaired)
+      slot.possible_copies.emplace(content.hash, std::hash<std::string>{}(file.path));
   }
   return lost != nullptr;
 }

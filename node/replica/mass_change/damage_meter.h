@@ -24,9 +24,11 @@ class DamageMeter {
   // once in a window, so that an upload in chunks is no mass change.
   void add(std::uint64_t at_ms, const Record& replaced, const Content& after,
            std::uint64_t folder_bytes);
-  // Counts a new file. Returns true if it brings back bytes that were counted as damage. `is_copy`
-  // says that the folder still has its bytes under another name, which may be deleted next.
-  bool add_file(std::uint64_t at_ms, const Content& content, bool is_copy);
+  // Whether the folder has a new file's bytes under another name, which may be deleted next. The
+  // index finds contents only on the disk, so a node that is behind may not know.
+  enum class IsCopy : std::uint8_t { no, yes, unknown };
+  // Counts a new file. Returns true if it brings back bytes that were counted as damage.
+  bool add_file(std::uint64_t at_ms, const Record& file, IsCopy is_copy);
   // Returns a mass change if the window exceeds the policy's limits. The caller fills in its
   // writer.
   std::optional<MassChange> judge(const HistoryPolicy& policy, const Footprint& quota) const;
@@ -38,9 +40,13 @@ class DamageMeter {
     std::uint64_t files = 0, bytes = 0, folder_bytes = 0;
     Files losses, copies;         // those that have not been matched as the halves of a rename
     std::set<std::size_t> paths;  // hashes of the paths that are counted in `files`
+    // The new files with IsCopy::unknown that still exist: hashes of their contents and their
+    // paths.
+    std::set<std::pair<Hash128, std::size_t>> possible_copies;
   };
   Slot& slot_at(std::uint64_t ms);
   Slot* take(Files Slot::*files, const Content& content);
+  bool take_possible_copy(const Hash128& content);
   bool has_capacity() const;
   bool has_counted(std::size_t path_hash) const;
 

@@ -67,16 +67,22 @@ void MassChangeGuard::on_replaced(const PastVersion& past, const Record& success
   report(own);
 }
 
-void MassChangeGuard::on_announced(const std::string& path) {
-  if (store_.policy.mass_change == MassChangeMode::off) return;
-  const PathEntry& cached = folder_.peek(path);
-  if (!exists(cached) || is_on_disk(cached)) return;
-  const bool is_copy = !folder_.path_with(Hash128(cached.live->content.hash)).empty();
-  if (!is_copy && meters_.empty()) return;
-  const PathEntry entry = folder_.get(path);
-  const std::uint64_t at_ms = arrival_ms(*entry.live, folder_.env.now.wall_ms);
-  const NodeId writer = writer_to_watch(*entry.live, at_ms);
-  if (writer.is_zero() || !meters_[writer].add_file(at_ms, entry.live->content, is_copy)) return;
+static DamageMeter::IsCopy is_copy_in(const FolderScope& folder, const Record& file) {
+  using enum DamageMeter::IsCopy;
+  if (!folder.path_with(file.content.hash).empty()) return yes;
+  const IndexCounts counts = folder.counts();
+  return counts.pending + counts.unapplied > 1 ? unknown : no;  // one is the new file itself
+}
+
+void MassChangeGuard::on_new_file(const Record& file) {
+  if (store_.policy.mass_change == MassChangeMode::off ||
+      file.dot.actor == folder_.env.options.actor)
+    return;
+  const DamageMeter::IsCopy is_copy = is_copy_in(folder_, file);
+  if (is_copy == DamageMeter::IsCopy::no && meters_.empty()) return;
+  const std::uint64_t at_ms = arrival_ms(file, folder_.env.now.wall_ms);
+  const NodeId writer = writer_to_watch(file, at_ms);
+  if (writer.is_zero() || !meters_[writer].add_file(at_ms, file, is_copy)) return;
   const auto suspicion = suspicions_.find(writer);
   if (suspicion == suspicions_.end()) return;
   // Without the limit, an attacker could postpone the alarm by bringing back one file at a time.

@@ -20,9 +20,9 @@ class MassChangeGuard {
   // Call this when `successor` has replaced `past`. `folder_bytes` is the folder's size before
   // that.
   void on_replaced(const PastVersion& past, const Record& successor, std::uint64_t folder_bytes);
-  // Call this when a peer's file has become the current version of its path, so that a rename is
-  // not counted as damage.
-  void on_announced(const std::string& path);
+  // Call this when `file` has become the current version of a path that had no contents, so that a
+  // rename is not counted as damage.
+  void on_new_file(const Record& file);
 
   void load();  // reads the alarms again; call it when the policy has changed
   // Call this before Retention::tick(), so that an approval can free space in the same tick.
