@@ -13,6 +13,10 @@ constexpr std::uint64_t kCountSettlesMs = 2'000;
 // node has caught up or has tried that for kMaxSuspicionMs.
 constexpr std::uint64_t kNewNamesMs = 2'000, kMaxSuspicionMs = 60'000;
 
+// A Census reads the whole history, so the pause after it grows with the number of versions. That
+// pause is divided by the urgency, so that a trickle of changes costs next to nothing.
+constexpr std::uint64_t kMinCensusPauseMs = 500, kCensusPauseMsPerVersion = 5, kMaxUrgency = 100;
+
 MassChangeGuard::MassChangeGuard(FolderScope& folder, HistoryStore& store, AlarmBook& book,
                                  Retention& retention)
     : folder_(folder), store_(store), book_(book), retention_(retention) {
@@ -41,8 +45,16 @@ NodeId MassChangeGuard::writer_to_watch(const Record& version, std::uint64_t at_
   return counts ? writer : NodeId{};
 }
 
+// A restore may end an alarm. Otherwise only the files from before an alarm change its counts.
+void MassChangeGuard::raise_urgency(const PastVersion& past, const Record& successor) {
+  if (successor.cause == Cause::restore) urgency_ = kMaxUrgency;
+  if (past.record.content.kind != Kind::file) return;
+  for (const MassChange& alarm : book_.open()) urgency_ += past.from_ms <= alarm.period.first_ms;
+}
+
 void MassChangeGuard::on_replaced(const PastVersion& past, const Record& successor,
                                   std::uint64_t folder_bytes) {
+  raise_urgency(past, successor);
   const Content& content = past.record.content;
   const bool is_upload = !needs_bytes(content) && successor.content.kind == Kind::file;
   if (content.kind == Kind::deleted || is_upload) return;
@@ -117,7 +129,7 @@ void MassChangeGuard::load() {
   const AlarmBook::Verdicts before = book_.verdicts();
   book_.load();
   census_.reset();
-  counted_state_ = {};
+  urgency_ = kMaxUrgency;
   retention_.reconsider();
   for (const auto& [writer, verdicts] : book_.verdicts()) {
     if (before.contains(writer) && before.at(writer) == verdicts) continue;
@@ -138,20 +150,30 @@ void MassChangeGuard::load() {
 }
 
 void MassChangeGuard::begin_census() {
+  const bool is_over_limit = retention_.is_over_limit();
+  if (book_.open().empty() && !is_over_limit) return;
   const HistoryTable::Totals& totals = store_.table.totals();
-  const bool has_pending = folder_.counts().pending > 0, is_over_limit = retention_.is_over_limit();
-  const decltype(counted_state_) state{totals.versions, totals.kept.bytes, has_pending,
-                                       is_over_limit ? retention_.allowance().bytes + 1 : 0};
-  if ((book_.open().empty() && !is_over_limit) || folder_.now_ms() < census_ms_ ||
-      std::exchange(counted_state_, state) == state)
+  // Versions that a pending restore needs do not count against the quota.
+  const bool may_be_restoring = is_over_limit && folder_.counts().pending > 0;
+  CountedState state{{totals.versions, totals.kept.bytes, may_be_restoring}};
+  if (is_over_limit)
+    state.excess = {std::max<std::uint64_t>(totals.versions, store_.policy.max_versions),
+                    totals.kept.bytes, retention_.allowance().bytes};
+  if (state.excess != counted_state_.excess) urgency_ = kMaxUrgency;
+  if (urgency_ == 0 && state.size == counted_state_.size) return;
+  const std::uint64_t divisor =
+      RULE(everyday_change_is_counted_later, urgency_ < kMaxUrgency) ? urgency_ + 1 : kMaxUrgency;
+  if (folder_.now_ms() <
+      counted_ms_ + kMinCensusPauseMs + totals.versions * kCensusPauseMsPerVersion / divisor)
     return;
+  counted_state_ = state;
+  urgency_ = 0;
   census_.emplace(folder_, store_.table, retention_, book_.open());
 }
 
-// Acts on the results of a finished Census. The pause until the next one grows with the size of the
-// history, so that counting takes only a small share of the time.
+// Acts on the results of a finished Census.
 void MassChangeGuard::end_census(const Peers& peers) {
-  census_ms_ = folder_.now_ms() + 500 + store_.table.totals().versions / 20;
+  counted_ms_ = folder_.now_ms();
   main_directory_ = census_->main_directory();
   for (const MassChange& counted : census_->counted()) {
     // If this node's history begins after the alarm did, its count is incomplete.
@@ -181,7 +203,7 @@ void MassChangeGuard::end_if_undone(const MassChange& alarm, const Peers& peers)
   if (std::ranges::any_of(peers, is_ahead)) {
     // A peer has changes that have not arrived yet and may destroy more files, so count again
     // later.
-    counted_state_ = {};
+    urgency_ = kMaxUrgency;
     return;
   }
   folder_.env.info("a mass change has been undone, so its alarm ends");
@@ -232,6 +254,7 @@ void MassChangeGuard::release_page() {
       folder_.paths.release(path, Held::unapplied);
   }
   release_after_ = page.empty() ? std::nullopt : std::optional(page.back());
+  urgency_ += page.size();  // a held change keeps its alarm open
 }
 
 void MassChangeGuard::tick(const Peers& peers) {

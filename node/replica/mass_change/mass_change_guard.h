@@ -44,6 +44,7 @@ class MassChangeGuard {
     load();
   }
   void report_suspicions(const Peers& peers);
+  void raise_urgency(const PastVersion& past, const Record& successor);
   void begin_census();
   void end_census(const Peers& peers);
   void end_if_undone(const MassChange& alarm, const Peers& peers);
@@ -60,9 +61,16 @@ class MassChangeGuard {
   std::optional<Census> census_;
   std::string main_directory_;
   // A summary of the history when the last Census (a pass that counts the destroyed files) began.
-  // The next one begins only if this has changed.
-  std::array<std::uint64_t, 4> counted_state_{};
-  std::uint64_t census_ms_ = 0;  // the earliest time for the next Census
+  // The next one begins only if this has changed, or if there is some urgency.
+  struct CountedState {
+    std::array<std::uint64_t, 3> size{};
+    std::array<std::uint64_t, 3>
+        excess{};  // what an alarm about the quota depends on, if one is due
+  } counted_state_;
+  std::uint64_t counted_ms_ = 0;  // when the last Census ended; monotonic
+  // The files that the open alarms may have gained since the last Census began. It is set to its
+  // maximum when an alarm may have to begin or to end.
+  std::uint64_t urgency_ = 0;
   // When to send corrected file counts to the other members. Each new correction postpones that.
   std::uint64_t publish_ms_ = kNever;
   // While the held paths are being checked for release, the last one checked. Unset otherwise.

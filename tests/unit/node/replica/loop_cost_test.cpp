@@ -97,5 +97,36 @@ TEST(ConflictCostTest, ARaceReadsNoMoreAfterManyRaces) {
   EXPECT_EQ(farm.machines[0].index->conflicts_of(1, "log").size(), 160u);
 }
 
+TEST(AlarmCostTest, UploadsDoNotRecountTheHistory) {
+  constexpr std::size_t kFiles = 1'000;
+  std::optional<CountingKv> kv;
+  ReplicaFarm farm(2, true);
+  farm.history = {};
+  farm.machines[1].replica.reset();
+  farm.machines[1].index = *Index::open(kv.emplace(*farm.machines[1].kv));
+  for (std::size_t n : {0u, 1u}) {
+    farm.restart(n);
+    farm.feed(n, ScanFinished{1});
+  }
+  farm.link_all();
+  const auto pass_seconds = [&](int seconds) {
+    for (int n = 0; n < seconds * 10; ++n) farm.advance(100);
+  };
+  for (std::size_t n = 0; n < kFiles; ++n) farm.upload(0, std::to_string(n), std::to_string(n));
+  pass_seconds(10);
+  for (std::size_t n = 0; n < kFiles; ++n) {
+    farm.machines[0].disk->app_remove(std::to_string(n));
+    farm.observe(0, std::to_string(n));
+  }
+  pass_seconds(20);
+  ASSERT_EQ(farm.machines[1].replica->history_summary(1).alarms.at(0).files, kFiles);
+  kv->items = 0;
+  for (int n = 0; n < 5; ++n) {
+    farm.upload(0, "avatar", "picture " + std::to_string(n));
+    pass_seconds(1);
+  }
+  EXPECT_LT(kv->items, 2 * kFiles);
+}
+
 }  // namespace
 }  // namespace syncline::testing::loop_cost_cases
