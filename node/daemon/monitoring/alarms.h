@@ -7,10 +7,9 @@ namespace syncline {
 
 // Fills in a folder's `history` and `alarms`.
 void add_history(FolderStatus& status, const HistorySummary& summary, const Members& members);
-// Returns one line: what has happened, and what to type. `directory` is
-// HistorySummary::main_directory.
+// Returns one line: what has happened, and what to type.
 std::string alarm_text(const AlarmStatus& alarm, const std::string& folder,
-                       const std::string& directory);
+                       const HistorySummary& history);
 // Every server reports every alarm. Leaves one problem for each in the status.
 void drop_repeated_alarms(StatusReply& status);
 

@@ -91,8 +91,8 @@ StatusReply StatusReporter::report(const ReadyReply& ready, std::string http,
                             ProblemKind::folder_paused});
     for (const AlarmStatus& alarm : f.alarms) {
       const auto history = driver_.replica().history_summary(folders_.id_of(f.name).value_or(0));
-      s.problems.push_back({f.name, "", alarm_text(alarm, f.name, history.main_directory),
-                            alarm.since, ProblemKind::mass_change});
+      s.problems.push_back(
+          {f.name, "", alarm_text(alarm, f.name, history), alarm.since, ProblemKind::mass_change});
     }
     if (std::string held = held_text(f); !held.empty())
       s.problems.push_back({f.name, "", std::move(held), s.now, ProblemKind::one_way});
