@@ -20,6 +20,8 @@ void Exclusions::set_file_rules(IgnoreRules rules) {
   for (const IgnoreProblem& warning : rules.warnings())
     spdlog::warn("{}: {}", kIgnoreFile, warning.text);
   file_rules_ = std::move(rules);
+  // If such a rule is removed, the next scan finds the mount again.
+  std::erase_if(mounts_, [&](const std::string& path) { return file_rules_.ignores(path, true); });
   publish();
 }
 

@@ -128,6 +128,12 @@ class SilentDifference(e2e_case.ClusterTest):
         for path in ("old photos", one.folder):
             self.assert_refused(one.cli("wait", path, "--strict", "--timeout", "50s"), 1, "not confirmed by web2")
         self.assertEqual(3, one.cli("drain", "--timeout", "5s").returncode)
+        self.say("an ignore rule ends the message, for as long as the rule exists")
+        (one.folder / ".synclineignore").write_text("/old photos/\n")
+        self.until_problems(two, [])
+        (one.folder / ".synclineignore").write_text("/cache/\n")
+        self.until_problems(two, [("other_mount", "old photos")])
+        self.assertTrue((one.folder / "old photos/a.jpg").exists())
 
 
 if __name__ == "__main__":

@@ -78,6 +78,10 @@ class UnsetOwners(e2e_case.ClusterTest):
         subprocess.run("mkdir -p ../2026/05; echo a > ../2026/05/a.jpg; chown -R www-data: ../2026; mv ../2026 .",
                        shell=True, cwd=self.a.folder, check=True)
         self.wait_told("www-data cannot write to this directory and 1 more: that user does not exist")
+        (self.a.folder / ".synclineignore").write_text("/2026/\n")
+        self.wait_told(None)
+        (self.a.folder / ".synclineignore").write_text("/cache/\n")
+        self.wait_told("www-data cannot write to this directory and 1 more: that user does not exist")
         shutil.copyfile("/etc/passwd", passwd)
         self.assert_fixed(["2026", "2026/05", "2026/05/a.jpg"])
 

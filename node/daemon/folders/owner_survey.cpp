@@ -82,6 +82,7 @@ static void count_entry(OwnerSurvey::Entries& entries, const std::string& path,
 
 static void survey_entry(OwnerSurvey& survey, const std::string& path, const PathEntry& entry,
                          const Remedies& remedies, AttributeMapper& mapper) {
+  const bool is_synced = entry.held != Held::ignored;
   bool is_fixable = false;
   const Ownership* withheld = nullptr;
   for (const Ownership& ownership : ownerships_of(entry)) {
@@ -91,7 +92,7 @@ static void survey_entry(OwnerSurvey& survey, const std::string& path, const Pat
     const bool is_possible = found->second.kind == Remedy::Kind::possible;
     if (ownership.role == Ownership::Role::owner) {
       is_fixable = is_possible;
-      if (!is_possible && is_closed(state, found->second))
+      if (is_synced && !is_possible && is_closed(state, found->second))
         count_entry(survey.closed, path, ownership);
     } else {
       // An entry that was written while the name was still known is right, and not as planned. If
@@ -105,7 +106,7 @@ static void survey_entry(OwnerSurvey& survey, const std::string& path, const Pat
     }
     survey.in_use.insert(*found);
   }
-  if (withheld) count_entry(survey.withheld, path, *withheld);
+  if (is_synced && withheld) count_entry(survey.withheld, path, *withheld);
   if (is_fixable) survey.fixable.push_back(path);
 }
 

@@ -57,7 +57,7 @@ void UnsetOwners::open() {
 
 static bool same_rights(const PathEntry& a, const PathEntry& b) {
   if (!a.disk || !b.disk) return !a.disk && !b.disk;
-  return a.disk->state.local == b.disk->state.local &&
+  return a.held == b.held && a.disk->state.local == b.disk->state.local &&
          a.disk->state.content.metadata == b.disk->state.content.metadata &&
          (a.disk->dot.seq == 0) == (b.disk->dot.seq == 0);
 }

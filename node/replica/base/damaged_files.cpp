@@ -4,6 +4,7 @@
 
 #include "node/replica/base/entries.h"
 #include "protocol/limits.h"
+#include "protocol/rule.h"
 
 namespace syncline::core {
 
@@ -65,7 +66,11 @@ std::string DamagedFiles::locate(const Key& key, const File& file) const {
 
 void DamagedFiles::append_to(std::vector<ProblemView>& views) const {
   for (const auto& [key, file] : files_) {
-    if (std::string path = locate(key, file); !path.empty())
+    std::string path = locate(key, file);
+    if (path.empty()) continue;
+    const bool is_ignored =
+        key.second != 0 && env_.index.peek(folder_, path)->held == Held::ignored;
+    if (!RULE(ignored_damage_is_not_reported, is_ignored))
       views.push_back({folder_, std::move(path), key.second == 0 ? kDamagedLoser : kDamaged,
                        file.since_wall_ms, ProblemKind::damaged_file});
   }

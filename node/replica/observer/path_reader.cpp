@@ -144,6 +144,12 @@ bool PathReader::is_stale_result(const PendingRead& read, const Observation& see
          seen.disk.content.kind == Kind::file;
 }
 
+// A rule can exclude a file, but not the directory that has or had the same name.
+static bool is_ignored_file(const FolderScope& folder, const ReadRequest& request) {
+  return folder.policy.ignores(request.path, Kind::file) && !request.directory &&
+         disk_kind(folder.peek(request.path)) != Kind::directory;
+}
+
 void PathReader::on(const Observed& event) {
   const Observation& seen = event.observation;
   PathTable& table = folder_.table;
@@ -158,6 +164,10 @@ void PathReader::on(const Observed& event) {
   ReadEnd end = ReadEnd::done;
   if (is_stale_result(read, seen)) {
     end = ReadEnd::stale;
+  } else if (RULE(ignored_open_file_is_not_awaited,
+                  seen.state == Seen::busy && is_ignored_file(folder_, request))) {
+    // A log is never closed, so its read would be repeated, and reported as overdue, for ever.
+    observer_.observe(seen);
   } else if (seen.state == Seen::busy) {
     end = ReadEnd::busy;
     // After a power loss, the Observer must remember that this file is unread. Its next read may

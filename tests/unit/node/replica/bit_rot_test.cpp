@@ -67,6 +67,16 @@ TEST_F(RotTest, ItIsAProblemThroughRestartsAndChmodsUntilItIsReplaced) {
   EXPECT_TRUE(kinds().empty());
 }
 
+TEST_F(RotTest, AnIgnoreRuleEndsTheProblem) {
+  Replica& replica = *farm.machines[0].replica;
+  const DiskState known = farm.machines[0].index->get(1, "picture")->disk->state;
+  replica.note_verified(1, "picture", known, false, farm.now());
+  ASSERT_EQ(replica.problems().size(), 1u);
+  farm.feed(0, IgnoreChanged{1, std::make_shared<IgnoreRules>(IgnoreRules::parse("picture\n"))});
+  farm.advance(2000);
+  EXPECT_TRUE(replica.problems().empty());
+}
+
 TEST_F(RotTest, AnApplicationHasClosedItSoItIsOne) {
   farm.tell(0, observed(farm, true));
   EXPECT_NE(now_live(), live) << "a write may leave no trace in the timestamps";
