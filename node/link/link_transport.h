@@ -142,6 +142,7 @@ class LinkTransport final : public Transport, private LinkOwner {
   void answer(const DatagramSocket::Received& datagram);
   void answer_member(HandshakeResponder& responder, const DatagramSocket::Received& datagram);
   void answer_newcomer(HandshakeResponder& responder, const DatagramSocket::Received& datagram);
+  bool tries_better_address(const Peer& peer, const Endpoint& from);
   bool our_dial_wins(const Peer& peer) const;
   void settle_contest(const LinkConnection& link);
   void refuse_clone(CloneDetector& clones, const Endpoint& caller, BytesView refusal);

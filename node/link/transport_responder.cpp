@@ -5,6 +5,7 @@
 
 #include "node/link/link_transport.h"
 #include "protocol/limits.h"
+#include "protocol/rule.h"
 
 namespace syncline {
 namespace {
@@ -93,7 +94,7 @@ void LinkTransport::answer_member(HandshakeResponder& responder,
                            responder.proven_refusal(HandshakeRefusal::second)};
     return link->challenge();
   }
-  if (!renewal && our_dial_wins(peer)) {
+  if (!renewal && (our_dial_wins(peer) || tries_better_address(peer, datagram.from))) {
     if (++peer.ignored_inits == 1)
       peer.dialer.restart(now_, {});  // the peer may have been down when we dialed
     return;
@@ -118,6 +119,16 @@ void LinkTransport::answer_member(HandshakeResponder& responder,
     peer.unconfirmed.push_back(id);
   }
   reply(datagram.from, accepted->response);
+}
+
+// A node that starts in the middle of a peer's round of dials is reached over any network by
+// chance. So it ignores the first such init, and dials the addresses in its own order.
+bool LinkTransport::tries_better_address(const Peer& peer, const Endpoint& from) {
+  const std::vector<std::string>& addresses = peer.dialer.addresses();
+  const auto found = std::ranges::find(addresses, to_string(from));
+  return RULE(first_address_gets_its_chance, peer.ignored_inits == 0 && needs_dial(peer) &&
+                                                 found != addresses.begin() &&
+                                                 found != addresses.end());
 }
 
 // If both nodes dial at once, the one with the smaller key ignores the other's init for a while.

@@ -90,6 +90,29 @@ class Addresses(e2e_case.ClusterTest):
         self.wait_balanced_at("10.77.0.{}")
         self.assertIn("10.77.0.2:7440", [peer["address"] for peer in first.status()["peers"]])
 
+    def test_a_network_that_works_stays_until_another_is_chosen(self):
+        def restart_and_expect(network):
+            for node, other in (nodes, nodes[::-1]):
+                complaints = other.log.read_text().count("no answer from")
+                node.stop()
+                # After that, the other node rarely dials, so the starting one chooses the address.
+                e2e_case.wait_until(lambda: other.log.read_text().count("no answer from") > complaints,
+                                    "the other node has backed off", self.deadline(30))
+                node.start()
+                self.farm.wait_linked(self.deadline(30))
+            self.assertEqual([f"{network}.2:7440", f"{network}.1:7440"], [n.status()["peers"][0]["address"] for n in nodes])
+
+        for number, host in enumerate(self.network.hosts, 1):
+            self.move(host, f"198.51.100.{number}")
+        nodes = self.form(2)
+        for node in nodes:
+            self.ip(node.host, f"addr add 10.8.0.{node.number}/24 dev eth0")
+            self.wait_published(node, f"198.51.100.{node.number}:7440", f"10.8.0.{node.number}:7440")
+        restart_and_expect("198.51.100")
+        for node in nodes:
+            configure(node, listen=f"10.8.0.{node.number}:7440")
+        restart_and_expect("10.8.0")
+
     def test_private_networks_that_are_not_connected_are_not_used(self):
         self.give_two_networks("10.77.{}.1")
         self.form(2)

@@ -136,8 +136,7 @@ void Links::update_peers() {
     if (m.node == home_.identity.node || !members_.keeps_links()) continue;
     if (is_closed_ && !up_.contains(m.node)) continue;
     note_down(m);
-    std::vector<std::string> addresses = addresses_of(m);
-    put_public_last(addresses);  // the first address that answers gets the link
+    std::vector<std::string> addresses = dial_order(m);
     if (m.state == MemberState::left) addresses.clear();
     if (m.state == MemberState::evicted)
       std::erase_if(addresses, [&](const std::string& a) { return in_use.contains(a); });
@@ -181,18 +180,33 @@ static std::string address_key(const NodeId& peer) { return "address/" + to_hex(
 
 void Links::forget(const NodeId& peer) {
   changed_at_.erase(peer);
+  met_at_.erase(peer);
   failures_.erase(peer);
   reports_.erase(peer);
   driver_.index().drop_meta(address_key(peer));
   driver_.index().drop_meta(down_key(peer));
 }
 
+static void put_first(std::vector<std::string>& addresses,
+                      const std::optional<std::string>& first) {
+  if (!first) return;
+  std::erase(addresses, *first);
+  addresses.insert(addresses.begin(), *first);
+}
+
 std::vector<std::string> Links::addresses_of(const Member& member) const {
   std::vector<std::string> addresses = member.addresses;
-  if (const auto remembered = driver_.index().meta(address_key(member.node))) {
-    std::erase(addresses, *remembered);
-    addresses.insert(addresses.begin(), *remembered);
-  }
+  if (met_at_.contains(member.node)) put_first(addresses, met_at_.at(member.node));
+  put_first(addresses, driver_.index().meta(address_key(member.node)));
+  return addresses;
+}
+
+// The first address that answers gets the link. A private one is only a guess at the best network,
+// because it may belong to a slow VPN, so it does not displace an address that has worked.
+std::vector<std::string> Links::dial_order(const Member& member) const {
+  std::vector<std::string> addresses = addresses_of(member);
+  put_public_last(addresses);
+  put_first(addresses, driver_.index().meta(address_key(member.node)));
   return addresses;
 }
 
@@ -203,18 +217,17 @@ void Links::remember_address(const NodeId& peer, const std::string& address) {
   driver_.post(Tick{});
 }
 
-// A peer that comes up in the middle of a round of dials is reached at its public address by
-// chance. That must not displace a private address which has worked and which the peer still has,
-// because the order of this node's own addresses, and so the balancer's configuration, follow from
-// it.
+// While one network is down, a peer is reached over another. That must not displace an address
+// which has worked and which the peer still has, because the next link, the order of this node's
+// own addresses, and so the balancer's configuration, follow from it.
 void Links::heard_at(const NodeId& peer, const std::string& address) {
-  if (const Member* member = members_.find(peer); member && is_public_address(address)) {
+  met_at_.erase(peer);
+  if (const Member* member = members_.find(peer)) {
     const auto before = driver_.index().meta(address_key(peer));
     const auto is_published = [&](const auto& a) {
       return std::ranges::count(member->addresses, a) > 0;
     };
-    if (before && !is_public_address(*before) && is_published(*before) && is_published(address))
-      return;
+    if (before && is_published(*before) && is_published(address)) return;
   }
   remember_address(peer, address);
 }
@@ -224,7 +237,10 @@ void Links::remember_addresses() {
 }
 
 void Links::found_at(const NodeId& peer, const std::string& address) {
-  if (peer != home_.identity.node && !up_.contains(peer)) remember_address(peer, address);
+  if (peer == home_.identity.node || up_.contains(peer) || address.empty()) return;
+  if (std::exchange(met_at_[peer], address) == address) return;
+  members_.mark_dirty();  // calls update_peers()
+  driver_.post(Tick{});
 }
 
 std::set<std::string> Links::linked_addresses() const {

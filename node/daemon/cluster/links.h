@@ -32,13 +32,14 @@ class Links final : private TransportHandler {
   std::string clone_refusal() const;
   void end_clone_refusal();
 
-  // Returns where the member is dialed: its remembered address first, then the published ones.
+  // Returns where the member is dialed: its remembered address first, then that of found_at(), and
+  // then the published ones.
   std::vector<std::string> addresses_of(const Member& member) const;
   // Stores a peer's HOST:PORT in the index, in place of the one remembered before.
   void remember_address(const NodeId& peer, const std::string& address);
   // Does that for every link. A link follows its peer to a new address without an event.
   void remember_addresses();
-  // Remembers where a join request has met a member, unless there is a link to it.
+  // Has a member dialed where a join request has met it, too, until there is a link to it.
   void found_at(const NodeId& peer, const std::string& address);
   bool is_alone() const { return up_.empty(); }
   // Returns the addresses of the linked peers: where they are heard, and what they have published.
@@ -114,6 +115,7 @@ class Links final : private TransportHandler {
   void join_opened(JoinLinkId, const Key32&, const TokenId&, const std::string& address) override;
   void join_received(JoinLinkId link, BytesView message) override;
   void join_closed(JoinLinkId link, const std::string& reason) override;
+  std::vector<std::string> dial_order(const Member& member) const;
   void heard_at(const NodeId& peer, const std::string& address);
   void post(Incoming& incoming);
   void take_report(const NodeId& peer, BytesView message);
@@ -130,6 +132,7 @@ class Links final : private TransportHandler {
   std::unique_ptr<Transport> transport_;
   std::map<NodeId, Link> up_;
   std::map<NodeId, Clock::time_point> changed_at_;
+  std::map<NodeId, std::string> met_at_;  // see found_at(); at most one for each member
   std::uint64_t changes_ = 0;
   bool is_closed_ = false;
   std::optional<std::string> clone_refuser_;  // the member's name
