@@ -63,6 +63,8 @@ class MemoryFileSystem : public FileSystem {
   std::uint64_t changes() const;  // counts changes by the node and by applications
   // Returns a fully durable copy of the disk. The copy shares this clock unless it is given one.
   std::unique_ptr<MemoryFileSystem> copy(ClockNs clock_ns = nullptr);
+  // Like copy(), but as `rsync -aHAX` makes it: with other inode numbers, and new ctimes.
+  std::unique_ptr<MemoryFileSystem> copy_files();
   // Flips a bit of the file without changing a timestamp.
   void rot(std::string_view path, std::uint64_t offset);
   // Save and load the whole tree, for tests that construct crash states themselves.

@@ -132,6 +132,13 @@ void MemoryTree::set_owner(Id id, std::uint32_t uid, std::uint32_t gid, std::int
   inode->stat.fingerprint.ctime_ns = now_ns;
 }
 
+void MemoryTree::renumber(std::uint64_t& next_number, std::int64_t now_ns) {
+  for (auto& [id, inode] : inodes_) {
+    inode.stat.fingerprint.inode = next_number++;
+    inode.stat.fingerprint.ctime_ns = now_ns;
+  }
+}
+
 void MemoryTree::unpin(Id id) {
   const auto found = pins_.find(id);
   if (found == pins_.end() || --found->second > 0) return;

@@ -44,6 +44,8 @@ class MemoryTree {
   void set_attributes(Id id, std::optional<std::uint32_t> mode,
                       std::optional<std::int64_t> mtime_ns, std::int64_t now_ns);
   void set_owner(Id id, std::uint32_t uid, std::uint32_t gid, std::int64_t now_ns);
+  // Gives every inode a new number, counting up from `next_number`, and a new ctime.
+  void renumber(std::uint64_t& next_number, std::int64_t now_ns);
   void pin(Id id) { ++pins_[id]; }  // keeps an open file alive without a name
   void unpin(Id id);
   void unpin_all();

@@ -147,6 +147,14 @@ std::unique_ptr<MemoryFileSystem> MemoryFileSystem::copy(ClockNs clock_ns) {
   return std::unique_ptr<MemoryFileSystem>(new MemoryFileSystem(std::move(image)));
 }
 
+std::unique_ptr<MemoryFileSystem> MemoryFileSystem::copy_files() {
+  auto disk = copy();
+  MemoryTree tree = disk->image();
+  tree.renumber(disk->state_->next_number, disk->now_ns());
+  disk->become(tree);
+  return disk;
+}
+
 MemoryTree MemoryFileSystem::image() {
   const std::lock_guard lock(state_->mutex);
   MemoryTree image = state_->live;

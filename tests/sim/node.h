@@ -39,11 +39,12 @@ class Node {
   // These two restart the machine from its own image, or from an image of `other`.
   void return_to_image();
   void become_copy_of(Node& other);
-  // See Verb::stop, snapshot and roll_back (node_rollback.cpp). The last two do nothing while an
-  // application has a file open.
+  // See Verb::stop, snapshot, roll_back and new_disk (node_rollback.cpp). The last three do nothing
+  // while an application has a file open.
   void stop();
   void take_snapshot();
   void roll_back(const std::string& what);
+  void move_to_new_disk();
   void run_application(const Step& step);
   void finish_holds();
   bool is_windows() const {

@@ -53,6 +53,10 @@ void Node::roll_back(const std::string& what) {
   start();
 }
 
+void Node::move_to_new_disk() {
+  if (!process_ && powered_ && !application_->holds_any()) set_up_disk(disk_->copy_files());
+}
+
 // The administrator says at once that the cluster is right.
 void Node::answer_origin_question() {
   world_.trace(name_ + " is told that the cluster is right");

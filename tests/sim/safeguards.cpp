@@ -37,6 +37,7 @@ bool Safeguards::has_had_event(Safeguard safeguard, std::size_t node,
     case Safeguard::power_loss_recovery:
       return has_step({Verb::power}, node) || was_restored(node);
     case Safeguard::old_copy:
+      return was_restored(node) || has_step({Verb::new_disk}, node);
     case Safeguard::restore_report:
       return was_restored(node);
     case Safeguard::origin_question:

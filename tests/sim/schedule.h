@@ -64,6 +64,7 @@ enum class Verb : std::uint8_t {
   snapshot,   //            of disk, index and process, whatever the node is doing
   roll_back,  // WHAT       folder, home or both go back to the snapshot, and the node stays down;
               //            or memory: the whole machine does, and goes on
+  new_disk,   //              the folder of a node that is down is copied to another disk
   agree,      //              ends all faults, and remembers the tree on which the nodes agree
   clock,      // MS           the wall clock jumps (signed)
   lose,       // MS           watch events are lost, then the watcher says so
@@ -99,6 +100,7 @@ enum class Verb : std::uint8_t {
   expect,     // PATH TEXT    on every node that is up; "-" for absent, "/" for a directory
   shows,      // PATH TEXT    the same on this node
   conflict,   // PATH TEXT    in every such node's list, restorable
+  alarms,     // N          that many mass-change alarms
   conflicts,  // N          that many, open
 };
 
@@ -208,6 +210,9 @@ Schedule make_bad_disk_schedule(std::uint64_t seed);
 Schedule make_outage_schedule(std::uint64_t seed);
 // Has one node whose folder, home or whole machine goes back to a snapshot.
 Schedule make_rollback_schedule(std::uint64_t seed);
+// Has routine work that must cause no alarm and no conflict: a node is paused or full while an
+// import is renamed, and folders move to new disks while another node goes on writing.
+Schedule make_upkeep_schedule(std::uint64_t seed);
 // Has a disposable folder beside the ordinary one, and nodes that are away for hours or months.
 Schedule make_absence_schedule(std::uint64_t seed);
 // Has five to seven nodes. Some leave, are evicted, or remove the folder for a while.

@@ -68,6 +68,7 @@ constexpr std::array kVerbs = {
     VerbForm{"stop", Operands::none},
     VerbForm{"snapshot", Operands::none},
     VerbForm{"roll_back", Operands::word},
+    VerbForm{"new_disk", Operands::none},
     VerbForm{"agree", Operands::none},
     VerbForm{"clock", Operands::number},
     VerbForm{"lose", Operands::number},
@@ -100,6 +101,7 @@ constexpr std::array kVerbs = {
     VerbForm{"expect", Operands::path_word},
     VerbForm{"shows", Operands::path_word},
     VerbForm{"conflict", Operands::path_word},
+    VerbForm{"alarms", Operands::number},
     VerbForm{"conflicts", Operands::number},
 };
 static_assert(kVerbs.size() == static_cast<std::size_t>(Verb::conflicts) + 1);

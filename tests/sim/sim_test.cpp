@@ -89,6 +89,10 @@ TEST(RollbackSeedTest, AnOldCopyIsNeverNews) {
   EXPECT_GT(all.agreed_paths, 400u);
 }
 
+TEST(UpkeepSeedTest, RoutineWorkCausesNoAlarmAndNoConflict) {
+  expect_all_hold(1, make_upkeep_schedule, "--upkeep ");
+}
+
 TEST(AbsenceSeedTest, NoSafeguardActsAndNoSessionReturns) {
   std::uint64_t ended_sessions = 0;
   for (std::uint64_t seed = 1; seed <= 100; ++seed) {

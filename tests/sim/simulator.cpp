@@ -265,6 +265,8 @@ void Simulator::perform(const Step& step) {
       return node.take_snapshot();
     case Verb::roll_back:
       return node.roll_back(step.to);
+    case Verb::new_disk:
+      return node.move_to_new_disk();
     case Verb::agree:
       return agree();
     case Verb::crash:
@@ -394,6 +396,9 @@ void Simulator::expect(const Step& step) {
         ok = std::any_of(view.conflicts.begin(), view.conflicts.end(), [&](const ConflictView& c) {
           return !c.resolved && c.path == step.path && is(c.loser);
         });
+        break;
+      case Verb::alarms:
+        ok = std::ssize(node->replica().history_summary(1).alarms) == step.number;
         break;
       default:
         ok = open == step.number;
