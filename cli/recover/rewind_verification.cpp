@@ -85,7 +85,8 @@ Status report_unknown_past(const Context& context, const RewindRequest& request,
                                              .folder = is_reject ? reply.folder : request.folder,
                                              .path = is_reject ? "." : request.path,
                                              .to = is_reject ? reply.since : request.to,
-                                             .dry_run = true});
+                                             .dry_run = true,
+                                             .server = reply.server});
   if (!found) return tl::unexpected(found.error());
   for (const RewindReply::Line& line : found->unverified_paths)
     add_unverified(reply, line.path, line.what);

@@ -33,6 +33,12 @@ Result<HistoryCommands::Alarm> HistoryCommands::find_alarm(const std::string& fo
                           found.size(), choices[0], choices[1]));
 }
 
+// Returns zero unless exactly one present or former member has this name.
+static NodeId only_member_named(const std::vector<Member>& members, const std::string& name) {
+  if (std::ranges::count(members, name, &Member::name) != 1) return {};
+  return std::ranges::find(members, name, &Member::name)->node;
+}
+
 Result<HistoryOrder> HistoryCommands::order_of(const RewindRequest& request) const {
   using What = HistoryOrder::What;
   HistoryOrder order{.remove_new = request.remove_new,
@@ -68,7 +74,10 @@ Result<HistoryOrder> HistoryCommands::order_of(const RewindRequest& request) con
     return fail(Error::Code::invalid, iso8601(request.to) + " is in the future; give the date too");
   order.what = request.version.empty() ? What::rewind : What::version;
   const bool checks = request.action == RewindRequest::Action::check;
-  if (checks) order.what = What::check;
+  if (checks) {
+    order.what = What::check;
+    order.writer = only_member_named(members_.all(), request.server);
+  }
   order.path = place->path;
   order.at_ms = request.to.ms;
   order.match = request.version;

@@ -15,10 +15,11 @@ static bool explains(const Record& earlier, const Record& later) {
   return earlier.content.hash == made_from || !later.context.covers(earlier.dot);
 }
 
-void GapFinder::take(const PastVersion& version) {
+void GapFinder::take(const PastVersion& version, bool is_undone) {
   const Record& record = version.record;
   if (unexplained_ && unexplained_->path != record.path) finish();
   if (version.from_ms > at_ms_) {
+    if (is_undone) undone_path_ = record.path;
     unexplained_ = has_predecessor(record) ? std::optional(record) : std::nullopt;
   } else if (unexplained_ && explains(record, *unexplained_)) {
     unexplained_.reset();
@@ -27,7 +28,7 @@ void GapFinder::take(const PastVersion& version) {
 
 void GapFinder::finish() {
   const auto version = std::exchange(unexplained_, std::nullopt);
-  if (!version) return;
+  if (!version || version->path != undone_path_) return;
   const PastVersion missing{.record = {.path = version->path}, .until_ms = at_ms_};
   if (!purges_.covers(missing))
     view_.add_unverified(version->path, "it had an earlier version, which no server knows");

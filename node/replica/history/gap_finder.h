@@ -18,8 +18,8 @@ class GapFinder {
       : at_ms_(at_ms), purges_(purges), view_(view) {}
 
   // Call this for each version that was current at `at_ms` or later, path by path, and the newest
-  // first.
-  void take(const PastVersion& version);
+  // first. A path is reported only if `is_undone` is true for one of its versions after `at_ms`.
+  void take(const PastVersion& version, bool is_undone);
   // Call after the last version.
   void finish();
 
@@ -30,6 +30,7 @@ class GapFinder {
   // The current path's oldest version after `at_ms_`, as long as its predecessor has not been
   // found.
   std::optional<Record> unexplained_;
+  std::string undone_path_;  // the last path with a change that is undone
 };
 
 }  // namespace syncline::core

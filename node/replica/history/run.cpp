@@ -110,7 +110,7 @@ void Run::take_slice() {
       if (order.lists()) {
         list(*std::move(version));
       } else if (order.what == Action::check) {
-        if (matches(version->record)) gaps_.take(*version);
+        if (matches(version->record)) gaps_.take(*version, is_checked(version->record));
       } else {
         consider(*std::move(version));
       }
@@ -221,6 +221,14 @@ bool Run::prefers(const FoundVersion& version) {
 
 bool Run::is_writer(const ActorId& actor) const {
   return history_.folder.ledger.members.node_of(actor) == order.writer;
+}
+
+// A reject can go back further than the history. The versions that other servers have replaced
+// since then have expired as usual, and the reject does not need them.
+bool Run::is_checked(const Record& change) const {
+  return !RULE(old_rejection_checks_only_its_writer,
+               !order.writer.is_zero() && order.at_ms < view_.since_ms.value_or(0) &&
+                   !is_writer(change.dot.actor) && !is_writer(origin_of(change).dot.actor));
 }
 
 // True if the reject should undo the change that replaced `version`. It goes back through the

@@ -45,6 +45,7 @@ class Run {
   void consider(FoundVersion version);
   bool matches(const Record& record) const;
   bool prefers(const FoundVersion& version);
+  bool is_checked(const Record& change) const;
   bool is_writer(const ActorId& actor) const;
   bool rejects_successor(const FoundVersion& version);
   void spare(const Record& version, const char* why);

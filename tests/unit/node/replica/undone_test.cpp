@@ -52,6 +52,22 @@ TEST_F(UndoneTest, OnlyTheLastFileThatComesBackEndsTheAlarm) {
   EXPECT_THAT(counts(), Each(0u));
 }
 
+TEST_F(UndoneTest, AnOldRejectionIsNotBlamedForWhatOtherServersHaveReplaced) {
+  start();
+  write_old("ab");
+  before_ms = mark();
+  write("p0", 'c');
+  farm.upload(1, "p1", bytes('d'));
+  farm.run();
+  pass(8 * 24 * kHourMs);
+  HistoryOrder check{.what = What::check, .at_ms = before_ms, .dry_run = true};
+  EXPECT_EQ(run(check).unverified, 2u);
+  check.writer = farm.node(0);
+  const HistoryView view = run(check);
+  ASSERT_EQ(view.unverified, 1u);
+  EXPECT_EQ(view.unverified_paths.front().path, "p0");
+}
+
 TEST_F(UndoneTest, ARewindEndsAHoldAndTheNextMassChangeIsANewAlarm) {
   delete_all(MassChangeMode::hold);
   rewind();
