@@ -383,7 +383,7 @@ void ChangeDetector::check_up() {
         if (found.marker) marker_.on_seen(*found.marker);
         if (!exclusions_.update(found.unmounted, found.has_private_lost_and_found)) return;
         agenda_.is_awaited = true;
-        rescan();
+        rescan(/*suspects_watcher=*/true);
       });
 }
 
@@ -419,10 +419,9 @@ void ChangeDetector::read(ReadPaths reads) {
   const auto folder = open();
   agenda_.has_missed_reads |= folder && !in_service();
   if (!folder || !in_service()) return refuse_reads(reads, context_.tell);
-  // Only a watcher that reports every write can tell that just the attributes have changed.
-  const bool trusts_watcher = watcher_ && watcher_->reports_writes() && !has_unwatched_paths();
+  const bool is_trusted = trusts_watcher();
   for (ReadOrder& order : reads.orders)
-    order.request.only_attributes &= trusts_watcher || order.is_reported;
+    order.request.only_attributes &= is_trusted || order.is_reported;
   reads_.start(folder, std::move(reads));
 }
 
@@ -541,8 +540,11 @@ bool ChangeDetector::scan_unwatched() {
   return true;
 }
 
-void ChangeDetector::rescan() {
-  request_scan("");
+void ChangeDetector::rescan(bool suspects_watcher) {
+  if (suspects_watcher || watcher_starting_ || !trusts_watcher()) condition_.unverified.add("");
+  condition_.unverified.add_all(reads_.take_unread());
+  reads_.missed.exclude("");
+  queue_scan("", "");
   if (watcher_) watcher_->refresh();
   drain_watcher();
 }
@@ -554,9 +556,8 @@ void ChangeDetector::request_scan(const std::string& subtree, const std::string&
 }
 
 // Unlike request_scan(), this does not suspect the watcher of having missed writes, so a file whose
-// attributes change need not be hashed. That suits the scan after a lost marker, which only looks
-// for deletions. It often coincides with a `chown -R` by the cron job that removed the marker, and
-// would otherwise hash the whole folder.
+// attributes change need not be hashed. That suits the periodic scan and the scan after a lost
+// marker, which would otherwise hash the whole folder after a backup or beside a `chown -R`.
 void ChangeDetector::queue_scan(const std::string& subtree, const std::string& moved_from) {
   const auto folder = open();
   if (!folder) return;
@@ -604,7 +605,7 @@ void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
     if (std::exchange(agenda_.has_missed_reads, false)) request_scan("");
   }
   agenda_.is_awaited |= exclusions_.add_mounts(slice.elsewhere);
-  for (ReadRequest& read : slice.reads) read.scan_generation = condition_.scan_generation;
+  reads_.prepare_scan_reads(slice.reads, trusts_watcher());
   std::vector<Observation> problems;
   for (ScanProblem& problem : slice.problems) {
     // A later read of a directory succeeds without finding the files in it.

@@ -47,8 +47,9 @@ class ChangeDetector {
   // Ends a pause, or retries a stopped folder at once. A full scan follows in any case. With
   // `accept_deletions`, that scan publishes missing files as deleted, however many they are.
   void resume(bool accept_deletions);
-  // Scans everything, and watches the directories that could not be watched before.
-  void rescan();
+  // Scans everything, and watches the directories that could not be watched before. A file with
+  // only a new ctime is hashed if the watcher may have missed a write, or with `suspects_watcher`.
+  void rescan(bool suspects_watcher = false);
   // Stops and closes a folder whose fsync has failed, so that the other folders can become durable,
   // and its disk can be unmounted. It resumes after a new mount: see failed_sync.h.
   void cannot_sync(const Error& why);
@@ -145,6 +146,10 @@ class ChangeDetector {
   void answer_flushes(bool complete);
 
   bool has_unwatched_paths() const;
+  // Only a watcher that reports every write can tell that just the attributes have changed.
+  bool trusts_watcher() const {
+    return watcher_ && watcher_->reports_writes() && !has_unwatched_paths();
+  }
   bool scan_unwatched();
   void request_scan(const std::string& subtree, const std::string& moved_from = "");
   void queue_scan(const std::string& subtree, const std::string& moved_from);

@@ -205,6 +205,7 @@ void ReadRunner::find_private_directory(Observation& seen) {
 }
 
 void ReadRunner::note_problem(const Observation& seen) {
+  if (seen.state == State::failed || seen.state == State::unsupported) unread_.add(seen.path);
   if (seen.problem.empty())
     problem_paths_.erase(seen.path);
   else if (problem_paths_.size() < kProblemPathsMax)
@@ -227,6 +228,14 @@ std::vector<ReadRequest> ReadRunner::problems_to_retry() const {
   std::vector<ReadRequest> requests;
   for (const std::string& path : problem_paths_) requests.push_back({.path = path, .force = true});
   return requests;
+}
+
+void ReadRunner::prepare_scan_reads(std::vector<ReadRequest>& reads, bool trusts_watcher) const {
+  for (ReadRequest& read : reads) {
+    read.scan_generation = condition_.scan_generation;
+    read.only_attributes = read.only_attributes && trusts_watcher &&
+                           !condition_.unverified.covers(read.path) && !unread_.covers(read.path);
+  }
 }
 
 void ReadRunner::do_without_leases() {

@@ -1,5 +1,6 @@
 #pragma once
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "node/folder/folder_context.h"
@@ -52,6 +53,12 @@ class ReadRunner {
   Observation on_problem(ScanProblem problem);
   // Returns reads of the paths that had a problem. A scan skips them if they seem unchanged.
   std::vector<ReadRequest> problems_to_retry() const;
+  // Completes the reads that a scan asks for. A file with only a new ctime is hashed after all
+  // where a write may have gone unnoticed, because a writer can set the mtime back.
+  void prepare_scan_reads(std::vector<ReadRequest>& reads, bool trusts_watcher) const;
+  // Returns the paths that could not be read or listed since the last call. The index may lack
+  // writes there, although the watcher has reported them.
+  UnverifiedSubtrees take_unread() { return std::exchange(unread_, {}); }
 
  private:
   struct Batch;
@@ -70,6 +77,7 @@ class ReadRunner {
   const Listener listener_;
   HardLinks hard_links_;
   std::set<std::string> problem_paths_;
+  UnverifiedSubtrees unread_;
   // Whether file leases (F_SETLEASE) work, which tell if a file is open for writing. Assumed until
   // a read finds otherwise.
   bool has_leases_ = true;

@@ -16,6 +16,9 @@ class UnverifiedSubtrees {
   void add(const std::string& subtree) {
     subtrees_.insert(subtrees_.size() < kSubtreesMax ? subtree : std::string());
   }
+  void add_all(const UnverifiedSubtrees& others) {
+    for (const std::string& subtree : others.subtrees_) add(subtree);
+  }
   void clear() { subtrees_.clear(); }
 
   bool covers(std::string_view path) const {

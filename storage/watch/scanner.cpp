@@ -47,6 +47,14 @@ bool differs(const PathEntry* known, const FileStat& found, const DiskTraits& tr
   return state.fingerprint.inode != found.fingerprint.inode;
 }
 
+// A file with several names never qualifies, because a write is reported under one name only.
+bool has_only_new_ctime(const PathEntry* known, const FileStat& found) {
+  if (known == nullptr || !is_file(*known) || found.links > 1) return false;
+  const Fingerprint& before = known->disk->state.fingerprint;
+  return before.is_exact() && before.same_but_for_ctime(found.fingerprint) &&
+         before.ctime_ns != found.fingerprint.ctime_ns;
+}
+
 }  // namespace
 
 Scanner::Scanner(FileSystem& fs, const IndexReader& index, ScanOptions options)
@@ -238,6 +246,7 @@ void Scanner::met(const WalkEntry& entry, const PathEntry* known, ScanSlice& sli
                    .directory = entry.stat.type == FileType::directory,
                    .file = entry.stat.type == FileType::file};
   if (read.file) read.file_bytes = entry.stat.fingerprint.size;
+  read.only_attributes = read.file && has_only_new_ctime(known, entry.stat);
   if (!options_.moved_from.empty())
     read.moved_from = options_.moved_from + entry.path.substr(options_.subtree.size());
   slice.reads.push_back(std::move(read));

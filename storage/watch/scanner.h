@@ -55,6 +55,8 @@ struct ScanSlice {
     refused,  // ended: the marker is missing or foreign, or the root cannot be read
   };
   State state = State::more;
+  // A file with its known inode, size and mtime has `only_attributes`. The caller must clear that
+  // flag unless a watcher would have reported a write.
   std::vector<ReadRequest> reads;
   std::vector<ScanProblem> problems;
   std::vector<std::string> elsewhere;  // directories of other file systems, which were not entered

@@ -34,7 +34,7 @@ void Verifier::verify(const VerifyRequest& request, ControlAnswer answer) {
     for (const auto& f : folders_.all()) {
       if (!f->runner || !covers(*f)) continue;
       run_.folders.push_back(f->id());
-      if (f->runner->stopped().empty()) f->runner->rescan();
+      if (f->runner->stopped().empty()) f->runner->rescan(/*suspects_watcher=*/true);
     }
     begin(Phase::scanning);
   }

@@ -65,7 +65,7 @@ class ReadRunnerTest : public ::testing::Test {
                      condition_,
                      events_.removals(),
                      {[this](bool is_news) { unverified_.push_back(is_news); }, [](auto) {}, [] {},
-                      [](const std::string&) {}, [this] { return !are_events_waiting_; }}};
+                      [this] { return !are_events_waiting_; }}};
 };
 
 TEST_F(ReadRunnerTest, ACloseIsAWriteOnlyAfterAWriteCallOrWithOtherBytes) {
@@ -84,6 +84,21 @@ TEST_F(ReadRunnerTest, AChmodCostsNoReadUnlessTheWatcherMayHaveMissedAWrite) {
   EXPECT_EQ(read_after_chmod().read_bytes, 0U);
   condition_.unverified.add("");
   EXPECT_EQ(read_after_chmod().disk.content.hash, key_.hash("other"));
+}
+
+TEST_F(ReadRunnerTest, AScanKeepsTheKnownHashOnlyWhereNoWriteCanHaveGoneUnnoticed) {
+  const auto keeps_hash = [this](const char* path, bool trusts_watcher) {
+    std::vector<ReadRequest> reads{{.path = path, .only_attributes = true}};
+    runner_.prepare_scan_reads(reads, trusts_watcher);
+    return reads.front().only_attributes;
+  };
+  condition_.unverified.add("unwatched");
+  runner_.on_problem({"unlisted", "Input/output error"});
+  EXPECT_TRUE(keeps_hash("f", true));
+  EXPECT_FALSE(keeps_hash("f", false));
+  EXPECT_FALSE(keeps_hash("unwatched/f", true));
+  EXPECT_FALSE(keeps_hash("unlisted/f", true));
+  EXPECT_TRUE(runner_.take_unread().covers("unlisted/f"));
 }
 
 TEST_F(ReadRunnerTest, NoReadKeepsTheOldHashWhileEventsAreWaiting) {

@@ -1,0 +1,94 @@
+"""What reads a whole folder, and what happens meanwhile. Sparse files stand for a large folder."""
+import mmap
+import os
+import pathlib
+import signal
+import subprocess
+
+import e2e_case
+
+MIB = 1 << 20
+
+
+def bytes_read(node):
+    return int(pathlib.Path(f"/proc/{node.process.pid}/io").read_text().split()[1])
+
+
+def make_video(path, size):
+    with open(path, "wb") as file:
+        file.truncate(size)
+    os.utime(path, (1e9, 1e9))
+
+
+class LargeFolderTest(e2e_case.ClusterTest):
+    def until(self, condition, what):
+        return e2e_case.wait_until(condition, what, self.deadline(120))
+
+    def scan(self, node):
+        """Does what the timer does every hour."""
+        node.command("folder", "resume")
+        self.until(lambda: node.status()["folders"][0]["state"] == "ok", "the scan has ended")
+
+
+class ChangedCtime(LargeFolderTest):
+    nodes = 2
+
+    def test_a_backup_that_restores_access_times_has_nothing_read_again(self):
+        first = self.farm.nodes[0]
+        make_video(first.folder / "video", 16 * MIB)
+        self.wait_equal()
+        for node in self.farm.nodes:
+            self.scan(node)
+            before = bytes_read(node)
+            subprocess.run(["tar", "--atime-preserve", "-C", node.folder, "-c", "video"], check=True, capture_output=True)
+            self.scan(node)
+            self.assertLess(bytes_read(node) - before, 8 * MIB)
+
+    def test_a_write_that_keeps_size_and_mtime_is_replicated(self):
+        first, second = self.farm.nodes
+        path, outside = first.folder / "file", first.folder.with_name("outside")
+        make_video(path, 8)
+
+        def write(name=path):
+            with open(name, "r+b") as file:
+                file.write(os.urandom(8))
+            os.utime(name, (1e9, 1e9))
+
+        def through_a_mapping():
+            with open(path, "r+b") as file, mmap.mmap(file.fileno(), 0) as mapping:
+                mapping[:] = os.urandom(8)
+            os.utime(path, (1e9, 1e9))
+
+        def while_stopped():
+            first.stop()
+            write()
+            first.start()
+            first.wait_answering()
+
+        def while_paused():
+            first.command("folder", "pause")
+            write()
+
+        def while_events_are_lost():
+            first.process.send_signal(signal.SIGSTOP)
+            for _ in range(int(pathlib.Path("/proc/sys/fs/inotify/max_queued_events").read_text())):
+                for each in (path, first.folder):  # the kernel merges equal events
+                    each.chmod(each.stat().st_mode)
+            write()
+            first.process.send_signal(signal.SIGCONT)
+
+        def through_a_link_outside():
+            os.link(path, outside)
+            write(outside)
+
+        self.wait_equal()
+        for change in (write, through_a_mapping, while_stopped, while_paused, while_events_are_lost, through_a_link_outside):
+            self.scan(first)  # so that the index trusts the file's timestamps
+            change()
+            written = path.read_bytes()
+            self.scan(first)
+            self.until(lambda: (second.folder / "file").read_bytes() == written, change.__name__)
+
+
+if __name__ == "__main__":
+    e2e_case.main()
