@@ -58,8 +58,9 @@ int judge_comparison(const VerifyReply& reply) {
   return kFailed;
 }
 
-// The node reports its progress regularly, so that a dead node is noticed.
+// The requests are short, because the node notices a Ctrl-C only when the next one fails to come.
 int run_verify(const Context& context, VerifyRequest request) {
+  request.timeout_ms = 250;
   for (bool has_announced = false;;) {
     const auto reply = ask(context.home, request);
     if (!reply) return failed(reply.error());

@@ -72,6 +72,10 @@ enum class Reading : std::uint8_t {
   attributes,
 };
 
+// Is called on the reading thread whenever Folder::observe() has hashed another `bytes` of a large
+// file. If it returns false, the read ends with State::busy.
+using OnHashed = std::function<bool(std::uint64_t bytes)>;
+
 // The sources from which an *apply* (a call of Folder::apply()) can take the new entry. FromStaging
 // consumes the *staged* file with the content's hash: a complete, verified file in the private
 // directory staging/. It is also the value for entries that need no source, such as directories.
@@ -195,7 +199,7 @@ class Folder {
   // Returns for each path whether the disk still matches its known state. Costs one stat each.
   std::vector<bool> are_unchanged(const std::vector<KnownFile>& known);
   Observation observe(std::string_view path, const DiskState& known,
-                      Reading reading = Reading::if_changed);
+                      Reading reading = Reading::if_changed, const OnHashed& on_hashed = {});
   // Like observe(), for a path that was renamed from `from`. Does not hash a file that still
   // matches `known`.
   Observation observe_moved(std::string_view path, const std::string& from, const DiskState& known);

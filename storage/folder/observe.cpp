@@ -22,8 +22,8 @@ using State = Observation::State;
 // is either consistent, or State::busy.
 class PathObserver {
  public:
-  PathObserver(Folder::Impl& folder, std::string_view path)
-      : fs_(folder.fs), key_(folder.key), attributes_(folder.attributes) {
+  PathObserver(Folder::Impl& folder, std::string_view path, const OnHashed& on_hashed)
+      : fs_(folder.fs), key_(folder.key), attributes_(folder.attributes), on_hashed_(on_hashed) {
     out_.path = path;
   }
 
@@ -44,6 +44,7 @@ class PathObserver {
   FileSystem& fs_;
   const HashKey& key_;
   AttributeMapper& attributes_;
+  const OnHashed& on_hashed_;
   // The time for is_racy(): the start of the read, or the last time that the file was known to be
   // unchanged.
   std::int64_t now_ns_ = 0;
@@ -245,10 +246,15 @@ void PathObserver::read_file(File& file, const DiskState& known) {
     now_ns_ = asked_ns;
     return {};
   };
+  const auto after_each_mib = [&]() -> Status {
+    if (on_hashed_ && !on_hashed_(1 << 20))
+      return fail(Error::Code::busy, "the read was cancelled");
+    return check_unwritten();
+  };
   out_.read_bytes = stat->fingerprint.size;
   const auto use =
       known.content.kind == Kind::file ? SignatureFor::overwrite : SignatureFor::new_file;
-  auto hashed = hash_untrusted(fs_, file, stat->fingerprint.size, key_, use, check_unwritten);
+  auto hashed = hash_untrusted(fs_, file, stat->fingerprint.size, key_, use, after_each_mib);
   if (!hashed) return void(refuse(hashed.error()));
   if (const Status unwritten = check_unwritten(); !unwritten)
     return void(refuse(unwritten.error()));
@@ -299,7 +305,8 @@ static bool is_gone_beyond_limits(FileSystem& fs, std::string_view path) {
   return !stat && stat.error().code == Error::Code::not_found;
 }
 
-Observation Folder::observe(std::string_view path, const DiskState& known, Reading reading) {
+Observation Folder::observe(std::string_view path, const DiskState& known, Reading reading,
+                            const OnHashed& on_hashed) {
   if (!Impl::is_tree_path(path)) {
     Observation out;
     out.path = path;
@@ -307,7 +314,7 @@ Observation Folder::observe(std::string_view path, const DiskState& known, Readi
     if (out.state == State::unsupported) out.problem = Impl::path_limits_text();
     return out;
   }
-  PathObserver reader(*impl_, path);
+  PathObserver reader(*impl_, path, on_hashed);
   if (reading == Reading::attributes && known.content.kind == Kind::file)
     return reader.read_attributes_only(known);
   return reader.read_path(known, reading);

@@ -90,5 +90,40 @@ class ChangedCtime(LargeFolderTest):
             self.until(lambda: (second.folder / "file").read_bytes() == written, change.__name__)
 
 
+class Verify(LargeFolderTest):
+    nodes = 0
+    total = 4200 * MIB
+
+    def test_uploads_go_first_and_the_reading_ends_with_its_client(self):
+        first, second = self.farm.form(2)
+        videos = first.folder.with_name("videos")  # a folder that the second server need not fetch
+        videos.mkdir()
+        count = min(max(os.cpu_count(), 2), 8)  # one for each worker that may read large files
+        for number in range(count):
+            make_video(videos / str(number), self.total // count)
+        first.command("folder", "add", videos)
+        self.until(lambda: first.status()["totals"]["files"] == count and first.ready(), "the videos are read")
+
+        before = bytes_read(first)
+        with subprocess.Popen([e2e_case.BINARIES / "syncline", "verify", "--home", first.home]) as client:
+            try:
+                self.until(lambda: bytes_read(first) > before + 16 * MIB, "verify reads")
+                (first.folder / "photo").write_bytes(os.urandom(MIB))
+                self.until((second.folder / "photo").exists, "the photo has arrived")
+                self.assertLess(bytes_read(first) - before, self.total // 2)
+            finally:
+                client.kill()
+
+        def is_idle():
+            earlier = bytes_read(first)
+            first.ask("events", timeout_ms=300)  # the interval of the measurement
+            return bytes_read(first) - earlier < MIB
+
+        self.until(is_idle, "the reading has ended")
+        self.assertLess(bytes_read(first) - before, self.total)
+        self.until(lambda: first.ask("verify", run=1, timeout_ms=500)["bytes"] >= self.total,
+                   "a late client has had the rest read, with the interrupted file")
+
+
 if __name__ == "__main__":
     e2e_case.main()

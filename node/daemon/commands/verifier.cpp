@@ -14,9 +14,13 @@ constexpr std::size_t kVerifyBatch = 64;           // paths
 constexpr std::chrono::seconds kPhaseTimeout{60};  // for the scan and for the repairs
 constexpr std::size_t kMaxRepairs = 100'000;       // a further run repairs the rest
 constexpr std::uint64_t kOverdueReadMs = 60'000;   // an ordinary upload is published sooner
+// A batch ends with the file that reaches this size. So only one worker at a time is busy with a
+// large file, and the others are free for transfers.
+constexpr std::uint64_t kVerifyBatchBytes = 16 << 20;
+constexpr std::chrono::milliseconds kVerifyClientTimeout{500};  // from a reply to the next request
 
 void Verifier::verify(const VerifyRequest& request, ControlAnswer answer) {
-  const bool running = runs_ > 0 && !run_.reply.done;
+  const bool running = runs_ > 0 && !run_.reply.done && !*run_.is_abandoned;
   if (request.run != 0 && request.run != runs_)
     return answer(fail(Error::Code::not_found, "that run has ended; run `syncline verify` again"));
   if (const auto f = folders_.named(request.folder); !f) return answer(tl::unexpected(f.error()));
@@ -39,6 +43,12 @@ void Verifier::verify(const VerifyRequest& request, ControlAnswer answer) {
     begin(Phase::scanning);
   }
   clients_.add(std::move(answer), request.timeout_ms);
+  if (run_.is_abandoned->exchange(false) && run_.phase == Phase::reading) read_more();
+}
+
+// Repairs that have begun are finished, because a damaged file may already have been removed.
+void Verifier::on_idle() {
+  if (clients_.empty() && run_.phase <= Phase::reading) *run_.is_abandoned = true;
 }
 
 bool Verifier::covers(const LocalFolder& folder) const {
@@ -59,6 +69,7 @@ bool Verifier::is_scanning() {
 }
 
 void Verifier::read_more() {
+  if (*run_.is_abandoned) return;
   if (run_.phase == Phase::copying) return copy_more();
   while (run_.reading == 0 && !run_.folders.empty() && run_.error.empty()) {
     const FolderId id = run_.folders.front();
@@ -88,40 +99,67 @@ void Verifier::begin(Phase phase) {
 template <class Read, class Take>
 void Verifier::on_worker(std::string strand, Read read, Take take) {
   ++run_.reading;
-  scheduler_.run(std::move(strand), Priority::bulk, read, [this, take](const auto& result) {
+  const auto done = [this, take, run = runs_](const auto& result) {
+    if (run != runs_) return;
     take(result);
     driver_.post(Tick{});
     if (--run_.reading == 0) read_more();
-  });
+  };
+  scheduler_.run(std::move(strand), Priority::background, read, done);
 }
 
 // Reads a folder's files first, then the losing versions of its conflicts.
 void Verifier::read_batch(FolderId id, const std::shared_ptr<OpenFolder>& folder) {
   if (!run_.files_read) {
-    const auto entries = driver_.index().below(id, "", run_.cursor, kVerifyBatch);
-    for (const auto& [name, entry] : entries) {
-      const std::string path = run_.cursor = name;
-      if (!entry.disk || entry.disk->state.content.kind != Kind::file) continue;
-      const DiskState known = entry.disk->state;
-      const auto read = [=] { return folder->folder->observe(path, known, Reading::always); };
-      on_worker(path, read, [=, this](const auto& seen) { take_file({id, path}, known, seen); });
+    if (run_.unread.empty()) {
+      for (const auto& [path, entry] : driver_.index().below(id, "", run_.cursor, kVerifyBatch))
+        run_.unread.push_back(run_.cursor = path);
     }
-    if (!entries.empty()) return;
+    if (!run_.unread.empty()) return read_files(id, folder);
     run_.files_read = true;
     run_.conflicts = driver_.index().conflicts(id, false, SIZE_MAX);
   }
-  for (; run_.reading < kVerifyBatch && !run_.conflicts.empty(); run_.conflicts.pop_back()) {
+  read_conflicts(folder);
+  if (run_.reading > 0) return;
+  run_.folders.pop_front();
+  run_.cursor.clear();
+  run_.files_read = false;
+}
+
+void Verifier::read_files(FolderId id, const std::shared_ptr<OpenFolder>& folder) {
+  for (std::uint64_t bytes = 0; bytes < kVerifyBatchBytes && !run_.unread.empty();
+       run_.unread.pop_front()) {
+    const std::string path = run_.unread.front();
+    const auto entry = driver_.index().get(id, path);
+    if (!entry || !entry->disk || entry->disk->state.content.kind != Kind::file) continue;
+    const DiskState known = entry->disk->state;
+    bytes += known.content.size;
+    const auto read = [=, is_abandoned = run_.is_abandoned, must_finish = run_.was_interrupted] {
+      bool is_wanted = true;
+      const auto goes_on = [&](std::uint64_t) { return is_wanted = must_finish || !*is_abandoned; };
+      Observation seen = folder->folder->observe(path, known, Reading::always, goes_on);
+      return is_wanted ? std::optional(std::move(seen)) : std::nullopt;
+    };
+    on_worker(path, read, [=, this](const std::optional<Observation>& seen) {
+      if (seen) return take_file({id, path}, known, *seen);
+      run_.unread.push_front(path);
+      run_.was_interrupted = true;
+    });
+  }
+}
+
+void Verifier::read_conflicts(const std::shared_ptr<OpenFolder>& folder) {
+  for (std::uint64_t bytes = 0;
+       bytes < kVerifyBatchBytes && run_.reading < kVerifyBatch && !run_.conflicts.empty();
+       run_.conflicts.pop_back()) {
     const Record loser = run_.conflicts.back().loser;
     if (loser.content.kind != Kind::file || loser.content.size == 0) continue;
+    bytes += loser.content.size;
     const auto read = [this, folder, content = loser.content] {
       return is_kept_intact(*folder->folder, hash_key_, content.hash, content.size);
     };
     on_worker("#" + to_hex(loser.content.hash), read, [=, this](bool ok) { take_kept(loser, ok); });
   }
-  if (run_.reading > 0) return;
-  run_.folders.pop_front();
-  run_.cursor.clear();
-  run_.files_read = false;
 }
 
 // Adds a path to a list of the reply. The path is absolute if the node has several folders.
@@ -182,10 +220,13 @@ static Result<bool> copy_damaged(FileSystem& fs, const SetAside& aside, const st
 // The group commit that makes a repair durable syncs the copy too.
 void Verifier::copy_more() {
   const SetAside aside(fmt::format("damaged-{}", run_.began_ms));
-  for (; run_.reading < kVerifyBatch && !run_.damages.empty(); run_.damages.pop_front()) {
+  for (std::uint64_t bytes = 0;
+       bytes < kVerifyBatchBytes && run_.reading < kVerifyBatch && !run_.damages.empty();
+       run_.damages.pop_front()) {
     const Damage damage = run_.damages.front();
     const auto folder = folders_.slots()->get(damage.key.folder);
     if (!folder) continue;
+    bytes += damage.known.content.size;
     const Hash128 hash = damage.known.content.hash;
     const auto copy = [=] {
       if (damage.found) return copy_damaged(*folder->fs, aside, damage.key.path, damage.key.path);
@@ -274,6 +315,7 @@ void Verifier::poll() {
   const auto reply = [&] {
     return run_.error.empty() ? Result<ControlReply>(r) : fail(Error::Code::refused, run_.error);
   };
+  if (!clients_.empty()) scheduler_.set_timer(idle_timer_, Clock::now() + kVerifyClientTimeout);
   clients_.answer(r.done, reply, std::min(run_.deadline, agreement_.deadline()));
 }
 

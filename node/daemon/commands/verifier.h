@@ -1,4 +1,6 @@
 #pragma once
+#include <atomic>
+
 #include "node/daemon/cluster/links.h"
 #include "node/daemon/commands/agreement.h"
 #include "node/daemon/drivers/member_driver.h"
@@ -14,6 +16,9 @@ namespace syncline {
 // at low priority and compares it with the index. Then finds out whether the other members have the
 // same files (Agreement). A repair first copies each damaged file aside, because the damage may be
 // an edit that has left the file's times alone.
+//
+// A run stops reading when no client asks for it any more, and the next run replaces it. Until then
+// its client can continue it, so that a client which was merely late does not lose hours of work.
 class Verifier {
  public:
   Verifier(const Home& home, Loop& loop, WorkScheduler& scheduler, ReplicaDriver& driver,
@@ -25,7 +30,8 @@ class Verifier {
         folders_(folders),
         owners_(owners),
         agreement_(driver, members, folders, links),
-        clients_(loop, [this] { poll(); }) {}
+        clients_(loop, [this] { poll(); }),
+        idle_timer_(scheduler.add_timer([this] { on_idle(); })) {}
 
   // Starts or joins the one run. Answers when it ends, or at the timeout with the progress so far.
   void verify(const VerifyRequest& request, ControlAnswer answer);
@@ -43,8 +49,12 @@ class Verifier {
     std::string only_folder;          // its name; empty: all
     std::deque<FolderId> folders;     // still to read, the current one first
     std::string cursor;               // the last path taken from the current folder
+    std::deque<std::string> unread;   // paths up to `cursor`; at most kVerifyBatch
     std::vector<Conflict> conflicts;  // losing versions still to read
     bool files_read = false;
+    // A run is interrupted within a file only once, or a client that pauses between its requests
+    // would never get past a large file.
+    bool was_interrupted = false;
     std::size_t reading = 0;     // jobs on the workers
     std::deque<Damage> damages;  // still to copy; at most kMaxRepairs
     std::uint64_t began_ms = 0;  // since 1970; names the directory of the copies
@@ -53,7 +63,10 @@ class Verifier {
     Phase phase = Phase::reading;
     Clock::time_point deadline = Clock::time_point::max();  // of the phase
     std::string error;
+    // No client has asked lately. The workers read this, too.
+    std::shared_ptr<std::atomic<bool>> is_abandoned = std::make_shared<std::atomic<bool>>(false);
   };
+  void on_idle();
   bool covers(const LocalFolder& folder) const;
   bool is_scanning();
   void read_more();
@@ -61,6 +74,8 @@ class Verifier {
   void repair(const Damage& damage);
   void list_unreplicated();
   void read_batch(FolderId id, const std::shared_ptr<OpenFolder>& folder);
+  void read_files(FolderId id, const std::shared_ptr<OpenFolder>& folder);
+  void read_conflicts(const std::shared_ptr<OpenFolder>& folder);
   template <class Read, class Take>
   void on_worker(std::string strand, Read read, Take take);
   void take_file(const PathKey& key, const DiskState& known, const Observation& seen);
@@ -76,6 +91,7 @@ class Verifier {
   const UnsetOwners& owners_;
   Agreement agreement_;
   PendingReplies clients_;
+  const WorkScheduler::Timer idle_timer_;
   Run run_;  // the latest
   std::uint64_t runs_ = 0;
 };
