@@ -1,6 +1,8 @@
 #pragma once
+#include <chrono>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "protocol/error.h"
@@ -12,6 +14,20 @@ namespace syncline {
 
 // With these bounds a query fits limits::message_bytes, and costs the inviter's loop some 10 ms.
 inline constexpr std::size_t kPreviewFiles = 4096, kPreviewPathBytes = 512 * 1024;
+
+// The refusal of a node whose index may still lack files of the cluster. Askers recognize it by its
+// first words, which therefore must not change.
+inline constexpr std::string_view kUnfinishedIndex = "the cluster's files are still being scanned";
+inline std::string unfinished_index_refusal(const std::string& server) {
+  return std::string(kUnfinishedIndex) +
+         ", so it is not known yet which of them this folder would replace; try again when "
+         "`syncline status` on " +
+         server + " shows that it is ready and no longer scanning, or start with an empty folder";
+}
+// For how long, and how often, a command asks again after that refusal. A small folder is scanned
+// by then, so that a script can join right after `init` or a restart.
+inline constexpr std::chrono::milliseconds kUnfinishedIndexTimeout{10'000},
+    kUnfinishedIndexPause{500};
 
 struct PreviewQuery {
   std::string node;                // the name under which the server would join

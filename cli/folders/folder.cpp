@@ -1,5 +1,7 @@
 #include <fmt/format.h>
 
+#include <thread>
+
 #include "cli/ask.h"
 #include "cli/output.h"
 #include "cli/process.h"
@@ -11,6 +13,7 @@
 #include "cli/table.h"
 #include "cli/typed_paths.h"
 #include "protocol/control/replacements.h"
+#include "protocol/preview.h"
 #include "protocol/text/folder_argument.h"
 #include "protocol/text/local_time.h"
 #include "protocol/text/plural.h"
@@ -77,13 +80,22 @@ Status confirm_first_sync(const Context& context, const Result<PreviewReply>& pr
                                           : "Copy them to all servers?");
 }
 
+Result<PreviewReply> await_preview(const Context& context, const FolderPreviewRequest& request) {
+  const auto until = std::chrono::steady_clock::now() + kUnfinishedIndexTimeout;
+  for (;; std::this_thread::sleep_for(kUnfinishedIndexPause)) {
+    auto preview = ask(context.home, request, kWalkMs);
+    const bool is_too_early = !preview && preview.error().message.starts_with(kUnfinishedIndex);
+    if (!is_too_early || std::chrono::steady_clock::now() >= until) return preview;
+  }
+}
+
 int run_folder_add(const Context& context, FolderAddRequest request, const LossOptions& options) {
   if (const Status good = check_folder_argument(request.path, user_is_root()); !good)
     return failed(good.error());
   request.path = absolute_path(path_across_releases(request.path));
   warn_of_release(request.path);
   warn_of_rsync_jobs(request.path);
-  const auto preview = ask(context.home, FolderPreviewRequest{request, !options.dry_run}, kWalkMs);
+  const auto preview = await_preview(context, {request, !options.dry_run});
   if (!options.dry_run) {
     if (const Status meant = options.yes ? Status{} : confirm_first_sync(context, preview); !meant)
       return failed(meant.error());

@@ -19,6 +19,7 @@
 #include "node/daemon/folders/more_folders.h"
 #include "node/daemon/monitoring/alarms.h"
 #include "node/daemon/monitoring/disk_gauge.h"
+#include "node/daemon/monitoring/folder_copies.h"
 #include "node/daemon/monitoring/history_space.h"
 #include "node/daemon/monitoring/hook.h"
 #include "node/daemon/monitoring/server_watch.h"
@@ -399,8 +400,9 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
       [&](const FolderPreviewRequest& r) {
         const auto folder = folders_.validate(r.add, generation);
         if (!folder) return answer(tl::unexpected(folder.error()));
-        preview_folder(*folder, r.adopts_times, driver_, home_.cluster.hash_key, scheduler_,
-                       answer);
+        const std::string awaited = peer_with_unknown_files(folder->id, driver_.replica(), links_);
+        preview_folder(*folder, r.adopts_times, awaited, driver_, home_.cluster.hash_key,
+                       scheduler_, answer);
       },
       [&](const FolderRemoveRequest& r) { removals_.remove(r, answer); },
       [&](const FolderPauseRequest& r) { answer(folders_.pause(r)); },

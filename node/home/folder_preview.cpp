@@ -55,6 +55,11 @@ Result<std::vector<std::string>> FolderPreview::next_paths() {
   return paths;
 }
 
+bool FolderPreview::has_only_directories() const {
+  return std::ranges::all_of(
+      batch_, [](const LocalFile& file) { return file.stat.type == FileType::directory; });
+}
+
 Result<Hash128> FolderPreview::hash_of(const LocalFile& file, const HashKey& key) {
   if (file.stat.type == FileType::symlink)
     return files_->read_link(file.path).map([&](const std::string& to) { return key.hash(to); });

@@ -22,6 +22,9 @@ class FolderPreview {
   // Walks on, and returns as many files and symlinks as fit one PreviewQuery. Blocks on the disk.
   // Fails if a directory cannot be read.
   Result<std::vector<std::string>> next_paths();
+  // True if all of those paths are directories, as on a new disk with its `lost+found`. They need
+  // not be compared, because they have no contents that could replace those of the cluster.
+  bool has_only_directories() const;
   // Takes the cluster's versions of exactly those paths. Blocks on the disk. Returns false if it
   // has paused after reading much; call it again then, with the same versions.
   [[nodiscard]] bool compare(const PreviewAnswer& cluster);

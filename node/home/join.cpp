@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <thread>
 
 #include "node/home/folder_owner.h"
 #include "node/home/folder_preview.h"
@@ -129,6 +130,11 @@ Result<PreviewAnswer> read_preview_answer(BytesView bytes, std::size_t paths) {
   return answer;
 }
 
+bool is_index_unfinished(const Result<Bytes>& answer) {
+  const auto reply = answer.and_then(decode_join_reply);
+  return reply && reply->refusal.starts_with(kUnfinishedIndex);
+}
+
 }  // namespace
 
 Result<PreviewReply> preview_join(const std::string& text, const SetupOptions& options,
@@ -146,7 +152,14 @@ Result<PreviewReply> preview_join(const std::string& text, const SetupOptions& o
       return fail(paths.error().code,
                   paths.error().message + "; to join without a preview, add --yes");
     const Bytes query = encode_preview_query({setup->config().name, *paths, true});
-    const auto bytes = ask(*token, make_identity(), query, setup->config(), factory, times);
+    const auto ask_inviter = [&] {
+      return ask(*token, make_identity(), query, setup->config(), factory, times);
+    };
+    auto bytes = ask_inviter();
+    if (adopts_times && preview->has_only_directories() && is_index_unfinished(bytes)) continue;
+    for (const auto until = Clock::now() + kUnfinishedIndexTimeout;
+         is_index_unfinished(bytes) && Clock::now() < until; bytes = ask_inviter())
+      std::this_thread::sleep_for(kUnfinishedIndexPause);
     if (!bytes) return tl::unexpected(bytes.error());
     const auto answer = read_preview_answer(*bytes, paths->size());
     if (!answer) return tl::unexpected(answer.error());

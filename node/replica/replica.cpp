@@ -114,6 +114,12 @@ bool Replica::has_had_folder(FolderId folder) const {
   return core_->env.index.meta(core::FolderScope::scanned_key(folder)).has_value();
 }
 
+bool Replica::awaits_scan(FolderId folder) const {
+  const core::Tree* tree = core_->tree(folder);
+  if (!tree || tree->folder().scanned) return false;
+  return !tree->folder().stopped() || tree->folder().was_never_scanned();
+}
+
 void Replica::disown(FolderId folder, const std::string& path, const DiskState& found) {
   core_->ledger.forget_disk(folder, path);
   core::Tree* tree = core_->tree(folder);

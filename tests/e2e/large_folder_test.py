@@ -125,5 +125,63 @@ class Verify(LargeFolderTest):
                    "a late client has had the rest read, with the interrupted file")
 
 
+class FirstScan(LargeFolderTest):
+    nodes = 0
+
+    def fill(self, folder):
+        """The scan reaches the logo only after minutes, or when the videos are removed."""
+        (folder / "2020").mkdir(parents=True)
+        for number in range(8):
+            make_video(folder / "2020" / str(number), 60 << 30)
+        self.write_logo(folder, "live")
+        os.utime(folder / "theme/logo", (1e9, 1e9))
+
+    def write_logo(self, folder, text):
+        (folder / "theme").mkdir(parents=True)
+        (folder / "theme/logo").write_text(text)
+
+    def end_scan(self, folder):
+        for video in (folder / "2020").iterdir():
+            video.unlink()
+
+    def start_scanning(self):
+        first = self.farm.new_node()
+        self.fill(first.folder)
+        first.found()
+        first.start()
+        first.wait_answering()
+        return first
+
+    def test_only_a_server_without_files_joins(self):
+        first, empty, checkout = self.start_scanning(), self.farm.new_node(), self.farm.new_node()
+        self.write_logo(checkout.folder, "placeholder")
+
+        def join(inviter):
+            return checkout.cli("join", "-", checkout.folder, *checkout._addresses(), input=inviter.invite() + "\n")
+
+        self.assert_refused(join(first), 1, "still being scanned", first.name)
+        (empty.folder / "lost+found").mkdir()
+        empty.join(first.invite())
+        empty.start()
+        empty.wait_answering()
+        self.until(lambda: "waits for a server that is scanning" in empty.status()["reason"], "it says why it waits")
+        self.assert_refused(join(empty), 1, "still being scanned")
+        self.end_scan(first.folder)
+        self.assertIn("1 file that would replace", join(first).stderr)
+
+    def test_only_a_folder_without_files_is_added(self):
+        first, second, third = self.farm.form(3)
+        live, empty, checkout = (self.farm.directory / name for name in ("live", "empty", "checkout"))
+        self.fill(live)
+        empty.mkdir()
+        self.write_logo(checkout, "placeholder")
+        first.command("folder", "add", live, "--name", "media")
+        second.command("folder", "add", empty, "--name", "media")
+        add = ("folder", "add", checkout, "--name", "media")
+        self.assert_refused(third.cli(*add), 1, "still being scanned", first.name)
+        self.end_scan(live)
+        self.assertIn("1 file that would replace", third.cli(*add).stdout)
+
+
 if __name__ == "__main__":
     e2e_case.main()

@@ -80,12 +80,22 @@ bool Admissions::is_open(const TokenId& token_id) const {
   return key_objection(token_id, context()).empty();
 }
 
+// A new server need not have the contents yet, but it needs the whole log of one that has them.
+static bool knows_all_files(const Replica& replica, FolderId folder) {
+  if (replica.role().fully_synced) return !replica.awaits_scan(folder);
+  return std::ranges::any_of(replica.peers(), [](const PeerView& peer) {
+    return peer.linked && peer.role.is_source() && peer.ahead == 0;
+  });
+}
+
 Bytes Admissions::answer_dry_run(const Caller& caller, const PreviewQuery& query) const {
   spdlog::info("a dry run from {} asks about {}", caller.address,
                counted(query.paths.size(), "path"));
   JoinReply reply;
   reply.refusal = key_objection(caller.token_id, context());
   if (reply.refusal.empty()) reply.refusal = name_objection(query.node, members_.all());
+  if (reply.refusal.empty() && !knows_all_files(driver_.replica(), first_folder_().id))
+    reply.refusal = unfinished_index_refusal(home_.config.name);
   if (!reply.refusal.empty()) return encode_join_reply(reply);
   const auto key = query.wants_hashes ? std::optional(home_.cluster.hash_key) : std::nullopt;
   return encode_preview_answer(preview_versions(driver_, first_folder_().id, query.paths, key));

@@ -34,6 +34,7 @@ struct PreviewRun {
   FolderPreview preview;
   FolderId folder;
   bool adopts_times;
+  std::string awaited_peer;
   ReplicaDriver& driver;
   Key32 hash_key;
   WorkScheduler& scheduler;
@@ -63,6 +64,9 @@ void preview_batch(const std::shared_ptr<PreviewRun>& run) {
       "", Priority::bulk, [run] { return run->preview.next_paths(); },
       [run](const Result<std::vector<std::string>>& paths) {
         if (!paths) return run->answer(tl::unexpected(paths.error()));
+        const bool needs_index = !run->adopts_times || !run->preview.has_only_directories();
+        if (needs_index && !run->awaited_peer.empty())
+          return run->answer(fail(Error::Code::busy, unfinished_index_refusal(run->awaited_peer)));
         run->cluster = preview_versions(run->driver, run->folder, *paths, run->hash_key);
         compare_preview_batch(run);
       });
@@ -70,13 +74,14 @@ void preview_batch(const std::shared_ptr<PreviewRun>& run) {
 
 }  // namespace
 
-void preview_folder(const HomeFolder& folder, bool adopts_times, ReplicaDriver& driver,
-                    const Key32& hash_key, WorkScheduler& scheduler, ControlAnswer answer) {
+void preview_folder(const HomeFolder& folder, bool adopts_times, const std::string& awaited_peer,
+                    ReplicaDriver& driver, const Key32& hash_key, WorkScheduler& scheduler,
+                    ControlAnswer answer) {
   auto preview = FolderPreview::open(folder.settings);
   if (!preview) return answer(tl::unexpected(preview.error()));
-  preview_batch(
-      std::make_shared<PreviewRun>(PreviewRun{*std::move(preview), folder.id, adopts_times, driver,
-                                              hash_key, scheduler, std::move(answer)}));
+  preview_batch(std::make_shared<PreviewRun>(PreviewRun{*std::move(preview), folder.id,
+                                                        adopts_times, awaited_peer, driver,
+                                                        hash_key, scheduler, std::move(answer)}));
 }
 
 }  // namespace syncline

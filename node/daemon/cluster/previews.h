@@ -15,8 +15,10 @@ PreviewAnswer preview_versions(ReplicaDriver& driver, FolderId folder,
                                const std::optional<Key32>& hash_key);
 
 // Walks `folder` on a worker, and answers with a PreviewReply or an error. `driver` must outlive
-// `scheduler`.
-void preview_folder(const HomeFolder& folder, bool adopts_times, ReplicaDriver& driver,
-                    const Key32& hash_key, WorkScheduler& scheduler, ControlAnswer answer);
+// `scheduler`. `awaited_peer` names a server whose files the index may still lack, or is empty.
+// With one, the answer is Error::busy, unless a folder without files is about to be added.
+void preview_folder(const HomeFolder& folder, bool adopts_times, const std::string& awaited_peer,
+                    ReplicaDriver& driver, const Key32& hash_key, WorkScheduler& scheduler,
+                    ControlAnswer answer);
 
 }  // namespace syncline

@@ -7,6 +7,17 @@ bool syncs_folder(const Links& links, const NodeId& peer, FolderId folder) {
   return report && std::ranges::count(report->folders, folder) > 0;
 }
 
+std::string peer_with_unknown_files(FolderId folder, const Replica& replica, const Links& links) {
+  for (const PeerView& peer : replica.peers()) {
+    if (!peer.linked || !syncs_folder(links, peer.node, folder)) continue;
+    const std::string& state = links.report_of(peer.node)->state;
+    const bool is_scanning = peer.role.halted && state != state_name(NodeState::stopped) &&
+                             state != state_name(NodeState::paused);
+    if (is_scanning || (!replica.role().fully_synced && peer.ahead > 0)) return peer.name;
+  }
+  return "";
+}
+
 std::vector<NodeId> members_declining(FolderId folder, const Members& members, const Links& links) {
   std::vector<NodeId> declining;
   for (const NodeId& peer : members.peers()) {

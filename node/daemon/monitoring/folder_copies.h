@@ -8,6 +8,10 @@ namespace syncline {
 // False also for a peer that has not reported yet.
 bool syncs_folder(const Links& links, const NodeId& peer, FolderId folder);
 
+// Returns the name of a connected peer whose files in the folder this node may not all know yet,
+// because the peer is in its first scan, or this node is new and still receives the log. Else "".
+std::string peer_with_unknown_files(FolderId folder, const Replica& replica, const Links& links);
+
 // Returns the peers that are not meant to sync the folder.
 std::vector<NodeId> members_declining(FolderId folder, const Members& members, const Links& links);
 

@@ -138,10 +138,16 @@ std::optional<Health::Verdict> Health::find_isolation() {
   const bool may_find_more = !peers.all_members_linked() || (is_alone && members_.has_others());
   if (now_ms < env_.started_ms + kSearchMs && may_find_more && !ready_)
     return Verdict{State::starting, kSearching};
-  if (!gossip_.announcer.role.fully_synced && !peers.has_source())
+  if (!gossip_.announcer.role.fully_synced && !peers.has_source()) {
+    // `syncline bootstrap` would put this node into service with a part of the files.
+    if (peers.any([](const Peer& peer) { return peer.role.fully_synced; }))
+      return Verdict{
+          State::starting,
+          "it is not fully synced yet, and waits for a server that is scanning, paused or stopped"};
     return Verdict{State::starting,
                    "it is not fully synced yet, and cannot reach a server that is; if this is the "
                    "first server, put your files into the folder and run `syncline bootstrap`"};
+  }
   // In a cluster of two, each member may serve users alone. But the server that founded the cluster
   // always counts as fully synced, even with a new, empty index, so it must catch up once first.
   if (is_alone && members_.ids().size() >= 2 && !has_caught_up_once_)
