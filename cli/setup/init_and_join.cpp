@@ -10,6 +10,7 @@
 #include "cli/service.h"
 #include "cli/setup/releases.h"
 #include "cli/setup/setup.h"
+#include "cli/status/status.h"
 #include "cli/system.h"
 #include "cli/table.h"
 #include "protocol/address.h"
@@ -46,6 +47,13 @@ void print_manual_start(const SetupReport& node) {
                option);
 }
 
+void print_scans(const StatusReply& status) {
+  for (const FolderStatus& folder : status.folders) {
+    if (const std::string scan = render_scan(folder.scan); !scan.empty())
+      fmt::print("{}. To follow the scan, run: syncline status --watch\n", scan);
+  }
+}
+
 Status print_founded(const SetupReport& node, const StatusReply& status) {
   const std::string folder = printable(node.folder), files = human_count(status.totals.files);
   if (!status.ready)
@@ -54,6 +62,7 @@ Status print_founded(const SetupReport& node, const StatusReply& status) {
     fmt::print("Syncline is running. 1 file in {} is ready to be replicated.\n", folder);
   else
     fmt::print("Syncline is running. {} files in {} are ready to be replicated.\n", files, folder);
+  print_scans(status);
   warn_of_rsync_jobs(node.folder);
   const auto invite = ask(node.home, InviteRequest{.uses = kFirstTokenUses});
   if (!invite) return tl::unexpected(invite.error());

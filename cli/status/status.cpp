@@ -230,6 +230,8 @@ std::string folder_reasons(const StatusReply& s, const std::vector<ProblemStatus
       out += printable(
                  fmt::format("  {}: {}", f.name, state_text(state, with_local_times(f.reason)))) +
              "\n";
+    if (const std::string scan = render_scan(f.scan); !scan.empty())
+      out += fmt::format("  {}: {}\n", printable(f.name), scan);
   }
   return out;
 }
@@ -279,6 +281,15 @@ int check_status(const Context& context, const ShowStatus& show) {
 }
 
 }  // namespace
+
+std::string render_scan(const ScanStatus& scan) {
+  if (scan.rate_bytes_s == 0) return "";
+  const std::string read = human_size(scan.read_bytes), rate = human_size(scan.rate_bytes_s);
+  if (scan.total_bytes < scan.read_bytes) return fmt::format("{} read at {}/s", read, rate);
+  return fmt::format("{} of {} read at {}/s, about {} left", read, human_size(scan.total_bytes),
+                     rate,
+                     human_duration(1 + (scan.total_bytes - scan.read_bytes) / scan.rate_bytes_s));
+}
 
 std::string render_folder_table(const StatusReply& s) {
   return folder_table(s, /*all_columns=*/true) + folder_reasons(s, {}) + folder_details(s);

@@ -422,7 +422,7 @@ void ChangeDetector::read(ReadPaths reads) {
   const bool is_trusted = trusts_watcher();
   for (ReadOrder& order : reads.orders)
     order.request.only_attributes &= is_trusted || order.is_reported;
-  reads_.start(folder, std::move(reads));
+  reads_.start(folder, std::move(reads), round_.meter);
 }
 
 void ChangeDetector::scan(const ScanSubtree& order) {
@@ -561,7 +561,7 @@ void ChangeDetector::request_scan(const std::string& subtree, const std::string&
 void ChangeDetector::queue_scan(const std::string& subtree, const std::string& moved_from) {
   const auto folder = open();
   if (!folder) return;
-  if (!std::exchange(round_.is_running, true)) round_.progress = context_.scheduler.now();
+  round_.begin(context_.scheduler.now());
   if (watcher_starting_ && subtree.empty()) return;  // on_event() scans once all is watched
   if (marker_.delays_scans()) return;                // the MarkerKeeper will ask for a full scan
   if (in_service()) read_what_scans_skip(subtree.empty());

@@ -93,6 +93,10 @@ class ChangeDetector {
   // Returns why the folder is not synced; empty if it is.
   const std::string& stopped() const { return stop_reason_; }
   bool scanning() const { return round_.is_running; }
+  // Returns null unless scanning().
+  std::shared_ptr<const ScanMeter> scan_meter() const { return round_.meter; }
+  // True while the scans may still find more paths to read.
+  bool is_listing() const { return watcher_starting_ || !scans_.empty(); }
   // Returns for how long the running scan has made no progress; zero if no scan is running. Time in
   // which the scan waits for its reads does not count, because PathTable::stalls() covers those.
   Clock::duration scan_idle_time() const;

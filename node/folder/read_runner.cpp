@@ -17,7 +17,8 @@ constexpr std::size_t kProblemPathsMax = 1000;  // the replica lists no more pro
 // change.
 constexpr std::int64_t kWriterTimeoutNs = 10'000'000'000;
 
-Observation read_path(const OpenFolder& open, const ReadOrder& order) {
+Observation read_path(const OpenFolder& open, const ReadOrder& order,
+                      const OnHashed& on_hashed = {}) {
   const ReadRequest& request = order.request;
   Observation seen;
   if (!request.moved_from.empty()) {
@@ -29,7 +30,7 @@ Observation read_path(const OpenFolder& open, const ReadOrder& order) {
                             : request.file && !order.known.present() ? Reading::new_file
                             : request.force                          ? Reading::always
                                                                      : Reading::if_changed;
-    seen = open.folder->observe(request.path, order.known, reading);
+    seen = open.folder->observe(request.path, order.known, reading, on_hashed);
   }
   if (may_be_half_written(*open.fs, request, order.known, seen)) seen.state = State::busy;
   // A close without a reported write comes from touch(1), and is not a write, unless the bytes have
@@ -38,6 +39,18 @@ Observation read_path(const OpenFolder& open, const ReadOrder& order) {
       order.known.present() && order.known.content.hash == seen.disk.content.hash;
   seen.written = request.closed && (request.modified || !has_same_bytes) &&
                  (seen.state == State::present || seen.state == State::absent);
+  return seen;
+}
+
+Observation read_metered(const OpenFolder& open, const ReadOrder& order, ScanMeter& meter) {
+  std::uint64_t hashed = 0;
+  Observation seen = read_path(open, order, [&](std::uint64_t bytes) {
+    hashed += bytes;
+    meter.running_bytes += bytes;
+    return true;
+  });
+  meter.running_bytes -= hashed;
+  meter.ended_bytes += seen.state == State::present ? seen.read_bytes : hashed;
   return seen;
 }
 
@@ -52,6 +65,7 @@ struct ReadRunner::Batch {
   std::shared_ptr<OpenFolder> folder;
   std::vector<ReadOrder> orders;
   bool absences_unverified = false;
+  std::shared_ptr<ScanMeter> meter{};
   std::vector<Observation> results{};
   // If a path was found missing: whether the folder's marker file still existed afterwards. If the
   // marker was known to be gone before, this only says that the folder's directory is still in
@@ -87,13 +101,15 @@ ReadRunner::ReadRunner(const FolderContext& context, const FolderCondition& cond
         context_.tell(PathsChanged{context_.options.id, {event}});
       }) {}
 
-void ReadRunner::start(std::shared_ptr<OpenFolder> folder, ReadPaths reads) {
+void ReadRunner::start(std::shared_ptr<OpenFolder> folder, ReadPaths reads,
+                       std::shared_ptr<ScanMeter> meter) {
   // Hash the file if the watcher may have missed a write to it. If the index got the new ctime with
   // the old hash, the coming scan would take the file for unchanged.
   for (ReadOrder& order : reads.orders)
     order.request.only_attributes &= !condition_.unverified.covers(order.request.path);
-  const auto batch = std::make_shared<Batch>(
-      Batch{std::move(folder), std::move(reads.orders), condition_.absences_unverified});
+  const auto batch =
+      std::make_shared<Batch>(Batch{std::move(folder), std::move(reads.orders),
+                                    condition_.absences_unverified, std::move(meter)});
   context_.scheduler.run(
       batch->orders.front().request.path, reads.priority,
       [batch] {
@@ -105,8 +121,11 @@ void ReadRunner::start(std::shared_ptr<OpenFolder> folder, ReadPaths reads) {
 
 // Runs on a worker.
 void ReadRunner::run(Batch& batch) {
-  for (const ReadOrder& order : batch.orders)
-    batch.results.push_back(read_path(*batch.folder, order));
+  for (const ReadOrder& order : batch.orders) {
+    const bool is_metered = batch.meter && order.request.scan_generation != 0;
+    batch.results.push_back(is_metered ? read_metered(*batch.folder, order, *batch.meter)
+                                       : read_path(*batch.folder, order));
+  }
   if (std::ranges::count(batch.results, State::absent, &Observation::state) == 0) return;
   batch.is_folder_there = batch.absences_unverified
                               ? batch.folder->fs->check_root().has_value()

@@ -6,6 +6,7 @@
 #include "node/folder/folder_context.h"
 #include "node/folder/hard_links.h"
 #include "node/folder/missed_changes.h"
+#include "node/folder/scan_meter.h"
 #include "storage/watch/removals.h"
 #include "storage/watch/scanner.h"
 
@@ -46,8 +47,9 @@ class ReadRunner {
 
   MissedChanges missed;
 
-  // Each path in `reads` leads to one Observed event.
-  void start(std::shared_ptr<OpenFolder> folder, ReadPaths reads);
+  // Each path in `reads` leads to one Observed event. `meter` counts the reads of scans.
+  void start(std::shared_ptr<OpenFolder> folder, ReadPaths reads,
+             std::shared_ptr<ScanMeter> meter = nullptr);
   // Remembers a path that a scan could not read or cannot sync, and returns it as an Observation
   // for the replica.
   Observation on_problem(ScanProblem problem);

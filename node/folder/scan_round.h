@@ -1,9 +1,11 @@
 #pragma once
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 
+#include "node/folder/scan_meter.h"
 #include "node/loop/scheduler.h"
 #include "storage/watch/scanner.h"
 
@@ -15,8 +17,17 @@ namespace syncline {
 // It is reset as a whole then, and when the folder goes out of service.
 struct ScanRound {
   bool is_running = false;
-  bool accepts_deletions = false;  // see ChangeDetector::resume(); set before the round begins
-  Clock::time_point progress{};    // see ChangeDetector::scan_idle_time()
+  bool accepts_deletions = false;      // see ChangeDetector::resume(); set before the round begins
+  Clock::time_point progress{};        // see ChangeDetector::scan_idle_time()
+  std::shared_ptr<ScanMeter> meter{};  // set while the round is running
+
+  // Does nothing if the round is running already.
+  void begin(Clock::time_point now) {
+    if (is_running) return;
+    is_running = true;
+    progress = now;
+    meter = std::make_shared<ScanMeter>(now);
+  }
 };
 
 // What the coming rounds have to settle. It outlasts a round that is cut short.

@@ -101,6 +101,13 @@ void fields(Io& io, T& v) {
   io("path", v.path, limits::path_bytes), io("changed_here", v.here);
 }
 
+template <class Io, json::Is<ScanStatus> T>
+void fields(Io& io, T& v) {
+  io("read_bytes", v.read_bytes);
+  io("total_bytes", v.total_bytes);
+  io("rate_bytes_s", v.rate_bytes_s);
+}
+
 template <class Io, json::Is<FolderStatus> T>
 void fields(Io& io, T& v) {
   io("name", v.name), io("path", v.path), io("state", v.state), io("reason", v.reason);
@@ -112,6 +119,7 @@ void fields(Io& io, T& v) {
   io("history", v.history), io("alarms", v.alarms, limits::members);
   io("disposable", v.disposable);
   io("missed_changes", v.missed_changes);
+  io("scan", v.scan);
   io("old_conflicts", v.old_conflicts);
 }
 

@@ -93,6 +93,14 @@ struct HeldStatus {
   bool operator==(const HeldStatus&) const = default;
 };
 
+// How far the running scans of a folder have got with reading new and changed files.
+struct ScanStatus {
+  std::uint64_t read_bytes = 0;
+  std::uint64_t total_bytes = 0;   // 0 until the scans have found all files that they must read
+  std::uint64_t rate_bytes_s = 0;  // the average since the scans began
+  bool operator==(const ScanStatus&) const = default;
+};
+
 struct FolderStatus {
   std::string name;
   std::string path;
@@ -113,6 +121,7 @@ struct FolderStatus {
   bool disposable = false;           // its names and bytes are secret
   std::uint64_t missed_changes = 0;  // found only by periodic scans, since the start
   std::uint64_t old_conflicts = 0;   // those of `conflicts` that are too old for a warning
+  ScanStatus scan{};                 // all 0 unless the state is `scanning`
   bool operator==(const FolderStatus&) const = default;
 };
 

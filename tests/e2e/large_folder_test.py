@@ -152,6 +152,13 @@ class FirstScan(LargeFolderTest):
         first.wait_answering()
         return first
 
+    def test_status_shows_the_progress_within_a_file(self):
+        first = self.start_scanning()
+        self.until(lambda: first.status()["folders"][0]["scan"]["read_bytes"] > 16 * MIB, "the scan reads")
+        first.command("folder", "resume")  # a second scan finds the same files
+        self.until(lambda: first.status()["folders"][0]["scan"]["total_bytes"], "the total is known")
+        self.assertRegex(first.command("status"), r"iB of 480 GiB read at .*iB/s, about .* left")
+
     def test_only_a_server_without_files_joins(self):
         first, empty, checkout = self.start_scanning(), self.farm.new_node(), self.farm.new_node()
         self.write_logo(checkout.folder, "placeholder")

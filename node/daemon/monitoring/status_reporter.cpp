@@ -9,6 +9,7 @@
 #include "node/home/folder_directory.h"
 #include "node/home/folder_owner.h"
 #include "node/replica/api/conflict_limit.h"
+#include "node/replica/base/path_table.h"
 #include "protocol/hidden_name.h"
 #include "protocol/limits.h"
 
@@ -131,6 +132,18 @@ bool StatusReporter::is_offered(FolderId folder) const {
   });
 }
 
+static ScanStatus scan_status(const FolderRunner& runner, const core::PathTable* table) {
+  const auto meter = runner.scan_meter();
+  const std::uint64_t ended = meter->ended_bytes, running = meter->running_bytes;
+  ScanStatus scan{.read_bytes = ended + running};
+  const double seconds = std::chrono::duration<double>(Clock::now() - meter->began).count();
+  scan.rate_bytes_s =
+      static_cast<std::uint64_t>(static_cast<double>(scan.read_bytes) / std::max(seconds, 1.0));
+  if (table && !runner.is_listing())
+    scan.total_bytes = ended + std::max(running, table->scan_backlog_bytes());
+  return scan;
+}
+
 FolderStatus StatusReporter::folder_status(const LocalFolder& local, bool thorough) const {
   FolderStatus f;
   const FolderId id = local.id();
@@ -166,6 +179,8 @@ FolderStatus StatusReporter::folder_status(const LocalFolder& local, bool thorou
     is(FolderState::scanning, "comparing the folder with the index");
   else if (c.pending > 0)
     is(FolderState::catching_up, fmt::format("files still to be replicated: {}", c.pending));
+  if (thorough && f.state == FolderState::scanning)
+    f.scan = scan_status(*local.runner, driver_.replica().path_table(id));
   return f;
 }
 

@@ -258,6 +258,21 @@ std::vector<LongWait> PathTable::long_waits(std::uint64_t before_ms) const {
   return waits;
 }
 
+std::uint64_t PathTable::scan_backlog_bytes() const {
+  std::uint64_t bytes = 0;
+  const auto add = [&bytes](const PendingRead* read) {
+    if (read && read->is_of_scan && !read->request.only_attributes &&
+        read->request.moved_from.empty())
+      bytes += read->request.file_bytes.value_or(0);
+  };
+  for (const auto& [path, claim] : claims_) add(claim.read.get());
+  // A second scan also asks for the file that is being read, but will find it unchanged.
+  for (const auto& [path, read] : waiting_) {
+    if (!read_at(path)) add(&read);
+  }
+  return bytes;
+}
+
 std::uint64_t PathTable::next_tick_ms() const {
   std::uint64_t due_ms = kNever;
   for (const Priority priority : kPriorities) {

@@ -145,6 +145,8 @@ class PathTable {
   bool has_waiting_reads() const { return !waiting_.empty(); }
   // Returns the number of reads that scans have asked for, and that have not ended.
   std::size_t scan_backlog() const { return scan_backlog_; }
+  // Returns the size of the files that those reads will probably hash. Visits every waiting read.
+  std::uint64_t scan_backlog_bytes() const;
   // Returns a few of the paths whose file has been open, or whose read has been due, since
   // `before_ms` or longer.
   std::vector<LongWait> long_waits(std::uint64_t before_ms) const;

@@ -43,6 +43,15 @@ class StatusTest : public ::testing::Test {
   StatusReply status_;
 };
 
+TEST_F(StatusTest, a_scan_has_an_estimate_once_its_total_is_known) {
+  EXPECT_THAT(render_status(status_, false), Not(HasSubstr(" read at ")));
+  ScanStatus& scan = status_.folders.front().scan;
+  scan = {.read_bytes = 100 << 20, .rate_bytes_s = 10 << 20};
+  EXPECT_THAT(render_status(status_, false), HasSubstr("uploads: 100 MiB read at 10 MiB/s\n"));
+  scan.total_bytes = 895 << 20;
+  EXPECT_EQ(render_scan(scan), "100 MiB of 895 MiB read at 10 MiB/s, about 1m 20s left");
+}
+
 TEST_F(StatusTest, the_backlog_is_unknown_while_any_server_is_stalled) {
   const ProblemStatus stall{"media", "a.jpg", "stalled", {}, ProblemKind::stalled};
   peer().behind.emplace();
