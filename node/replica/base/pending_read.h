@@ -60,6 +60,11 @@ struct PendingRead {
   Deletion deletion = Deletion::none;
 };
 
+// True if the file is known to be too large to be sent with its version.
+inline bool is_large(const ReadRequest& request) {
+  return size_of_change(request.file_bytes.value_or(0)) == ChangeSize::large;
+}
+
 // Merges a later request for the same path into `read`. The read never becomes less thorough or
 // less urgent by that, except that a request with a Delay can postpone it.
 void merge(PendingRead& read, PendingRead&& later);

@@ -1,5 +1,5 @@
 #pragma once
-#include "node/replica/observer/burst_allowance.h"
+#include "node/replica/observer/burst_pacer.h"
 #include "node/replica/observer/debouncer.h"
 #include "node/replica/observer/observer.h"
 #include "node/replica/peers/log_sender.h"
@@ -19,7 +19,7 @@ class PathReader {
       : debouncer(folder.env, folder.id, folder.table),
         folder_(folder),
         observer_(observer),
-        sender_(sender) {}
+        pacer_(folder, sender) {}
 
   Debouncer debouncer;
 
@@ -31,24 +31,19 @@ class PathReader {
   void on(const Observed& event);
   // Ends a read without looking at its result.
   void discard(const Observation& seen);
-  std::uint64_t next_tick_ms() const { return std::min(retry_ms_, folder_.table.next_tick_ms()); }
+  std::uint64_t next_tick_ms() const {
+    return std::min(pacer_.next_tick_ms(), folder_.table.next_tick_ms());
+  }
 
  private:
   void start_reads(Priority priority);
-  bool must_wait_for_peers(Priority priority, const ReadRequest& request) const;
-  bool is_paced(const ReadRequest& request) const;
-  bool may_overtake(const ReadRequest& request);
   ReadOrder order_for(const std::string& path) const;
   bool is_stale_result(const PendingRead& read, const Observation& seen) const;
   void publish(const Observation& seen);
 
   FolderScope& folder_;
   Observer& observer_;
-  const LogSender& sender_;
-  BurstAllowance allowance_{folder_.env.options.gossip.push_window_bytes / 2};
-  std::uint64_t retry_ms_ = kNever;  // when to retry the reads that wait for slow peers
-  // From this time on, background reads may start although a peer lags.
-  std::uint64_t background_due_ms_ = 0;
+  BurstPacer pacer_;
 };
 
 }  // namespace syncline::core

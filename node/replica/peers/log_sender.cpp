@@ -4,9 +4,6 @@
 
 namespace syncline::core {
 
-// With more unacknowledged bytes than this, is_ahead() slows publishing down. Otherwise pushes
-// would overflow the send queue, and their files would have to be requested and read again.
-constexpr std::size_t kMaxFlightBytes = 16 << 20;
 // Publishing does not slow down for a peer that has acknowledged nothing for this long.
 constexpr std::uint64_t kMaxStallMs = 500;
 constexpr std::size_t kFlightBytes = 1 << 20, kMaxFlights = 64;
@@ -119,6 +116,7 @@ void LogSender::on_acknowledged(Peer& peer) {
 }
 
 void LogSender::slide_window() {
+  window_.set_least_flight_bytes(least_flight_bytes());
   const Peer* const peer = pace_setter_.choose(window_);
   if (!peer) return window_.release(ledger_.log.last_seq(), env_.now.mono_ms, 0);
   window_.release(peer->vector.get(env_.options.actor), env_.now.mono_ms,
@@ -134,15 +132,15 @@ std::uint64_t LogSender::unconfirmed_versions() const {
   return ledger_.log.last_seq() - held_by_all;
 }
 
-bool LogSender::is_ahead(std::uint64_t now_ms) const {
-  bool any = false;
+// Returns the unacknowledged bytes of the peer that has the fewest, or 0 if a peer has stalled.
+std::size_t LogSender::least_flight_bytes() const {
+  std::optional<std::size_t> least;
   for (const auto& [node, peer] : peers_) {
     if (!peer.greeted || !peer.push.on) continue;
-    if (peer.push.flight_bytes <= kMaxFlightBytes || now_ms >= peer.push.progress_ms + kMaxStallMs)
-      return false;
-    any = true;
+    if (env_.now.mono_ms >= peer.push.progress_ms + kMaxStallMs) return 0;
+    least = std::min(least.value_or(SIZE_MAX), peer.push.flight_bytes);
   }
-  return any;
+  return least.value_or(0);
 }
 
 // True if the request needs no entries in reply, because they have already been pushed. A peer that

@@ -21,15 +21,13 @@ class LogSender {
   // Returns how many of this node's entries the slowest peer that gets pushes has yet to
   // acknowledge.
   std::uint64_t unconfirmed_versions() const;
-  // True if *publishing* (turning local changes into log entries) should slow down, because every
-  // peer that gets pushes has many bytes left to acknowledge, and is still making progress.
-  bool is_ahead(std::uint64_t now_ms) const;
   const PushWindow& window() const { return window_; }
   // Removes the pushes that need no further acknowledgement from the *window*, which counts the
   // unacknowledged bytes. Call this after each event that the replica has handled.
   void slide_window();
 
  private:
+  std::size_t least_flight_bytes() const;
   void broadcast(Entries entries);
   void send_ahead(Peer& peer, const Entries::Item& item);
   void send_latest_ahead(Peer& peer);

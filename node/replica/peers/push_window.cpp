@@ -7,6 +7,8 @@
 namespace syncline::core {
 
 constexpr std::uint64_t kMaxWindowRttMs = 1'000;
+// More would overflow the send queue, and the files would have to be requested and read again.
+constexpr std::size_t kMaxFlightBytes = 16 << 20;
 
 std::size_t push_cost(const Entries::Item& item) {
   const auto* record = std::get_if<Record>(&item.entry);
@@ -51,6 +53,8 @@ void PushWindow::release(std::uint64_t seq, std::uint64_t now_ms, std::uint64_t 
 
 // With twice the estimate, the window doubles in each round trip until a long line is full.
 std::size_t PushWindow::limit_bytes() const { return queue_bytes_ + 2 * round_trip_bytes_; }
+
+bool PushWindow::is_full_for_all() const { return least_flight_bytes_ > kMaxFlightBytes; }
 
 bool PushWindow::is_full_for(FolderId folder, std::string_view path) const {
   if (bytes_ < limit_bytes()) return false;

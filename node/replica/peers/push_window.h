@@ -36,7 +36,12 @@ class PushWindow {
   // Forgets the versions up to this position. `now_ms` is monotonic, and `rtt_ms` is the round-trip
   // time to the peer whose acknowledgements decide.
   void release(std::uint64_t seq, std::uint64_t now_ms, std::uint64_t rtt_ms);
+  // Sets how many bytes, as they were sent, even the fastest peer has yet to acknowledge.
+  void set_least_flight_bytes(std::size_t bytes) { least_flight_bytes_ = bytes; }
 
+  // True if the files of all flows should wait. Only this bounds a burst over many flows, each of
+  // which stays below its share.
+  bool is_full_for_all() const;
   // True if further files of the path's flow should wait.
   bool is_full_for(FolderId folder, std::string_view path) const;
   // True if the window is full, although a peer that has the log up to `seq` has run out of work.
@@ -67,6 +72,7 @@ class PushWindow {
   // Equals the sum over `flows_`, and also the sum over `pushes_`.
   std::size_t bytes_ = 0;
   std::uint64_t added_bytes_ = 0, released_seq_ = 0;
+  std::size_t least_flight_bytes_ = 0;
   Flows flows_;
   std::deque<Push> pushes_;
   // What was released during the last round trip, at most one element for each millisecond. Its sum
