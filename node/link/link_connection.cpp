@@ -13,16 +13,16 @@ constexpr std::size_t kSmall = static_cast<std::size_t>(Lane::small);
 constexpr std::size_t kBulk = static_cast<std::size_t>(Lane::bulk);
 constexpr std::chrono::milliseconds kPaceStep{1};
 // A burst waits at its writer for acknowledgements, so the small lane is often empty in between.
-constexpr std::chrono::milliseconds kBurstLingers{250};
+constexpr std::chrono::milliseconds kSaturationLingers{250};
 
 // Bytes that each lane may add to a full window, so that it never waits for bulk data.
 constexpr std::array<std::size_t, kLanes> kReserve{512 * 1024, 256 * 1024, 0};
-// A burst uses its reserve all the time, as a queue before the bottleneck. So it gets only what the
-// path delivers in this time. On a line of 10 Mbit/s, the whole reserve overflowed that queue, and
-// one of two connections got almost nothing through for 50 s.
-constexpr std::chrono::milliseconds kBurstQueue{50};
-// So much is on the small lane only during a burst. One pushed file goes before all bulk data.
-constexpr std::size_t kBurstBytes = limits::inline_content_bytes + (16 << 10);
+// A saturated lane uses its reserve all the time, as a queue before the bottleneck. So it gets only
+// what the path delivers in this time. On a line of 10 Mbit/s, the whole reserve overflowed that
+// queue, and one of two connections got almost nothing through for 50 s.
+constexpr std::chrono::milliseconds kSaturatedQueue{50};
+// With more than this, the small lane is *saturated*. One pushed file goes before all bulk data.
+constexpr std::size_t kSaturatedBytes = limits::inline_content_bytes + (16 << 10);
 constexpr std::size_t kBacklogPerBulkChunk = 2 * limits::inline_content_bytes;
 constexpr std::array<std::size_t, kLanes> kQueueBytes{limits::link_control_queue_bytes,
                                                       limits::link_small_queue_bytes,
@@ -246,15 +246,19 @@ void LinkConnection::pump(Clock::time_point now) {
   now_ = now;
   if (over() || !up_ || (!dirty_ && paced_until_ > now)) return;
   dirty_ = false;
-  // A burst has little reserve until the window has grown, so it must make the window grow.
-  const bool small_waits = lanes_[kSmall].bytes() > 0 && (now < burst_until_ || is_stream(kSmall));
+  if (lanes_[kSmall].bytes() + enet_->undelivered_bytes(kSmall) > kSaturatedBytes)
+    saturated_until_ = now + kSaturationLingers;
+  const bool is_saturated = now < saturated_until_;
+  // A saturated lane has little reserve until the window has grown, so it must make the window
+  // grow.
+  const bool small_waits = lanes_[kSmall].bytes() > 0 && (is_saturated || is_stream(kSmall));
   const bool waits = lanes_[kBulk].bytes() > 0 || small_waits;
   const bool limited =
       waits && (enet_->in_flight_bytes() >= window_.bytes() || window_.paced_until() > now);
   window_.update(enet_->path(), limited, now);
   // Keep ENet's window wider than ours, so that only ours limits.
   enet_->set_window(window_.bytes() + 2 * kReserve[0]);
-  fill_window();
+  fill_window(is_saturated);
   enet_->flush(now);
   if (!enet_->idle()) unanswered_since_ = std::min(unanswered_since_, now);
   const bool idle = enet_->idle() && lanes_[0].bytes() + lanes_[1].bytes() + lanes_[2].bytes() == 0;
@@ -295,22 +299,20 @@ bool LinkConnection::send_chunk(std::size_t lane, std::size_t most_in_flight) {
   return true;
 }
 
-// Moves chunks from the lanes to ENet, in order of priority. A burst of small files keeps the small
-// lane's reserve in use, and the queue that this causes shrinks the window, which would keep a
-// photo off the link. So during a burst, bulk data shares that reserve and gets every second chunk,
+// Moves chunks from the lanes to ENet, in order of priority. A saturated small lane keeps its
+// reserve in use, and the queue that this causes shrinks the window, which would keep a
+// photo off the link. So bulk data then shares that reserve and gets every second chunk,
 // or more if the small lane has a long backlog.
-void LinkConnection::fill_window() {
+void LinkConnection::fill_window(bool is_saturated) {
   paced_until_ = Clock::time_point::max();
   while (send_chunk(kControl, window_.bytes() + kReserve[kControl])) continue;
-  if (lanes_[kSmall].bytes() + enet_->undelivered_bytes(kSmall) > kBurstBytes)
-    burst_until_ = now_ + kBurstLingers;
-  const bool is_burst = now_ < burst_until_;
-  const std::size_t reserve =
-      is_burst ? std::min(kReserve[kSmall], window_.bytes_in(kBurstQueue)) : kReserve[kSmall];
+  const std::size_t reserve = is_saturated
+                                  ? std::min(kReserve[kSmall], window_.bytes_in(kSaturatedQueue))
+                                  : kReserve[kSmall];
   while (true) {
     const std::size_t backlog = lanes_[kSmall].bytes();
     const bool is_bulks_turn =
-        is_burst && (backlog == 0 || bulk_in_a_row_ <= backlog / kBacklogPerBulkChunk);
+        is_saturated && (backlog == 0 || bulk_in_a_row_ <= backlog / kBacklogPerBulkChunk);
     if (is_bulks_turn && send_chunk(kBulk, window_.bytes() + reserve))
       ++bulk_in_a_row_;
     else if (send_chunk(kSmall, window_.bytes() + reserve))
@@ -318,7 +320,7 @@ void LinkConnection::fill_window() {
     else
       break;
   }
-  // A burst that is in flight must not use up what bulk data gets of a shared window.
+  // Small messages in flight must not use up what bulk data gets of a shared window.
   const std::size_t bulk_limit =
       std::min(window_.bytes(), window_.bulk_bytes(now_) + enet_->undelivered_bytes(kSmall));
   while (send_chunk(kBulk, bulk_limit)) continue;

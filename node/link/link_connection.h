@@ -142,7 +142,7 @@ class LinkConnection final : private EnetWire {
   void peer_closed(std::uint32_t code);
   bool is_stream(std::size_t lane) const;
   bool send_chunk(std::size_t lane, std::size_t most_in_flight);
-  void fill_window();
+  void fill_window(bool is_saturated);
   void set_due(Clock::time_point now);
 
   // link_connection_path.cpp: path MTU probes and pings
@@ -168,8 +168,8 @@ class LinkConnection final : private EnetWire {
   bool confirmed_, up_ = false, finishing_ = false, closing_ = false;
   bool dirty_ = true;  // something changed since the last pump()
   bool disowned_ = false;
-  std::uint8_t bulk_in_a_row_ = 0;   // chunks that have passed the small lane since its last one
-  Clock::time_point burst_until_{};  // until then, the small lane counts as carrying a burst
+  std::uint8_t bulk_in_a_row_ = 0;  // chunks that have passed the small lane since its last one
+  Clock::time_point saturated_until_{};  // until then, the small lane counts as saturated
   std::string reason_;
   std::array<LaneSender, kLanes> lanes_;
   std::array<LaneReceiver, kLanes> receivers_;

@@ -11,7 +11,7 @@ namespace syncline {
 struct QueueLimits {
   // If more paths wait for a read, one scan of the folder replaces them.
   std::size_t waiting_paths = limits::debounce_queue_paths;
-  // If this many reads wait in a flow (see PathTable::enqueue()), further ones are a *burst*, such
+  // If this many reads wait in a group (see PathTable::enqueue()), further ones are a *burst*, such
   // as an archive that is being unpacked, and get bulk priority.
   std::size_t burst_reads = 32;
   // A pass of PathTable::next_read() over the queue gives up after skipping this many blocked

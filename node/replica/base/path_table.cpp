@@ -63,30 +63,30 @@ void PathTable::mark(const std::string& path, ReadCause cause) {
 
 // Gives the read its priority, and enters it in the queue.
 //
-// A *flow* is the small files, the large files or the single deletions of one directory. A
-// directory that has not been read yet is part of its parent's flow, so that an unpacked tarball is
-// one flow. An ordinary upload is among the first of its flow, and so overtakes the reads in long
-// flows.
+// A *group* is the small files, the large files or the single deletions of one directory. A
+// directory that has not been read yet is part of its parent's group, so that an unpacked tarball
+// is one group. An ordinary upload is among the first of its group, and so overtakes the reads in
+// *crowded* groups, which join the burst.
 void PathTable::enqueue(PendingRead& read) {
   const ReadRequest& request = read.request;
-  bool is_in_burst = false;
+  bool is_crowded = false;
   if (read.busy_reads == 0 && read.deletion != Deletion::mass &&
       priority_of(read, false) != Priority::background) {
     const std::string_view directory = parent_path(request.path);
     const PendingRead* above = waiting(directory);
-    read.flow = size_of_change(request.file_bytes.value_or(0)) == ChangeSize::large ? "L" : "S";
-    if (read.deletion == Deletion::single) read.flow = "D";
-    read.flow +=
-        above && !above->flow.empty() ? std::string_view(above->flow).substr(1) : directory;
-    is_in_burst = ++flows_[read.flow] > limits_.burst_reads;
+    read.group = is_large(request) ? "L" : "S";
+    if (read.deletion == Deletion::single) read.group = "D";
+    read.group +=
+        above && !above->group.empty() ? std::string_view(above->group).substr(1) : directory;
+    is_crowded = ++groups_[read.group] > limits_.burst_reads;
   }
   // The old name of a renamed file waits for the new name. If that is in a burst, the old name
   // joins the burst, so that it does not clog the queue of ordinary uploads.
   if (const PendingRead* renamed = read_of_new_name(read))
-    is_in_burst |= renamed->priority == Priority::bulk;
+    is_crowded |= renamed->priority == Priority::bulk;
   if (read.busy_reads == 0 && !request.moved_from.empty())
     renames_.emplace(request.moved_from, request.path);
-  read.priority = priority_of(read, is_in_burst);
+  read.priority = priority_of(read, is_crowded);
   queue_.emplace(slot_of(read), &read);
 }
 
@@ -95,9 +95,9 @@ void PathTable::dequeue(PendingRead& read) {
   CHECK(erased == 1, read.request.path);
   if (read.busy_reads == 0 && !read.request.moved_from.empty())
     renames_.erase(std::pair(read.request.moved_from, read.request.path));
-  if (read.flow.empty()) return;
-  if (const auto flow = flows_.find(read.flow); --flow->second == 0) flows_.erase(flow);
-  read.flow.clear();
+  if (read.group.empty()) return;
+  if (const auto group = groups_.find(read.group); --group->second == 0) groups_.erase(group);
+  read.group.clear();
 }
 
 PendingRead PathTable::take(Waiting::iterator at) {

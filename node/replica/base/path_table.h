@@ -223,7 +223,7 @@ class PathTable {
   // enqueue() and dequeue() keep them in step.
   Waiting waiting_;
   std::map<Slot, const PendingRead*> queue_;  // every waiting read, in the order of starting
-  std::unordered_map<std::string, std::size_t> flows_;  // waiting reads by PendingRead::flow
+  std::unordered_map<std::string, std::size_t> groups_;  // waiting reads by PendingRead::group
   // The old and new names of unread renames.
   std::set<std::pair<std::string, std::string>> renames_;
   ClaimsByPath claims_;  // bounded by the limit on the Applier's tasks and by has_capacity()

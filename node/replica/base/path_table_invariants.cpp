@@ -4,13 +4,13 @@
 namespace syncline::core {
 
 void PathTable::check_waiting_reads(const InvariantCheck& expect) const {
-  std::map<std::string_view, std::size_t> flows;
+  std::map<std::string_view, std::size_t> groups;
   std::size_t renames = 0;
   for (const auto& [path, read] : waiting_) {
     const auto slot = queue_.find(slot_of(read));
     expect(path == read.request.path && slot != queue_.end() && slot->second == &read,
            "each waiting read is in the queue, at its slot", path);
-    if (!read.flow.empty()) ++flows[read.flow];
+    if (!read.group.empty()) ++groups[read.group];
     if (read.busy_reads > 0 || read.request.moved_from.empty()) continue;
     ++renames;
     expect(renames_.contains({read.request.moved_from, path}), "each unread rename is listed",
@@ -18,9 +18,9 @@ void PathTable::check_waiting_reads(const InvariantCheck& expect) const {
   }
   expect(queue_.size() == waiting_.size(), "the queue has only waiting reads");
   expect(renames_.size() == renames, "only unread renames are listed");
-  expect(flows_.size() == flows.size(), "only flows with waiting reads are listed");
-  for (const auto& [flow, count] : flows_)
-    expect(flows[flow] == count, "a flow counts its waiting reads", flow);
+  expect(groups_.size() == groups.size(), "only groups with waiting reads are listed");
+  for (const auto& [group, count] : groups_)
+    expect(groups[group] == count, "a group counts its waiting reads", group);
 }
 
 void PathTable::check_claims(const InvariantCheck& expect) const {

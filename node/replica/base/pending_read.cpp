@@ -49,17 +49,16 @@ void merge(PendingRead& read, PendingRead&& later) {
   std::ranges::move(later.callbacks, std::back_inserter(read.callbacks));
 }
 
-Priority priority_of(const PendingRead& read, bool is_in_burst) {
+Priority priority_of(const PendingRead& read, bool is_crowded) {
   const ReadRequest& request = read.request;
   if (read.cause == ReadCause::visitor) return Priority::awaited;
   if (read.cause == ReadCause::scan || request.only_attributes) return Priority::background;
   // After `chmod -R` on all servers, the peers' versions cannot be applied because the files have
   // changed, and thousands of large files are read again. Nobody has written to them, so they must
   // not delay uploads.
-  const bool is_large = size_of_change(request.file_bytes.value_or(0)) == ChangeSize::large;
-  if (read.cause == ReadCause::retry && is_large) return Priority::background;
+  if (read.cause == ReadCause::retry && is_large(request)) return Priority::background;
   if (read.deletion == Deletion::mass) return Priority::bulk;
-  if (read.cause == ReadCause::backlog || read.is_paced || is_in_burst) return Priority::bulk;
+  if (read.cause == ReadCause::backlog || read.is_paced || is_crowded) return Priority::bulk;
   return Priority::ordinary;
 }
 

@@ -55,7 +55,7 @@ struct PendingRead {
   bool is_paced = false;        // lowered to bulk priority because the peers cannot keep up
   bool claims_subtree = false;  // no job may run below the path during the read
   Priority priority = Priority::ordinary;
-  std::string flow{};  // the group of similar reads in which bursts are detected, or ""
+  std::string group{};  // the group of similar reads that it counts towards, or ""
   ReportTime reported{};
   Deletion deletion = Deletion::none;
 };
@@ -69,7 +69,7 @@ inline bool is_large(const ReadRequest& request) {
 // less urgent by that, except that a request with a Delay can postpone it.
 void merge(PendingRead& read, PendingRead&& later);
 
-// The one place that decides how urgent a read is. `is_in_burst`: many similar reads wait already.
-Priority priority_of(const PendingRead& read, bool is_in_burst);
+// The one place that decides how urgent a read is. `is_crowded`: many similar reads wait already.
+Priority priority_of(const PendingRead& read, bool is_crowded);
 
 }  // namespace syncline::core
