@@ -162,25 +162,29 @@ class Namespaces:
 
 
 class Wan(Namespaces):
-    """The first host is behind a line: a process of ours carries packets between two TUN devices.
-    At the far end is the second host, or a router with all other hosts on its bridge.
+    """The first `near` hosts are behind a line: a process of ours carries packets between two TUN
+    devices. At each end is a single host, or a router with several hosts on its bridge.
     """
 
-    def __init__(self, program, mbit, rtt_ms, loss_percent, queue_ms=20, count=2):
-        self._line = None
+    def __init__(self, program, mbit, rtt_ms, loss_percent, queue_ms=20, count=2, near=1):
+        self._line, self._near = None, near
         self._arguments = [program, str(mbit), str(rtt_ms), str(loss_percent), str(queue_ms)]
         super().__init__(count)
 
     def _join_hosts(self):
-        first, *others = self.hosts
-        if len(others) == 1:
-            self._start_line(first.namespace, others[0].namespace)
-            return
-        router = self._add_bridge(others)
-        self._start_line(first.namespace, router)
-        _ip("-n", router, "addr", "add", "10.77.0.254/24", "dev", "br0")
+        sides = self.hosts[:self._near], self.hosts[self._near:]
+        ends = [self._add_bridge(side) if len(side) > 1 else side[0].namespace for side in sides]
+        self._start_line(*ends)
+        for number, (side, end) in enumerate(zip(sides, ends)):
+            if len(side) > 1:
+                self._route(end, f"10.77.0.{253 + number}", sides[1 - number])
+
+    @staticmethod
+    def _route(router, address, distant_hosts):
+        _ip("-n", router, "addr", "add", f"{address}/24", "dev", "br0")
         _ip("-n", router, "link", "set", "eth0", "up")
-        _ip("-n", router, "route", "add", first.address, "dev", "eth0")
+        for host in distant_hosts:
+            _ip("-n", router, "route", "add", host.address, "dev", "eth0")
         for setting in ("ip_forward", "conf/br0/proxy_arp"):
             _ip("netns", "exec", router, "sh", "-c", f"echo 1 >/proc/sys/net/ipv4/{setting}")
 

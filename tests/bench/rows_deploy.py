@@ -17,8 +17,12 @@ from rows_links import GIGABIT
 from rows_site import GIGABIT_FARM
 
 # The stages of these rows, with each host's rate in Mbit/s; 0 is as fast as the machine.
-RATES = {"farm-10-gigabit": (GIGABIT,) * 10, "one-slow-of-3": (0, 0, 50),
-         "slow-writer-10": (10, 0, 0), "slow-writer-30": (30, 0, 0)}
+RATES = {"farm-10-gigabit": (GIGABIT,) * 10, "one-slow-of-3": (0, 0, 50)}
+# The stages with a line between two data centres, and the arguments of their network.Wan.
+LINES = {f"two-centres-{mbit}": {"mbit": mbit, "rtt_ms": 20, "loss_percent": 0, "count": 4, "near": 2}
+         for mbit in (10, 30)}
+LINES["lossy-line"] = {"mbit": 100, "rtt_ms": 80, "loss_percent": 1}
+HARDLY_SLOWER = Goal("it takes at most 1.1 x as long as with --old", ratio_at_most("burst_s", "old", 1.1))
 NO_SLOWER = Goal("the burst takes at most 1.15 x as long as with --old", ratio_at_most("burst_s", "old", 1.15))
 
 
@@ -177,15 +181,16 @@ class DistantDeploy(Deploy):
 
 
 class SlowImport(Deploy):
-    """Photos and their thumbnails, which keep the writer's line busy for about 40 s."""
+    """Photos and their thumbnails, which keep the line between two data centres busy for about 40 s."""
 
     mbit = 10
-    name, stage = "import-10", "slow-writer-10"
-    goals = (Goal("no server goes out of service", at_most("unready_s", 0)), NO_SLOWER)
+    name, stage = "import-10", "two-centres-10"
+    goals = (Goal("no server goes out of service", at_most("unready_s", 0)), HARDLY_SLOWER)
     uploads = {figure: (directory, size, 1.0) for figure, (directory, size, _) in DeployToTen.uploads.items()}
+    uploads["photo_s"] = ("{}-photos", 1_000_000, 5.0)
 
     def title(self):
-        return f"an import of photos with thumbnails on a server with {self.mbit} Mbit/s, 3 servers"
+        return f"an import of photos with thumbnails, 2 and 2 servers, {self.mbit} Mbit/s apart"
 
     def stock(self, bench, run):
         top = bench.inputs.directory / f"import-{run}"
@@ -213,8 +218,46 @@ class SlowImport(Deploy):
 
 class FasterSlowImport(SlowImport):
     mbit = 30
-    name, stage = "import-30", "slow-writer-30"
+    name, stage = "import-30", "two-centres-30"
+    goals = (Goal("the slowest photo takes 2.5 s", at_most("photo_s", 2.5)), *SlowImport.goals)
+
+
+class SlowVideo(FasterSlowImport):
+    name = "import-video"
+
+    def title(self):
+        return f"photos beside a video, 2 and 2 servers, {self.mbit} Mbit/s apart"
+
+    def stock(self, bench, run):
+        return bench.inputs.equal_files(1, self.sizes.big_bytes // 16, run)
+
+
+class LossyVideo(Deploy):
+    name, stage = "import-lossy", "lossy-line"
+    goals = (HARDLY_SLOWER,)
+    uploads = {}
+
+    def title(self):
+        return "a video alone, at 100 Mbit/s, 80 ms and 1 % loss"
+
+    def stock(self, bench, run):
+        return bench.inputs.equal_files(1, self.sizes.big_bytes // 8, run)
+
+
+class GigabitImport(Deploy):
+    name, stage = "import-gigabit", GIGABIT_FARM
+    goals = (Goal("the slowest photo takes 0.5 s", at_most("photo_s", 0.5)), HARDLY_SLOWER)
+    uploads = {"photo_s": ("{}-photos", 3 * inputs.MIB, 2.0)}
+
+    def count(self):
+        return max(1, 5 * self.sizes.big_bytes // (3 * inputs.MIB))
+
+    def title(self):
+        return f"photos beside an import of {self.count():,} photos, 3 servers on lines of 1 Gbit/s"
+
+    def stock(self, bench, run):
+        return bench.inputs.equal_files(self.count(), 3 * inputs.MIB, run)
 
 
 ROWS = (Deploy, DeployWithBarrier, ThumbnailDeploy, DeployToTen, DeployBesideSlowServer, DistantDeploy, SlowImport,
-        FasterSlowImport)
+        FasterSlowImport, SlowVideo, LossyVideo, GigabitImport)

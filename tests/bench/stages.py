@@ -73,6 +73,9 @@ class Stages:
         if stage == rows_site.GIGABIT_FARM:
             self._need_namespaces()
             return network.Namespaces(3, GIGABIT)
+        if line := rows_deploy.LINES.get(stage):
+            self._need_namespaces()
+            return network.Wan(self._wan_line(), **line)
         if rates := rows_deploy.RATES.get(stage):
             self._need_namespaces()
             return network.Namespaces(len(rates), rates)
