@@ -648,7 +648,8 @@ void set_shared_with_site(FileSystem& fs, bool is_shared) {
 }
 
 Result<RootDirectory> describe_root(const FileSystem& fs) {
-  return dynamic_cast<const PosixFileSystem&>(fs).describe();
+  if (const auto* disk = dynamic_cast<const PosixFileSystem*>(&fs)) return disk->describe();
+  return fail(Error::Code::unsupported, "the folder is not on a disk");
 }
 
 std::string location_behind_unsafe_path(const FileSystem& fs) {

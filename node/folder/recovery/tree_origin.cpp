@@ -8,6 +8,7 @@
 #include "protocol/rule.h"
 #include "protocol/text/text.h"
 #include "storage/disk/attributes.h"
+#include "storage/disk/root_access.h"
 
 namespace syncline {
 namespace {
@@ -151,24 +152,28 @@ Result<TreeOrigin> tree_origin(Index& index, FileSystem& fs, const FolderOptions
   return origin;
 }
 
-// A `cp` that runs out of space leaves short files whose mtimes have never been set.
-static bool may_be_cut_short(const FileStat& found, const Content& version,
-                             std::int64_t copied_ns) {
+// A `cp` that runs out of space leaves short files, whose mtimes are from the time of the copy. One
+// that was killed has never marked its end, but has written whole sectors, as an edit rarely does.
+static bool may_be_cut_short(const FileStat& found, const Content& version, std::int64_t begun_ns,
+                             std::int64_t ended_ns) {
+  constexpr std::uint64_t kSectorBytes = 512;
   const Fingerprint& file = found.fingerprint;
-  return found.type == FileType::file && file.size < version.size &&
-         file.mtime_ns == file.ctime_ns && file.mtime_ns <= copied_ns;
+  return found.type == FileType::file && file.size < version.size && file.mtime_ns >= begun_ns &&
+         (file.mtime_ns <= ended_ns || file.size % kSectorBytes == 0);
 }
 
 CopyLookup copy_lookup(TreeOrigin origin, std::shared_ptr<FileSystem> fs) {
   if (origin != TreeOrigin::copied) return {};
-  // The last step of a copy is to set the attributes of its top directory.
+  // A copy first makes its top directory, and last sets the attributes of that.
+  const std::int64_t begun_ns = describe_root(*fs).value_or(RootDirectory{}).birth_ns;
   const auto root = fs->stat("");
-  const std::int64_t copied_ns = root ? root->fingerprint.ctime_ns : INT64_MAX;
-  return [disk = std::move(fs), copied_ns](const std::string& path, const Content& version) {
-    const auto found = disk->stat(path == kRootPath ? "" : path);
-    return found && found->type != FileType::other && content_of(*found).kind == version.kind &&
-           !may_be_cut_short(*found, version, copied_ns);
-  };
+  const std::int64_t ended_ns = root ? root->fingerprint.ctime_ns : INT64_MAX;
+  return
+      [disk = std::move(fs), begun_ns, ended_ns](const std::string& path, const Content& version) {
+        const auto found = disk->stat(path == kRootPath ? "" : path);
+        return found && found->type != FileType::other && content_of(*found).kind == version.kind &&
+               !may_be_cut_short(*found, version, begun_ns, ended_ns);
+      };
 }
 
 Status settle_origin(Index& index, FileSystem& fs, const FolderOptions& options, WhoIsRight who) {

@@ -82,10 +82,19 @@ TEST_F(CopiedFolderTest, LostAttributesAreRepaired) {
 TEST_F(CopiedFolderTest, ARottenOrShortCopyReplacesNothingSilently) {
   disk(1).rot("a", 0);
   disk(1).app_write("b", "o");
+  farm_.advance(1000);
+  disk(1).app_chmod("b", 0644);
   disk(1).app_chmod("", 0755);  // the copy ends
   start();
   EXPECT_EQ(farm_.shown(1, "a"), "old");
   EXPECT_EQ(farm_.machines[0].index->counts(1).open_conflicts, 2u);
+}
+
+TEST_F(CopiedFolderTest, AFileThatAKilledCopyHasLeftEmptyReplacesNothingSilently) {
+  farm_.advance(1000);
+  disk(1).app_write("b", "");
+  start();
+  EXPECT_EQ(farm_.machines[0].index->counts(1).open_conflicts, 1u);
 }
 
 }  // namespace
