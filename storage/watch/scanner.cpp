@@ -16,6 +16,7 @@ namespace {
 
 constexpr std::size_t kPage = 512;              // entries of the index read at once
 constexpr std::uint64_t kBytesPerEntry = 4096;  // hashing so many costs as much as one stat
+constexpr std::uint64_t kUnchangedBytesPerSpareByte = 100;
 
 // Longer paths have a hash in their key, so the index does not hold them in the order of the tree:
 // they are looked up one by one.
@@ -238,8 +239,11 @@ void Scanner::met(const WalkEntry& entry, const PathEntry* known, ScanSlice& sli
     if (known == nullptr || !is_present(*known)) return;
   }
   if (!differs(known, entry.stat, fs_.traits()) &&
-      !is_kept_out(entry.path, *known, options_.ignore.get()))
+      !is_kept_out(entry.path, *known, options_.ignore.get())) {
+    if (is_file(*known))
+      spare_hash_bytes_ += entry.stat.fingerprint.size / kUnchangedBytesPerSpareByte;
     return;
+  }
   ++totals_.changed;
   if (counting_) return;
   ReadRequest read{.path = entry.path,
@@ -247,6 +251,10 @@ void Scanner::met(const WalkEntry& entry, const PathEntry* known, ScanSlice& sli
                    .file = entry.stat.type == FileType::file};
   if (read.file) read.file_bytes = entry.stat.fingerprint.size;
   read.only_attributes = read.file && has_only_new_ctime(known, entry.stat);
+  if (read.only_attributes && *read.file_bytes + kBytesPerEntry <= spare_hash_bytes_) {
+    spare_hash_bytes_ -= *read.file_bytes + kBytesPerEntry;
+    read.only_attributes = false;
+  }
   if (!options_.moved_from.empty())
     read.moved_from = options_.moved_from + entry.path.substr(options_.subtree.size());
   slice.reads.push_back(std::move(read));

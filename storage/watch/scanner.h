@@ -55,8 +55,8 @@ struct ScanSlice {
     refused,  // ended: the marker is missing or foreign, or the root cannot be read
   };
   State state = State::more;
-  // A file with its known inode, size and mtime has `only_attributes`. The caller must clear that
-  // flag unless a watcher would have reported a write.
+  // A file with its known inode, size and mtime may have `only_attributes`. The caller must clear
+  // that flag unless a watcher would have reported a write.
   std::vector<ReadRequest> reads;
   std::vector<ScanProblem> problems;
   std::vector<std::string> elsewhere;  // directories of other file systems, which were not entered
@@ -122,6 +122,9 @@ class Scanner {
   bool counting_ = false;  // This walk only counts missing paths.
   bool ended_ = false;
   std::uint64_t known_files_ = 0;
+  // How much may still be hashed for a new ctime alone. A backup changes the ctime of all files. If
+  // only a few have a new one, they may have been written through a hard link that is gone by now.
+  std::uint64_t spare_hash_bytes_ = 4 << 20;
   MissingContents missing_contents_;
   std::optional<TreeWalk> search_;  // for the missing contents
   ScanTotals totals_;

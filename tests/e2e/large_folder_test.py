@@ -47,7 +47,7 @@ class ChangedCtime(LargeFolderTest):
     def test_a_write_that_keeps_size_and_mtime_is_replicated(self):
         first, second = self.farm.nodes
         path, outside = first.folder / "file", first.folder.with_name("outside")
-        make_video(path, 8)
+        make_video(path, 5 * MIB)  # more than a scan hashes without a suspicion
 
         def write(name=path):
             with open(name, "r+b") as file:
@@ -56,7 +56,7 @@ class ChangedCtime(LargeFolderTest):
 
         def through_a_mapping():
             with open(path, "r+b") as file, mmap.mmap(file.fileno(), 0) as mapping:
-                mapping[:] = os.urandom(8)
+                mapping[:8] = os.urandom(8)
             os.utime(path, (1e9, 1e9))
 
         def while_stopped():
@@ -88,6 +88,19 @@ class ChangedCtime(LargeFolderTest):
             written = path.read_bytes()
             self.scan(first)
             self.until(lambda: (second.folder / "file").read_bytes() == written, change.__name__)
+
+    def test_a_write_through_a_link_that_is_gone_is_replicated(self):
+        first, second = self.farm.nodes
+        path, link = first.folder / "file", first.folder.with_name("link")
+        make_video(path, 8)
+        self.wait_equal()
+        self.scan(first)
+        os.link(path, link)
+        link.write_bytes(b"new text")
+        os.utime(link, (1e9, 1e9))
+        link.unlink()
+        self.scan(first)
+        self.until(lambda: (second.folder / "file").read_bytes() == b"new text", "the write has arrived")
 
 
 class Verify(LargeFolderTest):
