@@ -147,7 +147,7 @@ void PathTable::pace(const std::string& path) {
 
 void PathTable::set_deletion(const std::string& path, Deletion deletion) {
   const auto at = waiting_.find(path);
-  if (at == waiting_.end() || !at->second.request.missing) return;
+  if (at == waiting_.end()) return;
   PendingRead& read = at->second;
   dequeue(read);
   read.deletion = deletion;

@@ -68,7 +68,7 @@ class PathTable {
   void leave_to_scan(const std::string& path);
   // Lowers the path's waiting read to bulk priority, because the peers cannot keep up.
   void pace(const std::string& path);
-  // Classifies the path's waiting read, if there is one and the path is still missing.
+  // Classifies the path's waiting read, if there is one.
   void set_deletion(const std::string& path, Deletion deletion);
   // Orders a scan. Changes that add_change() has registered for `directory` end with that scan.
   void order_scan(const std::string& directory, const std::string& moved_from);

@@ -40,8 +40,9 @@ static void merge_due_time(PendingRead& read, const PendingRead& later) {
 void merge(PendingRead& read, PendingRead&& later) {
   merge_due_time(read, later);
   if (later.request.closed || later.request.whole || later.request.missing) read.busy_reads = 0;
+  const bool was_missing = read.request.missing;
   merge_request(read.request, std::move(later.request), later.cause);
-  if (!read.request.missing) read.deletion = Deletion::none;
+  if (was_missing && !read.request.missing) read.deletion = Deletion::none;
   read.cause = std::min(read.cause, later.cause);
   read.reported.merge(later.reported);
   read.is_of_scan |= later.is_of_scan;

@@ -45,6 +45,8 @@ class Debouncer {
   void on_modified(const WatchEvent& event);
   void on_entry(const WatchEvent& event);
   void classify_deletion(const WatchEvent& event);
+  void classify_replacement(const WatchEvent& event);
+  bool has_mass_deletion_below(const std::string& path) const;
   void on_moved(const WatchEvent& event);
   void on_subtree(const WatchEvent& event);
   void on_directory_moved(const std::string& from, const std::string& to);

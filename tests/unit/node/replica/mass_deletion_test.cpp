@@ -67,6 +67,16 @@ TEST_F(MassDeletionTest, ItGoesOnWaitingIfItsDirectoryIsMadeAgain) {
   EXPECT_EQ(begun("site/old"), 0u);
 }
 
+TEST_F(MassDeletionTest, ALinkInItsDirectorysPlaceWaitsToo) {
+  write_burst();
+  report(EventKind::vanished, "site/old/", kFiles);
+  report_removal("site/old", true);
+  for (const EventKind kind : {EventKind::created, EventKind::attributes})
+    farm_.feed(0, PathsChanged{1, {{kind, "site/old", {}, false, false, {}}}});
+  farm_.advance(1000);
+  EXPECT_EQ(begun("site/old"), 0u);
+}
+
 TEST_F(MassDeletionTest, ItWaitsForCopiesThatAreTooFewForABurst) {
   report(EventKind::closed_write, "site/new/copy", 30);
   report(EventKind::vanished, "site/old/", kFiles);
