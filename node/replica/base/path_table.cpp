@@ -156,6 +156,22 @@ void PathTable::set_deletion(const std::string& path, Deletion deletion) {
   if (deletion == Deletion::mass) changes_.make_burst(path);
 }
 
+std::set<std::string> PathTable::mass_deletions_below(const std::string& directory) const {
+  std::set<std::string> paths;
+  for (const auto& [path, read] : waiting_) {
+    if (read.deletion == Deletion::mass && is_at_or_below(path, directory)) paths.insert(path);
+  }
+  return paths;
+}
+
+void PathTable::release_deletion(const std::string& path) {
+  const auto at = waiting_.find(path);
+  if (at == waiting_.end() || at->second.deletion != Deletion::mass) return;
+  dequeue(at->second);
+  at->second.cause = ReadCause::visitor;
+  enqueue(at->second);
+}
+
 std::vector<const PendingRead*> PathTable::reads_below(const std::string& directory) const {
   std::vector<const PendingRead*> reads;
   for (const std::string& path : claimed_below(directory)) {

@@ -70,6 +70,10 @@ class PathTable {
   void pace(const std::string& path);
   // Classifies the path's waiting read, if there is one.
   void set_deletion(const std::string& path, Deletion deletion);
+  // Returns the paths at and below `directory` whose reads wait as a mass deletion.
+  std::set<std::string> mass_deletions_below(const std::string& directory) const;
+  // Lets the path's waiting read go first, if it is of a mass deletion.
+  void release_deletion(const std::string& path);
   // Orders a scan. Changes that add_change() has registered for `directory` end with that scan.
   void order_scan(const std::string& directory, const std::string& moved_from);
   void on(const ScansChanged& event);

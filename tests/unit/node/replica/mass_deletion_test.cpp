@@ -1,7 +1,7 @@
 // A mass deletion waits behind the files that were written before it, and a single one does not.
 #include <gtest/gtest.h>
 
-#include "tests/unit/node/replica/farm.h"
+#include "tests/unit/node/replica/history_fixture.h"
 
 namespace syncline::mass_deletion_cases {
 namespace {
@@ -105,6 +105,38 @@ TEST_F(MassDeletionTest, SteadySingleDeletionsOvertakeABurstInTheirOwnDirectory)
     farm_.advance(25);
   }
 }
+
+struct WaitingDeletionTest : history_cases::HistoryTest {
+  // Node 0 writes a burst and deletes all other files, and reads nothing until the rewind has
+  // begun.
+  void expect_undone_by(std::size_t node) {
+    start();
+    auto& writer = farm.machines[0];
+    for (std::size_t n = 0; n < kFiles; ++n) farm.upload(0, std::to_string(n), std::to_string(n));
+    const HistoryOrder order{.what = HistoryOrder::What::rewind, .at_ms = mark()};
+    pass(10);
+    writer.blind = true;
+    std::vector<WatchEvent> events;
+    for (int n = 0; n < 30; ++n) {
+      events.push_back({EventKind::closed_write, "new" + std::to_string(n), {}, false, false, {}});
+      events.back().file_bytes = 200'000;
+    }
+    for (std::size_t n = 0; n < kFiles; ++n) {
+      writer.disk->app_remove(std::to_string(n));
+      events.push_back({EventKind::vanished, std::to_string(n), {}, false, false, {}});
+    }
+    farm.feed(0, PathsChanged{1, events});
+    pass(10);
+    ASSERT_TRUE(farm.machines[node].replica->start_history(order, farm.now()));
+    pass(10);
+    writer.blind = false;
+    for (int n = 0; n < 5; ++n) pass(10);
+    for (const auto& machine : farm.machines) EXPECT_EQ(machine.index->counts(1).files, kFiles);
+  }
+};
+
+TEST_F(WaitingDeletionTest, ARewindOnItsOwnServerUndoesIt) { expect_undone_by(0); }
+TEST_F(WaitingDeletionTest, ARewindOnAnotherServerUndoesIt) { expect_undone_by(1); }
 
 }  // namespace
 }  // namespace syncline::mass_deletion_cases
