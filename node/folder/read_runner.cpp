@@ -54,6 +54,11 @@ Observation read_metered(const OpenFolder& open, const ReadOrder& order, ScanMet
   return seen;
 }
 
+bool can_share_walk(const Observation& previous, const ReadRequest& next) {
+  return previous.read_bytes <= limits::inline_content_bytes && next.moved_from.empty() &&
+         parent_path(previous.path) == parent_path(next.path);
+}
+
 bool keeps_known_hash(const ReadOrder& order, const Observation& seen) {
   return order.request.only_attributes && seen.read_bytes == 0 && seen.state == State::present &&
          seen.disk.content.kind == Kind::file;
@@ -121,11 +126,17 @@ void ReadRunner::start(std::shared_ptr<OpenFolder> folder, ReadPaths reads,
 
 // Runs on a worker.
 void ReadRunner::run(Batch& batch) {
+  // Each directory of a path is checked on the way, which costs more than reading a small file. So
+  // small files that follow each other in one directory share that walk.
+  const auto hold = batch.folder->fs->hold_directories();
   for (const ReadOrder& order : batch.orders) {
+    if (!batch.results.empty() && !can_share_walk(batch.results.back(), order.request))
+      hold->renew();
     const bool is_metered = batch.meter && order.request.scan_generation != 0;
     batch.results.push_back(is_metered ? read_metered(*batch.folder, order, *batch.meter)
                                        : read_path(*batch.folder, order));
   }
+  hold->renew();
   if (std::ranges::count(batch.results, State::absent, &Observation::state) == 0) return;
   batch.is_folder_there = batch.absences_unverified
                               ? batch.folder->fs->check_root().has_value()

@@ -112,6 +112,13 @@ Result<Fd> Resolver::open(std::string_view path, int flags, std::string_view ver
     if (!checked) return tl::unexpected(checked.error());
     base = *std::move(checked);
     rest.remove_prefix(above.size() + 1);
+  } else if (HeldDirectories::current && (flags & O_DIRECTORY) == 0 &&
+             path.find('/') != path.npos) {
+    // After a failure, the walk below gives the error its right words.
+    if (const auto at = place(path)) {
+      base = at->directory;
+      rest.remove_prefix(path.size() - at->name.size());
+    }
   }
   const bool is_checked = (reads_private_files_ || inner_store_ != 0) && may_be_sites(path);
   const auto open_with = [&](int with) {
