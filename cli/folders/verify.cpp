@@ -53,7 +53,7 @@ int judge_comparison(const VerifyReply& reply) {
   }
   fmt::print(stderr,
              "syncline: {} has different files, although no change is waiting to be replicated; "
-             "see \"Servers differ for good\" in the manual's bad-days.md\n",
+             "see \"Servers differ for good\" in the manual's recovery.md\n",
              printable(reply.diverged.front()));
   return kFailed;
 }

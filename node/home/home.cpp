@@ -208,7 +208,7 @@ Result<Home> load_home(const std::string& path) {
   if (!identity && identity.error().code == Error::Code::not_found)
     return fail(Error::Code::refused,
                 identity.error().message +
-                    "; restore it, or see \"The keys are lost\" in the manual's bad-days.md");
+                    "; restore it, or see \"The keys are lost\" in the manual's recovery.md");
   for (const auto* file : {&cluster, &identity, &config, &members})
     if (!*file) return tl::unexpected(file->error());
 

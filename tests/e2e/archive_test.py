@@ -1,5 +1,5 @@
 """Root on every web server does its worst. The files come back by cli/manual/archive.md."""
-import bad_days_test
+import recovery_test
 import e2e_case
 from farm import manual, tree
 
@@ -8,7 +8,7 @@ def steps(heading):
     return manual.steps("cli/manual/archive.md", heading)
 
 
-class Archive(bad_days_test.BadDay):
+class Archive(recovery_test.BadDay):
     def until(self, condition, what):
         e2e_case.wait_until(condition, what, self.deadline(60))
 
@@ -48,7 +48,7 @@ class Archive(bad_days_test.BadDay):
         for name, size in unseen.items():
             self.write(web1, name, self.random.randbytes(size))
         self.until(lambda: tree.contents(web2.folder) == self.expected, "web2 has them")
-        self.words["10:42"] = bad_days_test.now().isoformat(timespec="milliseconds")
+        self.words["10:42"] = recovery_test.now().isoformat(timespec="milliseconds")
         web1.command("wait", "small.jpg", "--nodes", "2")
         self.encrypt(web1, unseen)
         self.until(lambda: tree.contents(web2.folder) == tree.contents(web1.folder), "web2 follows")

@@ -290,7 +290,7 @@ class Advice(HostileSite):
         (copies := self.farm.directory / "copies/files/2026").mkdir(parents=True)
         copies.parent.parent.chmod(0o700)
         (copies / "a.jpg").write_text("from the site")
-        self.assert_step_is_safe("cli/manual/bad-days.md", "tar -x", sites_directory(self.first.folder / "2026") / "a.jpg",
+        self.assert_step_is_safe("cli/manual/recovery.md", "tar -x", sites_directory(self.first.folder / "2026") / "a.jpg",
                                  DIRECTORY=copies.parent)
 
     def test_the_advice_about_the_owner_follows_no_symlink(self):

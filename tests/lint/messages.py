@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks that cli/manual/it-says.md has the program's table of problems, and that each message in its
+"""Checks that cli/manual/messages.md has the program's table of problems, and that each message in its
 code blocks is a whole message of the program, with example values filled in.
 """
 import pathlib
@@ -7,7 +7,7 @@ import re
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-PAGE = "cli/manual/it-says.md"
+PAGE = "cli/manual/messages.md"
 TABLE = "protocol/problem_kind.cpp"
 KIND = re.compile(r'"(\w+)",\s+Severity::(\w+),\s+\w+,\s+"(.*)"')
 TOKEN = re.compile(r'//.*|(?<!\w)\'(?:\\.|[^\'])\'|(?:"(?:\\.|[^"\\\n])*"\s*)+|[^"\'/;]+|.')

@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::size_t kProblemsShown = 10;
 constexpr std::uint64_t kClockNoiseMs = 3000;  // a busy node reads a report that late
-constexpr const char* kLookItUp = "search for this message in it-says.md in the manual";
+constexpr const char* kLookItUp = "search for this message in messages.md in the manual";
 
 Diagnostic state_diagnostic(const StatusReply& s) {
   using enum Diagnostic::Grade;

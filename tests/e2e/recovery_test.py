@@ -1,4 +1,4 @@
-"""Brings about each case of cli/manual/bad-days.md, and types what the page says."""
+"""Brings about each case of cli/manual/recovery.md, and types what the page says."""
 import datetime
 import os
 import pathlib
@@ -15,7 +15,7 @@ LOOKS = ("syncline status", "syncline conflicts", "journalctl")  # repeated unti
 
 
 def steps(heading):
-    return manual.steps("cli/manual/bad-days.md", heading)
+    return manual.steps("cli/manual/recovery.md", heading)
 
 
 def now():
@@ -135,7 +135,7 @@ class Mistakes(BadDay):
         web1, _, web3 = self.begin()
         web3.kill9()
         (web3.home / "identity").unlink()
-        self.assert_refused(web3.cli("run"), 1, "identity", "bad-days")
+        self.assert_refused(web3.cli("run"), 1, "identity", "recovery.md")
         self.write(web1, "here.jpg", b"1")
         self.write(web3, "there.jpg", b"3")
         self.follow(steps("The keys are lost"))
