@@ -23,8 +23,8 @@ class Requests;
 
 // The deterministic core of a node, which makes all decisions about replication. An event and the
 // time go in, the index changes, and effects come out. The replica has no I/O, no clock and no
-// thread; all calls come from one thread. Its parts are listed in dispatcher.h, and ARCHITECTURE.md
-// has a glossary.
+// thread; all calls come from one thread. Its parts are listed in dispatcher.h, and
+// node/GLOSSARY.md defines their terms.
 //
 // Only step() returns effects. After calling any other method that changes something, the caller
 // therefore sends a Tick to collect the effects of that call.

@@ -1,6 +1,6 @@
 """Root on every web server does its worst. The files come back by cli/manual/archive.md."""
-import recovery_test
 import e2e_case
+import recovery_test
 from farm import manual, tree
 
 

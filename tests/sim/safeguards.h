@@ -14,7 +14,7 @@ namespace syncline::sim {
 struct World;
 class Node;
 
-// The rows of ARCHITECTURE.md's table of safeguards whose action a simulated node can show.
+// The entries of node/SAFEGUARDS.md whose action a simulated node can show.
 enum class Safeguard : std::uint8_t {
   fork_restart,
   fork_rewrite,
@@ -25,7 +25,7 @@ enum class Safeguard : std::uint8_t {
   folder_stop,
   restore_report,
   repeated_deletion,
-  ended_session,  // the three rows that delete a session, whose tombstones look alike
+  ended_session,  // the three entries that delete a session, whose tombstones look alike
   lost_content,
   wrong_clock,
   mass_change_alarm,
