@@ -17,6 +17,8 @@ WEB_SERVERS = ("web1", "web2", "web3")
 OLD_UPLOADS = """mkdir /srv/uploads; cd /srv/uploads
 for i in $(seq 50); do yes $i | head -c 100000 > photo-$i.jpg; done
 chown -R www-data: ."""
+# Each server has a cache of its own, which the old job leaves out.
+OLD_CACHE = "cd /srv/uploads; runuser -u www-data -- sh -c 'mkdir cache; hostname > cache/page'"
 # The rules exist only in the server's own network namespace and /etc. Kernel settings and modules
 # are left out, because some of them would affect the whole machine.
 OLD_FIREWALL = """sed -i '/^IPT_SYSCTL=/d; /^IPT_MODULES=/d; s/^IPV6=.*/IPV6=no/' /etc/default/ufw
@@ -92,6 +94,7 @@ class Tutorial(e2e_case.ClusterTest):
         self.servers["web1"].run(f"{OLD_UPLOADS}; systemctl start rsync")
         for name in WEB_SERVERS:
             self.servers[name].run(RUN_CRON_JOB)
+            self.servers[name].run(OLD_CACHE)
             self.servers[name].run(OLD_FIREWALL)
             self.servers[name].run("systemctl start php-fpm; systemctl start nginx")
         self.servers["balancer"].run("systemctl start haproxy")
@@ -116,9 +119,11 @@ class Tutorial(e2e_case.ClusterTest):
             self.farm.report = lambda: logs
         self.assertNotRegex(logs, "Sanitizer|runtime error")
         self.assert_the_page_shows_the_generated_lines("/download.php")
-        listings = {self.servers[name].run("cd /srv/uploads; sha256sum *; stat -c '%U %a' *")
+        listings = {self.servers[name].run("cd /srv/uploads; sha256sum *.*; stat -c '%U %a' *")
                     for name in WEB_SERVERS}
         self.assertEqual(1, len(listings), listings)
+        for name in WEB_SERVERS:
+            self.assertEqual(f"{name}\n", self.servers[name].run("cat /srv/uploads/cache/*"))
 
     def test_the_plugin_is_the_one_that_is_tested_with_wordpress(self):
         def functions(page):
