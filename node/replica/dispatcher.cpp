@@ -125,8 +125,8 @@ void Replica::Dispatcher::dispatch(Peer& peer, Message& message) {
           on_want(peer.node, want);
         }
       },
-      [&](Piece& m) { on_content(peer.node, m.id, &m); },
-      [&](Unavailable& m) { on_content(peer.node, m.id, nullptr); },
+      [&](Piece& m) { on_content(peer, m.id, &m); },
+      [&](Unavailable& m) { on_content(peer, m.id, nullptr); },
       [&](Probe& m) { probes.on_probe(peer.node, std::move(m)); },
       [&](Lookup& m) { lookups.on_lookup(peer.node, m); },
       [&](Settle& m) {
@@ -187,11 +187,12 @@ void Replica::Dispatcher::on_want(const NodeId& peer, const Want::Item& want) {
   env.send(peer, Lane::small, Unavailable{want.id});
 }
 
-void Replica::Dispatcher::on_content(const NodeId& peer, std::uint64_t id, const Piece* piece) {
-  const auto want = shared.wants.take(peer, id);
+void Replica::Dispatcher::on_content(const Peer& peer, std::uint64_t id, const Piece* piece) {
+  const auto want = shared.wants.take(peer.node, id);
   if (!want) return;
+  if (piece) shared.wants.note_delivery(peer, *want, piece->bytes.size());
   if (auto* concerned = tree(want->folder))
-    concerned->contents().fetcher.on_answer(peer, *want, piece);
+    concerned->contents().fetcher.on_answer(peer.node, *want, piece);
 }
 
 // Requests file contents from the peers. Only a limited number of bytes (the *credit*) may be

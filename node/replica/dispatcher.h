@@ -60,7 +60,7 @@ class Replica::Dispatcher {
   void on_source(core::Peer& peer);
   void on_link_down(const LinkDown& event);
   void on_want(const NodeId& peer, const Want::Item& want);
-  void on_content(const NodeId& peer, std::uint64_t id, const Piece* piece);
+  void on_content(const core::Peer& peer, std::uint64_t id, const Piece* piece);
   void ask_for_contents();
   void deliver_internal_events();
   void propagate_clock_state();

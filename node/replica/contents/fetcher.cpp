@@ -5,8 +5,8 @@
 
 namespace syncline::core {
 
-// How much a fetch requests at once. Several pieces are requested together, because waking the peer
-// up costs as much as reading a piece.
+// The most that a fetch requests at once. Several pieces are requested together, because waking the
+// peer up costs as much as reading a piece.
 constexpr std::uint64_t kAskBytes = 1 << 20;
 constexpr std::size_t kWriteJobBytes = 2 << 20;
 // Bounds the received bytes in memory, because the network may be faster than the disk.
@@ -122,12 +122,19 @@ void Fetcher::ask() {
   std::erase_if(queues_, [](const auto& queue) { return queue.second.empty(); });
 }
 
-// Requests the next kAskBytes of a queued fetch. Returns false if flow control does not allow that
-// yet.
+// Returns how much a fetch requests at once. The credit must hold several such steps, or the
+// connection would fall idle before the next one fits.
+std::uint64_t Fetcher::step_bytes(const Peer& peer) const {
+  const std::uint64_t pieces = wants_.credit_bytes(peer) / 4 / limits::range_bytes;
+  return std::clamp<std::uint64_t>(pieces * limits::range_bytes, limits::range_bytes, kAskBytes);
+}
+
+// Requests the next step of a queued fetch. Returns false if flow control does not allow that yet.
 bool Fetcher::take_turn(Fetch& fetch, const Peer& peer) {
   const FetchRequest& request = fetch.request;
   const bool urgent = fetch.priority == Priority::awaited;
-  const std::uint64_t end = std::min(fetch.total, fetch.asked + kAskBytes);
+  const std::uint64_t step = urgent ? kAskBytes : step_bytes(peer);
+  const std::uint64_t end = std::min(fetch.total, fetch.asked + step);
   // Wait if the peer has too many requests outstanding, which could overflow its send queue, or if
   // our disk is not keeping up.
   if (RULE(fetch_needs_credit, !wants_.has_credit(peer, end - fetch.asked, urgent) ||

@@ -134,6 +134,7 @@ class Fetcher {
   void resume(Fetch& fetch);
   void enqueue(Fetch& fetch);
   void dequeue(Fetch& fetch);
+  std::uint64_t step_bytes(const Peer& peer) const;
   bool take_turn(Fetch& fetch, const Peer& peer);
   bool has_timed_out(const Fetch& fetch) const;
   void take_piece(Fetch& fetch, const Wants::Outstanding& want, const Piece& piece);

@@ -8,10 +8,11 @@ constexpr std::size_t kMaxWantsPerPeer = 256, kWantsKeptForUrgent = 32;
 // The extra credit for urgent requests. Together with kMaxCreditBytes, it must stay below what the
 // answering daemon can hold in one of a connection's send queues.
 constexpr std::size_t kUrgentCreditBytes = 2 << 20;
-// A fresh upload has to wait behind all pieces that were already requested from its peer. So a
-// nearby peer gets only enough credit to keep the worker threads on both sides busy. Each
-// millisecond of round-trip time adds what a 2 Gbit/s connection carries in that time.
-constexpr std::uint64_t kMinCreditBytes = 6 << 20, kCreditBytesPerMs = 256 << 10;
+
+std::uint64_t Wants::credit_bytes(const Peer& peer) const {
+  const auto found = accounts_.find(peer.node);
+  return (found == accounts_.end() ? CreditWindow{} : found->second.credit).bytes(peer.rtt_ms);
+}
 
 bool Wants::has_credit(const Peer& peer, std::uint64_t bytes, bool urgent) const {
   const auto found = accounts_.find(peer.node);
@@ -21,16 +22,15 @@ bool Wants::has_credit(const Peer& peer, std::uint64_t bytes, bool urgent) const
       account.wants.size() + (bytes + limits::range_bytes - 1) / limits::range_bytes;
   if (urgent)
     return count <= kMaxWantsPerPeer && account.urgent_bytes + bytes <= kUrgentCreditBytes;
-  const std::uint64_t credit =
-      std::min<std::uint64_t>(kMaxCreditBytes, kMinCreditBytes + peer.rtt_ms * kCreditBytesPerMs);
   return count <= kMaxWantsPerPeer - kWantsKeptForUrgent &&
-         account.outstanding_bytes + bytes <= credit;
+         account.outstanding_bytes + bytes <= account.credit.bytes(peer.rtt_ms);
 }
 
 std::uint64_t Wants::add(const NodeId& peer, Want::Item item) {
   Account& account = accounts_[peer];
   item.id = ++last_id_;
-  account.wants[item.id] = {item.folder, item.hash, item.offset, item.length, item.urgent};
+  account.wants[item.id] = {item.folder, item.hash,   item.offset,
+                            item.length, item.urgent, account.credit.mark(env_.now.mono_ms)};
   (item.urgent ? account.urgent_bytes : account.outstanding_bytes) += item.length;
   account.unsent.push_back(std::move(item));
   return last_id_;
@@ -42,6 +42,12 @@ std::optional<Wants::Outstanding> Wants::take(const NodeId& peer, std::uint64_t 
   if (!want) return std::nullopt;
   (want.mapped().urgent ? account.urgent_bytes : account.outstanding_bytes) -= want.mapped().length;
   return want.mapped();
+}
+
+void Wants::note_delivery(const Peer& peer, const Outstanding& want, std::size_t bytes) {
+  // An urgent piece overtakes the others, so its time says nothing about their queue.
+  if (want.urgent || bytes == 0) return;
+  accounts_[peer.node].credit.on_delivered(want.requested, bytes, env_.now.mono_ms, peer.rtt_ms);
 }
 
 void Wants::cancel(const NodeId& peer, FolderId folder, const Hash128& hash) {

@@ -2,14 +2,10 @@
 #include <map>
 #include <vector>
 
+#include "node/replica/contents/credit_window.h"
 #include "node/replica/peers/peers.h"
 
 namespace syncline::core {
-
-// The upper limit of a peer's credit (see Wants). It covers three round trips of 40 ms at 1 Gbit/s,
-// so that the connection stays busy although a request takes one round trip, and resending a lost
-// datagram another.
-inline constexpr std::size_t kMaxCreditBytes = 16 << 20;
 
 // Tracks the pieces of file contents that this node has requested with Want messages, in all
 // folders. The bytes that are requested from a peer and have not arrived yet must stay within that
@@ -22,11 +18,14 @@ class Wants {
     std::uint64_t offset = 0;
     std::uint32_t length = 0;
     bool urgent = false;
+    CreditWindow::Mark requested{};
     std::uint64_t expires_ms = kNever;
   };
 
   explicit Wants(Env& env) : env_(env) {}
 
+  // Returns how many bytes may be outstanding at the peer, apart from urgent requests.
+  std::uint64_t credit_bytes(const Peer& peer) const;
   // True if the peer may be asked for `bytes` more. Urgent requests, for files that a user is
   // waiting for, have a credit of their own.
   bool has_credit(const Peer& peer, std::uint64_t bytes, bool urgent) const;
@@ -34,6 +33,8 @@ class Wants {
   std::uint64_t add(const NodeId& peer, Want::Item item);
   // Removes an answered request, which frees its credit. Returns nullopt for an unknown ID.
   std::optional<Outstanding> take(const NodeId& peer, std::uint64_t id);
+  // Adapts the peer's credit to the time that it took to answer a request with `bytes`.
+  void note_delivery(const Peer& peer, const Outstanding& want, std::size_t bytes);
   // Cancels the requests for these contents. Those that have been sent keep using credit until they
   // are answered or expire.
   void cancel(const NodeId& peer, FolderId folder, const Hash128& hash);
@@ -64,6 +65,7 @@ class Wants {
   struct Account : Service {
     std::map<std::uint64_t, Outstanding> wants;  // by id
     std::uint64_t urgent_bytes = 0;
+    CreditWindow credit;
     std::vector<Want::Item> unsent;
   };
 
