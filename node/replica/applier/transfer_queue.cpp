@@ -7,7 +7,10 @@ namespace syncline::core {
 
 // kMaxCreditBytes is the most that may be requested from one peer at a time. The backlog gets twice
 // that, so that one half can be on the network while the other is verified and applied.
-constexpr std::size_t kBacklogBytes = 2 * kMaxCreditBytes, kFreshBytesPerPeer = kMaxCreditBytes;
+constexpr std::size_t kBacklogBytes = 2 * kMaxCreditBytes;
+// A file in a top-level directory crowds its neighbours three times (see DirectoryLoad). So an
+// import there gets one credit's worth of fresh transfers.
+constexpr std::size_t kMaxCrowdingBytes = 3 * kMaxCreditBytes;
 // A transfer counts as its file's size within these bounds, because a small file has a fixed
 // overhead, and a large file never has all its bytes in flight.
 constexpr std::uint64_t kMinChargeBytes = 32 << 10, kMaxChargeBytes = 4 << 20;
@@ -29,17 +32,18 @@ std::optional<TransferGrant> TransferQueue::admit(const Record& version, const N
   if (RULE(urgent_file_passes_backlog, folder_.urgent.contains(version.path)))
     return TransferGrant{.priority = priority};
   if (!sender.is_zero()) {
-    std::size_t& fresh = fresh_bytes_[{sender, account_of(version)}];
-    if (fresh < kFreshBytesPerPeer) return TransferGrant{&fresh, bytes, priority};
+    DirectoryLoad& fresh = fresh_[{sender, account_of(version)}];
+    if (fresh.crowding(version.path) < kMaxCrowdingBytes)
+      return TransferGrant{&fresh, bytes, priority};
   }
-  if (backlog_bytes_ < kBacklogBytes) return TransferGrant{&backlog_bytes_, bytes};
+  if (backlog_.bytes() < kBacklogBytes) return TransferGrant{&backlog_, bytes};
   return std::nullopt;
 }
 
 void TransferQueue::defer() { waiting_.on_deferred(folder_.now_ms(), !cursor_.empty()); }
 
 bool TransferQueue::has_capacity(std::size_t spare_bytes) const {
-  return backlog_bytes_ + spare_bytes < kBacklogBytes && budget_.has_capacity_for_backlog();
+  return backlog_.bytes() + spare_bytes < kBacklogBytes && budget_.has_capacity_for_backlog();
 }
 
 bool TransferQueue::is_due() const {
@@ -62,17 +66,17 @@ void TransferQueue::tick(const std::function<void(const std::string&)>& take) {
 
 void TransferQueue::check_invariants(InvariantReport& report, const Tasks& tasks) const {
   const InvariantCheck expect(report, "TransferQueue");
-  const auto check = [&](const std::size_t& account, std::size_t limit) {
+  const auto check = [&](const DirectoryLoad& account, std::size_t limit) {
     std::size_t charged = 0;
     for (const auto& [path, task] : tasks) {
-      if (task.transfer_bytes && task.transfer_bytes->counts_towards(account))
-        charged += task.transfer_bytes->amount();
+      if (task.transfer_bytes) charged += task.transfer_bytes->bytes_in(account);
     }
-    expect(account == charged, "an account is the sum of the grants that its tasks hold");
-    expect(account < limit + kMaxChargeBytes, "an account exceeds its limit by one file at most");
+    expect(account.bytes() == charged, "an account is the sum of the grants that its tasks hold");
+    expect(account.bytes() < limit + kMaxChargeBytes,
+           "an account exceeds its limit by one file at most");
   };
-  check(backlog_bytes_, kBacklogBytes);
-  for (const auto& [sender, bytes] : fresh_bytes_) check(bytes, kFreshBytesPerPeer);
+  check(backlog_, kBacklogBytes);
+  for (const auto& [sender, account] : fresh_) check(account, kMaxCrowdingBytes);
 }
 
 }  // namespace syncline::core

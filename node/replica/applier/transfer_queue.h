@@ -13,10 +13,10 @@ namespace syncline::core {
 // index's list of *pending* paths, whose latest version is not on the disk yet.
 //
 // Older pending versions (the *backlog*) share one budget of bytes. The *fresh* versions, which
-// have just arrived, have three more for each peer: for uploaded photos, for uploaded videos, and
-// for the rest. So an upload waits neither for the initial sync of a new server, nor for another
-// server's burst, nor for a burst of small files. The queue must outlive the folder's tasks,
-// because they point to its counters.
+// have just arrived, have accounts of their own for each peer, and are fetched first. A fresh
+// version joins the backlog if its part of the tree is crowded, so an import cannot use up an
+// account for the uploads in other directories. The queue must outlive the folder's tasks, because
+// they point to its accounts.
 class TransferQueue {
  public:
   TransferQueue(const FolderScope& folder, const Budget& budget)
@@ -38,7 +38,8 @@ class TransferQueue {
   void check_invariants(InvariantReport& report, const Tasks& tasks) const;
 
  private:
-  // The budgets for fresh versions. Only a file's size and age decide, not its type.
+  // Fresh versions of one kind do not crowd out another kind, even in the same directory. The rest
+  // are small files, and those with an old mtime, which `mv` and `rsync -a` bring by the thousand.
   enum class Account : std::uint8_t { photos, videos, rest };
 
   Account account_of(const Record& version) const;
@@ -47,8 +48,8 @@ class TransferQueue {
 
   const FolderScope& folder_;
   const Budget& budget_;
-  std::size_t backlog_bytes_ = 0;
-  std::map<std::pair<NodeId, Account>, std::size_t> fresh_bytes_;  // by sender
+  DirectoryLoad backlog_;
+  std::map<std::pair<NodeId, Account>, DirectoryLoad> fresh_;  // by sender
   std::string cursor_;
   WaitingTime waiting_;
 };

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "node/replica/api/invariants.h"
+#include "node/replica/base/directory_load.h"
 #include "node/replica/base/entries.h"
 #include "node/replica/base/internal_events.h"
 #include "node/replica/base/priority_of.h"
@@ -24,7 +25,6 @@ class Charge {
     amount_ = amount;
   }
   std::size_t amount() const { return amount_; }
-  bool counts_towards(const std::size_t& total) const { return &total == &total_; }
 
  private:
   std::size_t& total_;
@@ -54,9 +54,9 @@ struct Budget {
 };
 
 // The TransferQueue's permission to download a file. While the task lives, `bytes` are added to the
-// queue's counter `account`.
+// queue's `account`.
 struct TransferGrant {
-  std::size_t* account = nullptr;  // null: the task needs no transfer
+  DirectoryLoad* account = nullptr;  // null: the task needs no transfer
   std::size_t bytes = 0;
   Priority priority = Priority::bulk;
 };
@@ -75,7 +75,7 @@ struct Task {
         slot(budget.tasks, 1),
         payload_bytes(budget.payload_bytes, payload.size()),
         writing_bytes(budget.writing_bytes) {
-    if (grant.account) transfer_bytes.emplace(*grant.account, grant.bytes);
+    if (grant.account) transfer_bytes.emplace(*grant.account, target.path, grant.bytes);
   }
 
   const Record target;
@@ -83,7 +83,7 @@ struct Task {
   const Priority staging_priority, transfer_priority;
   const std::uint64_t since_ms;  // since when the path has had an unapplied version
   Charge slot, payload_bytes, writing_bytes;
-  std::optional<Charge> transfer_bytes;
+  std::optional<DirectoryLoad::Share> transfer_bytes;
 
   // The version that the index had on disk when the task began. If a read changes that before the
   // apply job starts, the task is outdated.

@@ -68,10 +68,9 @@ void Fetcher::choose_peer(Fetch& fetch) {
     const bool has_bytes = peer.node == writer ||
                            (!fetch.is_delta() && peer.ready && peer.catch_up_goal.covers(version));
     const Wants::Service service = wants_.service(peer.node);
-    const std::size_t queued = queues_.contains(peer.node) ? queues_.at(peer.node).size() : 0;
     const bool is_last_resort = peer.role.archive && peer.node != writer;
     return std::tuple(service.silent, is_last_resort, !has_bytes, !peer.vector.covers(version),
-                      queued, service.outstanding_bytes);
+                      count_queued(peer.node), service.outstanding_bytes);
   };
   std::vector<const Peer*> best;
   for (const auto& [node, peer] : peers_) {
@@ -93,33 +92,58 @@ void Fetcher::resume(Fetch& fetch) {
             &Fetcher::on_resumed);
 }
 
-// Queues the fetch if it has more to request, and is not too far ahead of the disk. A fetch without
-// a peer is left for tick() to time out.
+// True if the fetch has more to request, and is not too far ahead of the disk. A fetch without a
+// peer is left for tick() to time out.
+bool Fetcher::Fetch::can_ask() const {
+  return !peer.is_zero() && asked < total &&
+         (!is_bulk() || asked + kAskBytes <= written + kMaxAheadBytes);
+}
+
+// Only fresh changes take turns by directory. In the backlog, nobody waits for a particular file,
+// and a file that is finished soon makes room for the next.
+std::string_view Fetcher::Fetch::path_for_turns(Priority queue) const {
+  return queue == Priority::ordinary ? std::string_view(request.path) : std::string_view();
+}
+
+// A very large file gets a new rank for each step, so that it lets the others of its directory
+// pass.
 void Fetcher::enqueue(Fetch& fetch) {
-  if (fetch.place || fetch.peer.is_zero() || fetch.asked >= fetch.total ||
-      (fetch.is_bulk() && fetch.asked + kAskBytes > fetch.written + kMaxAheadBytes))
-    return;
-  fetch.place =
-      Place{fetch.priority, fetch.total > kMaxUninterruptedBytes ? ++last_serial_ : fetch.serial};
-  queues_[fetch.peer].emplace(*fetch.place, fetch.request.hash);
+  if (fetch.place || !fetch.can_ask()) return;
+  const std::uint64_t rank = fetch.total > kMaxUninterruptedBytes ? ++last_serial_ : fetch.serial;
+  fetch.place = Place{fetch.priority, rank};
+  queues_[fetch.peer][fetch.priority].insert(fetch.path_for_turns(fetch.priority), rank,
+                                             fetch.request.hash);
 }
 
 void Fetcher::dequeue(Fetch& fetch) {
-  if (fetch.place) queues_.at(fetch.peer).erase(*std::exchange(fetch.place, std::nullopt));
+  const auto place = std::exchange(fetch.place, std::nullopt);
+  if (!place) return;
+  Queues& queues = queues_.at(fetch.peer);
+  FairQueue& queue = queues.at(place->priority);
+  queue.erase(fetch.path_for_turns(place->priority), place->rank);
+  if (queue.size() == 0) queues.erase(place->priority);
+}
+
+std::size_t Fetcher::count_queued(const NodeId& peer) const {
+  std::size_t count = 0;
+  if (const auto queues = queues_.find(peer); queues != queues_.end()) {
+    for (const auto& [priority, queue] : queues->second) count += queue.size();
+  }
+  return count;
 }
 
 void Fetcher::ask() {
-  for (auto& [node, queue] : queues_) {
+  for (auto& [node, queues] : queues_) {
     const Peer* peer = peers_.greeted(node);
     // Urgent fetches, for which a user's request is waiting, have their own limit of outstanding
     // bytes. When that is reached, a second pass skips them and serves the other fetches.
     for (const Priority first : {Priority::awaited, Priority::ordinary}) {
-      auto next = queue.lower_bound({first, 0});
-      while (peer && next != queue.end() && take_turn(fetches_.at(next->second), *peer))
-        next = queue.lower_bound({first, 0});
+      auto next = queues.lower_bound(first);
+      while (peer && next != queues.end() && take_turn(fetches_.at(next->second.front()), *peer))
+        next = queues.lower_bound(first);
     }
   }
-  std::erase_if(queues_, [](const auto& queue) { return queue.second.empty(); });
+  std::erase_if(queues_, [](const auto& queues) { return queues.second.empty(); });
 }
 
 // Returns how much a fetch requests at once. The credit must hold several such steps, or the
@@ -141,6 +165,7 @@ bool Fetcher::take_turn(Fetch& fetch, const Peer& peer) {
                                    (!urgent && unwritten_ >= kMaxUnwrittenBytes)))
     return false;
   if (fetch.unanswered == 0) fetch.progress_ms = folder_.now_ms();
+  queues_.at(peer.node).at(fetch.place->priority).charge(end - fetch.asked, step);
   while (fetch.asked < end) {
     const auto length =
         static_cast<std::uint32_t>(std::min<std::uint64_t>(end - fetch.asked, limits::range_bytes));
@@ -430,12 +455,13 @@ void Fetcher::check_invariants(InvariantReport& report) const {
     unanswered += fetch.unanswered;
     if (!fetch.place) continue;
     ++placed;
-    const auto queue = queues_.find(fetch.peer);
-    expect(queue != queues_.end() && queue->second.contains(*fetch.place) &&
-               queue->second.at(*fetch.place) == hash,
+    const auto [priority, rank] = *fetch.place;
+    const auto queues = queues_.find(fetch.peer);
+    expect(queues != queues_.end() && queues->second.contains(priority) &&
+               queues->second.at(priority).contains(fetch.path_for_turns(priority), rank, hash),
            "a fetch with a place is in its peer's queue", path);
   }
-  for (const auto& [peer, queue] : queues_) queued += queue.size();
+  for (const auto& [peer, queues] : queues_) queued += count_queued(peer);
   expect(queued == placed, "the queues have only fetches with a place");
   expect(unwritten_ == unwritten, "unwritten_ is the sum over the fetches");
   expect(unanswered == wants_.count_open(folder_.id),

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "node/replica/contents/delta_cache.h"
+#include "node/replica/contents/fair_queue.h"
 #include "node/replica/contents/staging_locks.h"
 #include "node/replica/contents/wants.h"
 #include "node/replica/ledger/folder_scope.h"
@@ -50,7 +51,8 @@ struct FetchRequest {
 // Downloads file contents for one folder, trying one peer after the other. Contents are requested
 // in *pieces* of up to limits::range_bytes. Only a limited number of bytes may be outstanding at
 // each peer (its *credit*, see Wants), so the fetches queue for it: first those that a user's
-// request is waiting for, then fresh uploads, then the older changes that this node has missed.
+// request is waiting for, then fresh changes, whose directories take turns, then the older changes
+// that this node has missed.
 class Fetcher {
  public:
   Fetcher(FolderScope& folder, const Peers& peers, Wants& wants, const StagingLocks& locks)
@@ -91,9 +93,12 @@ class Fetcher {
   void check_invariants(InvariantReport& report) const;
 
  private:
-  // The sort key in a queue. The number is a counter, so that equal priorities keep their order.
-  using Place = std::pair<Priority, std::uint64_t>;
-  using Queue = std::map<Place, Hash128>;
+  // Where a fetch waits. The rank is a counter, so that fetches keep their order.
+  struct Place {
+    Priority priority = Priority::bulk;
+    std::uint64_t rank = 0;
+  };
+  using Queues = std::map<Priority, FairQueue>;  // none is empty
 
   // The state of one download.
   struct Fetch {
@@ -123,6 +128,8 @@ class Fetcher {
 
     bool is_delta() const { return !request.delta_base.is_zero(); }
     bool is_bulk() const { return !is_delta() && request.size > limits::range_bytes; }
+    bool can_ask() const;
+    std::string_view path_for_turns(Priority queue) const;
   };
 
   template <class Outcome>
@@ -134,6 +141,7 @@ class Fetcher {
   void resume(Fetch& fetch);
   void enqueue(Fetch& fetch);
   void dequeue(Fetch& fetch);
+  std::size_t count_queued(const NodeId& peer) const;
   std::uint64_t step_bytes(const Peer& peer) const;
   bool take_turn(Fetch& fetch, const Peer& peer);
   bool has_timed_out(const Fetch& fetch) const;
@@ -153,8 +161,8 @@ class Fetcher {
   Wants& wants_;
   const StagingLocks& locks_;
   std::map<Hash128, Fetch> fetches_;
-  std::map<NodeId, Queue> queues_;  // the fetches that have more to ask for
-  std::uint64_t unwritten_ = 0;     // the sum of Fetch::unwritten over all fetches
+  std::map<NodeId, Queues> queues_;  // the fetches that have more to ask for
+  std::uint64_t unwritten_ = 0;      // the sum of Fetch::unwritten over all fetches
   std::map<Hash128, unsigned> denials_;
   std::uint64_t last_serial_ = 0, next_timeouts_ms_ = 0;
 };

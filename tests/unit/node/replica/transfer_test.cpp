@@ -144,6 +144,25 @@ TEST_F(Transfers, a_photo_does_not_wait_for_a_video) {
   EXPECT_LE(bytes_until("photo"), 8u << 20);
 }
 
+TEST_F(Transfers, APhotoPassesAnImportInAnotherDirectory) {
+  farm_.feed(1, LinkPath{farm_.node(0), 1});
+  for (const char* directory : {"import", "visitors"}) {
+    farm_.machines[0].disk->app_make_directory(directory);
+    farm_.observe(0, directory);
+  }
+  farm_.cut(0, 2);
+  farm_.cut(1, 2);
+  farm_.held = [](const Packet& p) { return p.lane == Lane::bulk; };
+  for (std::size_t n = 0; n < kPhotos; ++n)
+    farm_.upload(0, "import/" + std::to_string(n), std::string(kPhotoBytes + n, 'i'));
+  farm_.run();
+  farm_.upload(0, "visitors/photo", std::string(kPhotoBytes, 'p'));
+  EXPECT_LE(bytes_until("visitors/photo"), 4 * kPhotoBytes);
+  farm_.held = nullptr;
+  farm_.run();
+  EXPECT_EQ(pending(1), 0u);
+}
+
 TEST_F(Transfers, a_photo_does_not_wait_for_several_videos) {
   farm_.feed(1, LinkPath{farm_.node(0), 1});
   farm_.cut(0, 2);
@@ -195,6 +214,8 @@ TEST_F(Transfers, a_deletion_and_a_rename_do_not_wait_for_the_backlog) {
 
 // Whoever is asked is woken by each message.
 TEST_F(Transfers, a_large_content_is_asked_for_by_the_mebibyte) {
+  farm_.upload(0, "first", std::string(kVideoBytes + (4 << 20), 'f'));  // the credit grows
+  farm_.run();
   std::size_t messages = 0;
   farm_.held = [&](const Packet& p) {
     messages += p.from == 1 && p.lane == Lane::control && p.is<Want>();
@@ -220,6 +241,19 @@ class SlowTransfers : public Transfers {
     hold_contents();
   }
 };
+
+TEST_F(SlowTransfers, LittleOfAVideoIsAheadOfAPhoto) {
+  farm_.feed(1, LinkPath{farm_.node(0), 20});
+  farm_.cut(0, 2);
+  farm_.cut(1, 2);
+  farm_.upload(0, "fast", std::string(kVideoBytes, 'f'));  // the credit grows to its limit
+  farm_.run();
+  hold_contents();
+  farm_.upload(0, "slow", std::string(2 * kVideoBytes, 's'));
+  trickle(50, {1});
+  farm_.upload(0, "photo", std::string(kPhotoBytes, 'p'));
+  EXPECT_LE(bytes_until("photo"), 3 * kPhotoBytes);
+}
 
 TEST_F(SlowTransfers, a_long_burst_takes_no_server_out) {
   upload_many(0, 10, kPhotoBytes);
