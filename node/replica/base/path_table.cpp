@@ -26,7 +26,10 @@ const PendingRead* PathTable::waiting(std::string_view path) const {
 void PathTable::mark(PendingRead read) {
   read.due_ms = std::max(read.due_ms, env_.now.mono_ms);
   read.is_of_scan = read.cause == ReadCause::scan;
-  if (read.cause == ReadCause::watcher) read.reported = last_report_;
+  if (read.cause == ReadCause::watcher) {
+    read.reported = last_report_;
+    read.reported.is_removal = read.request.missing;
+  }
   if (read.request.only_attributes) read.reported.of_data = {};
   const auto [at, is_new] = waiting_.try_emplace(read.request.path);
   PendingRead& kept = at->second;

@@ -27,7 +27,7 @@ static bool is_ahead_of_report(const PathTable& table, const PathObservation& ob
   if (observation.is_absent()) {
     const PendingRead* read = table.read_at(observation.path());
     if (!read) read = table.waiting(observation.path());  // the old name of a renamed file
-    return !read || !read->request.missing || read->reported.of_data == Hlc{};
+    return !read || !read->reported.is_removal;
   }
   const std::int64_t ctime_ms = observation.seen.disk.fingerprint.ctime_ns / 1'000'000;
   return !observation.is_directory() && std::cmp_greater(ctime_ms, report.wall_ms);
