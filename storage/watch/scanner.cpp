@@ -91,7 +91,8 @@ ScanSlice Scanner::step(std::size_t budget) {
 }
 
 bool Scanner::is_too_much_gone() const {
-  const std::uint64_t gone = missing_contents_.gone();
+  const std::uint64_t gone =
+      std::max(missing_contents_.gone(), options_.unread_deletions) - options_.unread_deletions;
   return gone >= kMassDelete && gone * 100 > known_files_ * options_.missing_percent;
 }
 

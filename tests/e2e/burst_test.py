@@ -1,6 +1,7 @@
 """An upload overtakes a deploy. Files are counted, not timed, so a busy machine matters little."""
 import contextlib
 import os
+import shutil
 import sys
 
 import e2e_case
@@ -53,6 +54,54 @@ class Burst(e2e_case.ClusterTest):
             with contextlib.closing(Hook(node)) as hook:
                 self.assertIn(hook.enter("a visitor"), ("current", "stale"))
         self.assert_uploads_overtake()
+
+
+class WaitingDeletion(e2e_case.ClusterTest):
+    """The site has deleted most of its files, and that waits behind an import on a slow line."""
+
+    nodes = 2
+    many_files = True
+
+    def setUp(self):
+        super().setUp()
+        self.writer, self.reader = self.farm.nodes
+        for directory in ("old", "import", "other"):
+            (self.writer.folder / directory).mkdir()
+        for number in range(1000):
+            (self.writer.folder / f"old/{number}").write_text(str(number))
+        self.wait_equal()
+        self.writer.command("config", "set", "upload", "100 KiB/s")
+        for number in range(400):
+            (self.writer.folder / f"import/{number}").write_bytes(os.urandom(50_000))
+        shutil.rmtree(self.writer.folder / "old")
+        (self.writer.folder / "other/last").write_text("the watcher has reported all before this")
+        self.writer.command("wait", "other/last", "--nodes", "1", "--durable", "--timeout", "1m")
+        self.assertGreater(self.writer.status()["totals"]["files"], 900, "the deletion waits")
+
+    def assert_deletion_arrives(self):
+        self.writer.command("config", "unset", "upload")
+        self.wait_equal()
+        self.assertFalse((self.reader.folder / "old").exists())
+
+    def test_a_pause_does_not_stop_the_folder(self):
+        self.writer.command("folder", "pause")
+        self.writer.command("folder", "resume")
+        self.assert_deletion_arrives()
+
+    def test_a_crash_does_not_stop_the_folder_but_a_later_loss_of_files_does(self):
+        self.writer.kill9()
+        self.writer.start()
+        self.writer.wait_answering()
+        self.assert_deletion_arrives()
+        self.writer.wait_ready(self.deadline(30))
+        self.writer.stop()
+        shutil.rmtree(self.writer.folder / "import")
+        self.writer.start()
+        e2e_case.wait_until(
+            lambda: "400 of 401 files have disappeared" in self.writer.cli("status").stdout,
+            "the folder stops",
+            self.deadline(30),
+        )
 
 
 if __name__ == "__main__":

@@ -89,6 +89,7 @@ void PathTable::enqueue(PendingRead& read) {
     is_crowded |= renamed->priority == Priority::bulk;
   if (read.busy_reads == 0 && !request.moved_from.empty())
     renames_.emplace(request.moved_from, request.path);
+  mass_deletions_ += read.deletion == Deletion::mass;
   read.priority = priority_of(read, is_crowded);
   queue_.emplace(slot_of(read), &read);
 }
@@ -96,6 +97,7 @@ void PathTable::enqueue(PendingRead& read) {
 void PathTable::dequeue(PendingRead& read) {
   const std::size_t erased = queue_.erase(slot_of(read));
   CHECK(erased == 1, read.request.path);
+  mass_deletions_ -= read.deletion == Deletion::mass;
   if (read.busy_reads == 0 && !read.request.moved_from.empty())
     renames_.erase(std::pair(read.request.moved_from, read.request.path));
   if (read.group.empty()) return;

@@ -70,6 +70,7 @@ class PathTable {
   void pace(const std::string& path);
   // Classifies the path's waiting read, if there is one.
   void set_deletion(const std::string& path, Deletion deletion);
+  std::size_t count_mass_deletions() const { return mass_deletions_; }  // of the waiting reads
   // Returns the paths at and below `directory` whose reads wait as a mass deletion.
   std::set<std::string> mass_deletions_below(const std::string& directory) const;
   // Lets the path's waiting read go first, if it is of a mass deletion.
@@ -237,7 +238,7 @@ class PathTable {
   ReportTime last_report_;
   // The ordered scans that have not ended, by directory.
   std::map<std::string, ChangeTicket> scans_;
-  std::size_t running_reads_ = 0, publishing_ = 0, scan_backlog_ = 0;
+  std::size_t running_reads_ = 0, publishing_ = 0, scan_backlog_ = 0, mass_deletions_ = 0;
   std::map<Priority, std::uint64_t> read_ended_ms_;  // when each priority last made progress
   bool are_scans_running_ = false;
 };

@@ -17,6 +17,7 @@ void PathTable::check_waiting_reads(const InvariantCheck& expect) const {
            path);
   }
   expect(queue_.size() == waiting_.size(), "the queue has only waiting reads");
+  expect(mass_deletions_below("").size() == mass_deletions_, "waiting mass deletions are counted");
   expect(renames_.size() == renames, "only unread renames are listed");
   expect(groups_.size() == groups.size(), "only groups with waiting reads are listed");
   for (const auto& [group, count] : groups_)

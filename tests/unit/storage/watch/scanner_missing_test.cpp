@@ -120,6 +120,9 @@ TEST(Scanner, AMassDeleteIsNotBelieved) {
   options.missing_percent = 100;
   EXPECT_THAT(world.scan(options).absent, SizeIs(126));
   options = world.options();
+  options.unread_deletions = 2;
+  EXPECT_THAT(world.scan(options).absent, SizeIs(126));
+  options = world.options();
   options.accept_deletions = true;
   EXPECT_THAT(world.scan(options).absent, SizeIs(126));
   world.marker_ok = false;
