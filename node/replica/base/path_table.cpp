@@ -81,7 +81,7 @@ void PathTable::enqueue(PendingRead& read) {
     if (read.deletion == Deletion::single) read.group = "D";
     read.group +=
         above && !above->group.empty() ? std::string_view(above->group).substr(1) : directory;
-    is_crowded = ++groups_[read.group] > limits_.burst_reads;
+    is_crowded = ++groups_[read.group].reads > limits_.burst_reads;
   }
   // The old name of a renamed file waits for the new name. If that is in a burst, the old name
   // joins the burst, so that it does not clog the queue of ordinary uploads.
@@ -91,6 +91,7 @@ void PathTable::enqueue(PendingRead& read) {
     renames_.emplace(request.moved_from, request.path);
   mass_deletions_ += read.deletion == Deletion::mass;
   read.priority = priority_of(read, is_crowded);
+  if (!read.group.empty() && read.priority == Priority::bulk) ++groups_.at(read.group).in_burst;
   queue_.emplace(slot_of(read), &read);
 }
 
@@ -101,7 +102,9 @@ void PathTable::dequeue(PendingRead& read) {
   if (read.busy_reads == 0 && !read.request.moved_from.empty())
     renames_.erase(std::pair(read.request.moved_from, read.request.path));
   if (read.group.empty()) return;
-  if (const auto group = groups_.find(read.group); --group->second == 0) groups_.erase(group);
+  const auto group = groups_.find(read.group);
+  group->second.in_burst -= read.priority == Priority::bulk;
+  if (--group->second.reads == 0) groups_.erase(group);
   read.group.clear();
 }
 
@@ -158,7 +161,19 @@ void PathTable::set_deletion(const std::string& path, Deletion deletion) {
   read.deletion = deletion;
   read.is_paced = false;
   enqueue(read);
-  if (deletion == Deletion::mass) changes_.make_burst(path);
+  if (deletion == Deletion::mass)
+    changes_.make_burst(path);
+  else if (RULE(slow_cleanup_waits_in_order, !may_overtake_neighbours(read)))
+    set_deletion(path, Deletion::mass);
+}
+
+// A job that converts the files of a directory one by one deletes too slowly for MassDeletions. So
+// only a few single deletions may overtake a burst in their own directory.
+bool PathTable::may_overtake_neighbours(const PendingRead& deletion) {
+  if (deletion.group.empty()) return true;
+  const auto writes = groups_.find("S" + deletion.group.substr(1));
+  return writes == groups_.end() || writes->second.in_burst == 0 ||
+         ++writes->second.overtaken_by <= limits_.burst_reads / 2;
 }
 
 std::set<std::string> PathTable::mass_deletions_below(const std::string& directory) const {

@@ -190,12 +190,18 @@ class PathTable {
     ReportTime reported{};
     unsigned failed_reads = 0;
   };
+  struct Group {
+    std::size_t reads = 0;
+    std::size_t in_burst = 0;      // those of the reads that have bulk priority
+    std::size_t overtaken_by = 0;  // single deletions in its directory that have passed those
+  };
   using Waiting = std::map<std::string, PendingRead, std::less<>>;
   using ClaimsByPath = std::map<std::string, Claim, std::less<>>;
 
   static Slot slot_of(const PendingRead& read) { return {read.priority, read.due_ms, read.ticket}; }
   Kind known_kind(std::string_view path) const;
   void enqueue(PendingRead& read);
+  bool may_overtake_neighbours(const PendingRead& deletion);
   void dequeue(PendingRead& read);
   PendingRead take(Waiting::iterator at);
   void put_back(PendingRead read);
@@ -227,8 +233,8 @@ class PathTable {
   // At most one read waits for each path. The next three fields are indexes of these reads, and
   // enqueue() and dequeue() keep them in step.
   Waiting waiting_;
-  std::map<Slot, const PendingRead*> queue_;  // every waiting read, in the order of starting
-  std::unordered_map<std::string, std::size_t> groups_;  // waiting reads by PendingRead::group
+  std::map<Slot, const PendingRead*> queue_;       // every waiting read, in the order of starting
+  std::unordered_map<std::string, Group> groups_;  // by PendingRead::group
   // The old and new names of unread renames.
   std::set<std::pair<std::string, std::string>> renames_;
   ClaimsByPath claims_;  // bounded by the limit on the Applier's tasks and by has_capacity()

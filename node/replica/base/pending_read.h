@@ -29,7 +29,7 @@ enum class Delay : std::uint8_t {
 // Whether a read is to publish a deletion that the watcher has reported; see MassDeletions.
 enum class Deletion : std::uint8_t {
   none,
-  single,  // does not wait for a burst, even in the burst's own directory
+  single,  // does not wait for a burst
   mass,    // waits behind the files that were written before it, which may be its copies
 };
 

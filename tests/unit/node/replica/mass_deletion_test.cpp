@@ -96,12 +96,22 @@ TEST_F(MassDeletionTest, ALogoutOvertakesItAndSoDoesAnUploadUnderADeletedName) {
   EXPECT_FALSE(farm_.holds_back(0, "site/old/39"));
 }
 
-TEST_F(MassDeletionTest, SteadySingleDeletionsOvertakeABurstInTheirOwnDirectory) {
+TEST_F(MassDeletionTest, SteadySingleDeletionsOvertakeABurstInAnotherDirectory) {
+  write_burst();
+  for (std::size_t n = 0; n < kFiles; ++n) {
+    const std::string path = "site/sessions/" + std::to_string(n);
+    report_removal(path);
+    EXPECT_TRUE(farm_.take_read(0, path)) << path;
+    farm_.advance(25);
+  }
+}
+
+TEST_F(MassDeletionTest, OnlyAFewSingleDeletionsOvertakeABurstInTheirOwnDirectory) {
   write_burst();
   for (std::size_t n = 0; n < kFiles; ++n) {
     const std::string path = "site/new/" + std::to_string(n);
     report_removal(path);
-    EXPECT_TRUE(farm_.take_read(0, path)) << path;
+    EXPECT_EQ(farm_.take_read(0, path).has_value(), n < QueueLimits{}.burst_reads / 2) << path;
     farm_.advance(25);
   }
 }
