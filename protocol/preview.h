@@ -25,8 +25,8 @@ inline std::string unfinished_index_refusal(const std::string& server) {
          server + " shows that it is ready and no longer scanning, or start with an empty folder";
 }
 // For how long, and how often, a command asks again after that refusal. A small folder is scanned
-// by then, so that a script can join right after `init` or a restart.
-inline constexpr std::chrono::milliseconds kUnfinishedIndexTimeout{10'000},
+// by then, so that a script can join right after `init`.
+inline constexpr std::chrono::milliseconds kUnfinishedIndexTimeout{20'000},
     kUnfinishedIndexPause{500};
 
 struct PreviewQuery {

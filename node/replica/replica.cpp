@@ -116,8 +116,7 @@ bool Replica::has_had_folder(FolderId folder) const {
 
 bool Replica::awaits_scan(FolderId folder) const {
   const core::Tree* tree = core_->tree(folder);
-  if (!tree || tree->folder().scanned) return false;
-  return !tree->folder().stopped() || tree->folder().was_never_scanned();
+  return tree && tree->folder().has_unfinished_index();
 }
 
 void Replica::disown(FolderId folder, const std::string& path, const DiskState& found) {

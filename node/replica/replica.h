@@ -85,8 +85,8 @@ class Replica {
                           const CopyLookup& is_in_copy = {});
   // True if this node has ever scanned the folder, or forget_disk() was called for it.
   bool has_had_folder(FolderId folder) const;
-  // True while the index may lack files that are on this disk, because the scan after a start has
-  // not ended. For a stopped or paused folder, it is true only if no scan has ever ended.
+  // True while the index may lack files that are on this disk, because the folder's first scan, or
+  // the one after a power loss, has not ended.
   bool awaits_scan(FolderId folder) const;
   // Like forget_disk(), for one path of a stopped folder. If `found` describes an existing entry,
   // the index records it as belonging to no version. In both cases the path's *live* version (the

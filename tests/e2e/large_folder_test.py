@@ -141,11 +141,14 @@ class Verify(LargeFolderTest):
 class FirstScan(LargeFolderTest):
     nodes = 0
 
-    def fill(self, folder):
-        """The scan reaches the logo only after minutes, or when the videos are removed."""
+    def add_videos(self, folder):
         (folder / "2020").mkdir(parents=True)
         for number in range(8):
             make_video(folder / "2020" / str(number), 60 << 30)
+
+    def fill(self, folder):
+        """The scan reaches the logo only after minutes, or when the videos are removed."""
+        self.add_videos(folder)
         self.write_logo(folder, "live")
         os.utime(folder / "theme/logo", (1e9, 1e9))
 
@@ -188,6 +191,24 @@ class FirstScan(LargeFolderTest):
         self.assert_refused(join(empty), 1, "still being scanned")
         self.end_scan(first.folder)
         self.assertIn("1 file that would replace", join(first).stderr)
+
+    def test_the_scan_after_a_restart_keeps_nobody_from_joining(self):
+        first, checkout = self.farm.new_node(), self.farm.new_node()
+        self.write_logo(first.folder, "live")
+        os.utime(first.folder / "theme/logo", (1e9, 1e9))
+        first.found()
+        first.start()
+        first.wait_ready(self.deadline(30))
+        first.stop()
+        self.add_videos(first.folder)
+        first.start()
+        first.wait_answering()
+        self.write_logo(checkout.folder, "placeholder")
+        join = ("join", "-", checkout.folder, *checkout._addresses())
+        said = checkout.cli(*join, input=first.invite() + "\n").stderr
+        self.assertEqual("scanning", first.status()["folders"][0]["state"])
+        self.end_scan(first.folder)
+        self.assertIn("1 file that would replace", said)
 
     def test_only_a_folder_without_files_is_added(self):
         first, second, third = self.farm.form(3)

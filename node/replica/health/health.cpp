@@ -76,12 +76,7 @@ bool Health::judge_caught_up(DrainView::Phase drain) {
   using Phase = DrainView::Phase;
   readiness_ = lag_.figures();
   std::optional<Verdict> verdict = find_stop();
-  // Readiness waits for the scan only in a new folder, or one whose index may be outdated, as after
-  // a power loss. After an ordinary restart, the index already says what is on the disk.
-  const auto needs_scan = [](const Tree& tree) {
-    return tree.folder().recovering ||
-           (!tree.folder().scanned && tree.folder().was_never_scanned());
-  };
+  const auto needs_scan = [](const Tree& tree) { return tree.folder().has_unfinished_index(); };
   const bool scans = any_tree(trees_, needs_scan);
   gossip_.announcer.role.halted = verdict || scans;
   if (!verdict && is_stopping_) verdict = {State::drained, "Syncline is stopping"};

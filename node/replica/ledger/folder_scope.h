@@ -62,6 +62,9 @@ class FolderScope {
   bool stopped() const { return !stop_reason.empty(); }
   static std::string scanned_key(FolderId folder) { return "scanned/" + std::to_string(folder); }
   bool was_never_scanned() const { return env.load(scanned_key(id)).empty(); }
+  // True in a new folder, or one whose index may be outdated, as after a power loss. After an
+  // ordinary restart, the index already says what is on the disk.
+  bool has_unfinished_index() const { return recovering || (!scanned && was_never_scanned()); }
   std::uint64_t now_ms() const { return env.now.mono_ms; }
 
   // These call the methods of the same names in Ledger and Index, for this folder.
