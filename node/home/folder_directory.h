@@ -44,9 +44,6 @@ Status record_directory(const std::string& home, FolderId folder, FileSystem& fs
 // Forgets that other users could once write to the folder, so that root's private directories in it
 // are synced. Fails with Error::refused if they still can.
 Status confirm_roots_folder(const std::string& home, FolderId folder, FileSystem& fs);
-// Release 1.5 kept no record. Makes a missing one from what its index says about the folder's root.
-Status record_earlier_directory(const std::string& home, const HomeFolder& folder,
-                                const DiskState& root);
 
 // Opens the directory of a folder that has been set up. Fails like open_file_system(), with
 // Error::refused if the rules above do not accept it, and like read_marker() for an empty mount

@@ -20,7 +20,7 @@ std::string states_file(const std::string& home) { return home + "/folders.json"
 std::string config_file(const std::string& home) { return home + "/config.toml"; }
 
 // The file is {"paused": [NAME...], "removing": [NAME...], "first": NAME, "ids": {NAME: ID...}}.
-// Releases before 1.6 wrote only the first two fields.
+// The last two fields may be missing.
 Status load_folder_states(const std::string& file, std::vector<HomeFolder>& folders) {
   const auto text = read_private(file, limits::home_file_bytes);
   if (!text && text.error().code == Error::Code::not_found) return {};

@@ -118,7 +118,7 @@ def make_sample():
         subprocess.run([e2e_case.BINARIES / "frozen-samples", "home", first.home, first.folder],
                        input=key.read_bytes(), check=True)
         first.use_key(key, [])
-        first.variables["SYNCLINE_BEGIN"] = "true"
+        first.variables["SYNCLINE_BOOTSTRAP"] = "true"
         first.start()
         first.wait_ready()
         _live_a_little(farm, first, second)

@@ -1,16 +1,14 @@
-"""This release starts on the disk that each earlier release has left, and knows all that is on it."""
+"""This release starts on the disk that each supported release has left, and knows all that is on
+it. It refuses an older one.
+"""
 import json
+import shutil
 
 import e2e_case
 import frozen_node
 
 # These describe the present run, and not what is stored.
 PASSING = {"addresses", "http", "linked"}
-
-
-def renamed(answer):
-    """Gives the settings in an answer of release 1.0 their current names."""
-    return json.loads(json.dumps(answer).replace('"key": "brake', '"key": "mass_change'))
 
 
 def is_within(old, new):
@@ -23,6 +21,17 @@ def is_within(old, new):
     return old == new
 
 
+def sample_of(release):
+    return next(json.loads(path.read_text()) for path in frozen_node.samples()
+                if path.parent.name == release)
+
+
+def state_of(node):
+    """Returns the bytes of each file. The ctime also shows a chmod, or a short-lived file."""
+    return {path: (path.lstat().st_ctime_ns, path.is_file() and path.read_bytes())
+            for top in (node.home, node.folder) for path in (top, *top.rglob("*"))}
+
+
 @e2e_case.own_folders  # the samples were taken from folders of root's
 class Frozen(e2e_case.ClusterTest):
     nodes = 0
@@ -33,15 +42,30 @@ class Frozen(e2e_case.ClusterTest):
             e2e_case.wait_until(lambda: file.exists() and file.read_text() == text,
                                 f"{node.name} has {path}", self.deadline(30))
 
+    def thaw(self, sample):
+        node = self.farm.new_node()
+        frozen_node.thaw(sample, node)
+        node.use_key(frozen_node.write_key(self.farm.directory / "key"), [])
+        return node
+
+    def thaw_without_directory_record(self):
+        """Nothing else tells the disk of 1.6 from that of the versions before it."""
+        node = self.thaw(sample_of("1.6"))
+        (node.home / "directory-00000001").unlink()
+        return node
+
+    def assert_starts(self, node):
+        node.start()
+        node.wait_answering(self.deadline(30))
+        self.assertEqual(0, node.stop())
+
     def start_on(self, sample):
-        old = self.farm.new_node()
-        frozen_node.thaw(sample, old)
-        old.use_key(frozen_node.write_key(self.farm.directory / "key"), [])
+        old = self.thaw(sample)
         old.start()
         old.wait_ready(self.deadline(30))
         said = frozen_node.answers(old)
         for question, answer in sample["answers"].items():
-            self.assertTrue(is_within(renamed(answer), said[question]),
+            self.assertTrue(is_within(answer, said[question]),
                             f"{question}: {said[question]}")
         return old
 
@@ -54,11 +78,32 @@ class Frozen(e2e_case.ClusterTest):
         self.wait_equal(30, also=new.conflicts)
         self.wait_text("page.html", frozen_node.WINNER)
         new.command("conflicts", "restore", new.conflicts()[0]["id"], "--as", "loser.html")
-        new.command("undelete", "gone.txt")
+        new.command("restore", "gone.txt")
         self.wait_text("loser.html", frozen_node.LOSER)
         self.wait_text("gone.txt", frozen_node.DELETED)
         for node in (old, new):
             self.assertNotRegex(node.log.read_text(), "ignored|corrupt|rebuil")
+
+    def test_older_state_is_refused_and_left_unchanged(self):
+        node = self.thaw_without_directory_record()
+        before = state_of(node)
+        for command in (["run"], ["init", node.folder]):
+            self.assert_refused(node.cli(*command), 1, str(node.home), "older than 1.6")
+        self.assertEqual(before, state_of(node))
+
+    def test_state_of_1_6_is_known_by_its_list_of_folders_too(self):
+        node = self.thaw_without_directory_record()
+        (node.home / "folders.json").touch(0o600)
+        (node.home / "folders.json").write_text(json.dumps(
+            {"first": "uploads", "ids": {"uploads": 1}, "paused": [], "removing": []}))
+        self.assert_starts(node)
+
+    def test_own_state_is_never_taken_for_an_older_one(self):
+        node = self.thaw_without_directory_record()
+        shutil.rmtree(node.home / "index")  # as after a restore of the keys alone
+        self.assert_starts(node)
+        (node.home / "directory-00000001").unlink(missing_ok=True)  # as advised if it is damaged
+        self.assert_starts(node)
 
 
 for _path in frozen_node.samples():
