@@ -86,9 +86,8 @@ inline constexpr std::size_t conflicts_listed = 100'000;
 inline constexpr std::uint64_t wait_timeout_ms = 3600ull * 1000;
 
 // HTTP: requests that wait at once.
-inline constexpr std::size_t http_waits = 256;    // enough for 100 uploads/s that wait 2 s
-inline constexpr std::size_t http_finds = 128;    // for fetch on miss
-inline constexpr std::size_t agent_clients = 64;  // HAProxy's agent-check
+inline constexpr std::size_t http_waits = 256;  // enough for 100 uploads/s that wait 2 s
+inline constexpr std::size_t http_finds = 128;  // for fetch on miss
 
 // Fetch on miss: the members' answers, the whole fetch, and HTTP's wait for the result.
 inline constexpr std::uint64_t lookup_timeout_ms = 2'000;

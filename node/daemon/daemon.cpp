@@ -37,7 +37,6 @@
 #include "node/loop/allocator.h"
 #include "node/loop/log.h"
 #include "node/loop/service_manager.h"
-#include "node/server/agent_server.h"
 #include "node/server/http_server.h"
 
 namespace syncline {
@@ -117,7 +116,6 @@ class Daemon final : private ControlHandler {
   ServerWatch watch_{driver_, folders_, links_, activity_, events_};
   std::unique_ptr<ControlServer> control_;
   std::unique_ptr<HttpServer> http_;
-  std::unique_ptr<AgentServer> agent_;
   Loop::Alarm& tick_ = loop_.alarm([this] {
     links_.report_round_trips();
     driver_.post(Tick{});
@@ -162,11 +160,6 @@ Status Daemon::start_servers() {
       &barriers_);
   if (!http) return tl::unexpected(http.error());
   http_ = std::move(*http);
-  if (home_.config.balancer.agent.empty()) return {};
-  auto agent = AgentServer::start(loop_.uv(), home_.config.balancer.agent,
-                                  [this] { return availability_.agent_line(); });
-  if (!agent) return tl::unexpected(agent.error());
-  agent_ = std::move(*agent);
   return {};
 }
 
@@ -214,7 +207,6 @@ void Daemon::shut_down() {
     if (const auto open = folders_.slots()->get(f->id())) open->fs->interrupt();
   http_.reset();
   health_port_.apply({});
-  agent_.reset();
   control_.reset();
   folders_.stop();
   executor_.join();  // the workers' last writes must be part of the final sync
@@ -422,6 +414,7 @@ Result<Daemon::End> run_daemon(const std::string& path) {
   const auto lock = HomeLock::take(home->path);
   if (!lock) return tl::unexpected(lock.error());
   set_log_level(home->config.log);
+  for (const std::string& warning : home->warnings) spdlog::warn("{}", warning);
   // A full disk must not keep the node from starting.
   if (const Status recorded = record_home_release(home->path); !recorded)
     spdlog::warn("{}", recorded.error().message);

@@ -72,8 +72,8 @@ class Loader {
 };
 
 // Reads a key whose value is a table. Stores an error in that table, with its line, in `inner`.
-Take table_of(const Loader& loader, std::string name, const Settings& settings, Status& inner) {
-  return [&loader, name = std::move(name), keys = toml_keys(settings),
+Take table_of(const Loader& loader, std::string name, Keys keys, Status& inner) {
+  return [&loader, name = std::move(name), keys = std::move(keys),
           &inner](const toml::node& node) -> Problem {
     const toml::table* table = node.as_table();
     if (!table) return fmt::format("must be a section, [{}]", name);
@@ -131,9 +131,12 @@ Result<Config> parse_config(std::string_view text, const std::string& file) {
   Status folder, bounds, balancer, hook;
   Keys keys = toml_keys(top_settings(c));
   keys["folders"] = [&](const toml::node& n) { return folder_sections(loader, n, c, folder); };
-  keys["limits"] = table_of(loader, "limits", limits_settings(c), bounds);
-  keys["balancer"] = table_of(loader, "balancer", balancer_settings(c.balancer), balancer);
-  keys["hook"] = table_of(loader, "hook", hook_settings(c.hook), hook);
+  keys["limits"] = table_of(loader, "limits", toml_keys(limits_settings(c)), bounds);
+  Keys balancer_keys = toml_keys(balancer_settings(c.balancer));
+  // Every file that release 1.6 has written has this key; see removed_setting_warnings().
+  balancer_keys["agent"] = [](const toml::node&) { return Problem{}; };
+  keys["balancer"] = table_of(loader, "balancer", balancer_keys, balancer);
+  keys["hook"] = table_of(loader, "hook", toml_keys(hook_settings(c.hook)), hook);
   const Status all = loader.take(parsed.table(), keys, "");
   for (const Status& status : {all, folder, bounds, balancer, hook})
     if (!status) return tl::unexpected(status.error());
@@ -169,6 +172,24 @@ Result<Config> with_environment(Config config, const std::string& first_folder,
         "SYNCLINE_HOOK_COMMAND needs a user to run as, such as SYNCLINE_HOOK_USER=www-data");
   if (config.archive) config.ephemeral = false;
   return config;
+}
+
+std::vector<std::string> removed_setting_warnings(std::string_view text, const std::string& file,
+                                                  const Environment& variable) {
+  std::vector<std::string> warnings;
+  const auto warn_of_agent = [&](const std::string& setting) {
+    warnings.push_back(fmt::format(
+        "{} has no effect, because Syncline no longer answers HAProxy's agent check; remove that "
+        "setting, remove agent-check from haproxy.cfg, and reload HAProxy, which may otherwise "
+        "keep this server out of service",
+        setting));
+  };
+  const toml::parse_result parsed = toml::parse(text);
+  const auto* agent = parsed ? parsed.table()["balancer"]["agent"].as_string() : nullptr;
+  if (agent && !agent->get().empty())
+    warn_of_agent(fmt::format("{}:{}: balancer.agent", file, agent->source().begin.line));
+  if (!variable("SYNCLINE_BALANCER_AGENT").empty()) warn_of_agent("SYNCLINE_BALANCER_AGENT");
+  return warnings;
 }
 
 std::string_view mode_name(FolderMode mode) { return kModes[static_cast<std::size_t>(mode)]; }

@@ -17,8 +17,6 @@ enum class LogLevel : std::uint8_t { debug, info, warning, error };
 
 // Settings for the health checks of load balancers.
 struct BalancerConfig {
-  // The TCP HOST:PORT for HAProxy's agent-check. Empty for none; port 0 for any free port.
-  std::string agent;
   std::uint64_t seconds_behind = 10;  // not ready with an older pending change; 1 to 86,400
   bool operator==(const BalancerConfig&) const = default;
 };
@@ -93,6 +91,11 @@ std::string process_variable(const char* name);
 // empty variable counts as not set. Fails with Error::invalid, "VARIABLE: what".
 Result<Config> with_environment(Config config, const std::string& first_folder,
                                 const Environment& variable = process_variable);
+
+// Returns a line for each setting that no longer has an effect, but is still set in `text`, which
+// parse_config() has accepted, or by a variable. Each line says what to do.
+std::vector<std::string> removed_setting_warnings(std::string_view text, const std::string& file,
+                                                  const Environment& variable = process_variable);
 
 // Returns the text of the file, with comments. Every string in `config` must be UTF-8.
 std::string config_text(const Config& config);

@@ -269,6 +269,7 @@ Result<Home> load_home(const std::string& path) {
   if (!cluster_keys) return tl::unexpected(cluster_keys.error());
   auto statements = load_statements(path + "/trust");
   if (!statements) return tl::unexpected(statements.error());
+  home.warnings = removed_setting_warnings(*config, path + "/config.toml");
   home.statements = *std::move(statements);
   home.folders = *std::move(folders);
   home.keys = *std::move(cluster_keys);

@@ -52,8 +52,9 @@ struct Home {
   std::vector<HomeFolder> folders;
   std::vector<Member> members;  // includes this node; each has passed verify()
   std::vector<ClusterKey> keys;
-  std::vector<Bytes> statements;  // not verified
-  bool founder = false;           // made by `init`
+  std::vector<Bytes> statements;      // not verified
+  bool founder = false;               // made by `init`
+  std::vector<std::string> warnings;  // about the settings, for the log
 };
 
 // Fails with Error::unsupported if only releases before 1.6 have run on the home at `path`. Changes

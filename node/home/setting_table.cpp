@@ -86,9 +86,6 @@ Settings hook_settings(HookConfig& hook) {
 
 Settings balancer_settings(BalancerConfig& balancer) {
   return {
-      {"agent", or_empty(address_field(balancer.agent, PortZero::allowed)), Setting::variable,
-       "The TCP HOST:PORT for HAProxy's agent-check, open to anybody who can reach it. \"\" turns "
-       "it off."},
       {"seconds_behind", seconds_field(balancer.seconds_behind, 1, kSecondsOfADay),
        Setting::variable,
        "A server that is this far behind reports that it is not ready, as long as other servers "

@@ -6,6 +6,7 @@ import shutil
 
 import e2e_case
 import frozen_node
+from watching import configure
 
 # These describe the present run, and not what is stored.
 PASSING = {"addresses", "http", "linked"}
@@ -82,7 +83,14 @@ class Frozen(e2e_case.ClusterTest):
         self.wait_text("loser.html", frozen_node.LOSER)
         self.wait_text("gone.txt", frozen_node.DELETED)
         for node in (old, new):
-            self.assertNotRegex(node.log.read_text(), "ignored|corrupt|rebuil")
+            self.assertNotRegex(node.log.read_text(), "ignored|corrupt|rebuil|no effect")
+
+    def test_a_config_of_1_6_that_sets_the_agent_starts_with_a_warning(self):
+        node = self.thaw(sample_of("1.6"))
+        configure(node, agent="127.0.0.1:7442")
+        self.assert_starts(node)
+        self.assertRegex(node.log.read_text(),
+                         r"config.toml:\d+: balancer.agent has no effect.*remove agent-check")
 
     def test_older_state_is_refused_and_left_unchanged(self):
         node = self.thaw_without_directory_record()

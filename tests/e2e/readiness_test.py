@@ -7,13 +7,12 @@ import pathlib
 import re
 import shlex
 import shutil
-import socket
 import subprocess
 import time
 
 import e2e_case
 import needs
-from farm.ports import free_port
+from watching import configure
 
 
 def cpu_seconds(pid):
@@ -23,24 +22,6 @@ def cpu_seconds(pid):
 
 class Readiness(e2e_case.ClusterTest):
     links_can_be_cut = True
-
-    def set_up_agent(self, node, **more):
-        """The node runs again, with a port for HAProxy's agent-check and other settings of
-        [balancer].
-        """
-        node.stop()
-        node.agent_port = free_port()
-        config = node.home / "config.toml"
-        text = config.read_text()
-        for key, value in {"agent": f'"127.0.0.1:{node.agent_port}"', **more}.items():
-            text, count = re.subn(rf"(?m)^{key} = .*$", f"{key} = {value}", text)
-            self.assertEqual(1, count, f"{key} in {text}")
-        config.write_text(text)
-        node.start()
-
-    def agent(self, node):
-        with socket.create_connection(("127.0.0.1", node.agent_port), timeout=10) as connection:
-            return connection.makefile().read()
 
     def state(self, node):
         done = node.cli("status", "--json")
@@ -52,9 +33,7 @@ class Readiness(e2e_case.ClusterTest):
 
     def test_drain_and_resume(self):
         first, second, third = self.farm.nodes
-        self.set_up_agent(first)
         first.wait_ready(self.deadline(30))
-        self.assertIn(self.agent(first), ("up ready 100%\n", "up 100%\n"))
         for i in range(40):
             (first.folder / f"upload-{i}").write_bytes(os.urandom(2000 * i))
         done = first.cli("drain", "--timeout", "30s", "--json")
@@ -80,7 +59,6 @@ class Readiness(e2e_case.ClusterTest):
         self.assertEqual(0, second.cli("wait", "written here all the same").returncode)
         self.assertIn("ready", first.command("resume"))
         first.wait_ready(self.deadline(30))
-        self.assertEqual("up ready 100%\n", self.agent(first))
         first.command("folder", "pause")
         self.assertEqual(1, first.cli("resume").returncode)
         first.command("folder", "resume")
@@ -93,7 +71,6 @@ class Readiness(e2e_case.ClusterTest):
         self.assertEqual(503, status)
         self.assertIn("drained", text)
         self.assertEqual(200, node.http("/healthz")[0])
-        self.assertEqual("up drain\n", self.agent(node))
 
     def test_drain_that_cannot_end(self):
         first, second, third = self.farm.nodes
@@ -112,8 +89,10 @@ class Readiness(e2e_case.ClusterTest):
     def test_catching_up_is_told(self):
         first, second, third = self.farm.nodes
         for sender in (first, second):  # so that it lasts long enough to be seen
-            self.set_up_agent(sender, upload='"40 MiB/s"')
-        self.set_up_agent(third)
+            sender.stop()
+            configure(sender, upload="40 MiB/s")
+            sender.start()
+        self.farm.wait_linked(self.deadline(30))
         third.wait_ready(self.deadline(30))
         third.stop()
         film = first.folder / "film"

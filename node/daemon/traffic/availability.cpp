@@ -8,9 +8,6 @@
 
 namespace syncline {
 
-// HAProxy keeps an agent's "drain" until it reads "ready". But "ready" also overrides a state that
-// an administrator has set by hand, so we send it only for a while.
-constexpr std::chrono::seconds kSayReady{60};
 // A balancer that checks less often would not notice a stop in time anyway.
 constexpr std::chrono::seconds kLongestCheckInterval{15};
 constexpr std::uint64_t kResumeTimeoutMs = 2'000;
@@ -91,17 +88,6 @@ bool Availability::has_balancer() const {
   return Clock::now() < balancer_seen_at_.load() + kLongestCheckInterval;
 }
 
-std::string Availability::agent_line() {
-  const ReadyReply reply = ready();
-  if (reply.ready) {
-    note_balancer();
-    if (!ready_since_) ready_since_ = Clock::now();
-    return Clock::now() < *ready_since_ + kSayReady ? "up ready 100%" : "up 100%";
-  }
-  if (reply.state == NodeState::drained) return "up drain";
-  return fmt::format("down # {}: {}", state_name(reply.state), printable(reply.reason));
-}
-
 void Availability::drain(const DrainRequest& request, ControlAnswer answer) {
   if (const Status s = driver_.replica().drain(current_time()); !s)
     return answer(tl::unexpected(s.error()));
@@ -112,7 +98,6 @@ void Availability::drain(const DrainRequest& request, ControlAnswer answer) {
 void Availability::resume(const ResumeRequest& request, ControlAnswer answer) {
   if (request.not_a_clone) links_.end_clone_refusal();
   driver_.replica().resume(current_time());
-  ready_since_.reset();
   resumes_.add(std::move(answer), kResumeTimeoutMs);
   driver_.post(Tick{});
 }

@@ -16,7 +16,6 @@ class Availability {
                Links& links);
 
   ReadyReply ready() const;
-  std::string agent_line();  // the reply to HAProxy's agent-check, without the newline
   // Call when a balancer has been told that this server is ready. Thread-safe.
   void note_balancer() { balancer_seen_at_ = Clock::now(); }
   // True if that has happened so recently that the balancer may still send requests here.
@@ -42,8 +41,7 @@ class Availability {
   const Folders& folders_;
   Links& links_;
   PendingReplies drains_, resumes_, leaves_;
-  Promise leave_promise_ = Promise::hand_over;    // of the latest LeaveRequest
-  std::optional<Clock::time_point> ready_since_;  // as told to agents; reset by resume()
+  Promise leave_promise_ = Promise::hand_over;  // of the latest LeaveRequest
   std::atomic<Clock::time_point> balancer_seen_at_{Clock::time_point::min()};
 };
 

@@ -6,7 +6,9 @@
 namespace syncline::config_cases {
 namespace {
 
+using ::testing::ElementsAre;
 using ::testing::HasSubstr;
+using ::testing::Not;
 using ::testing::StartsWith;
 
 constexpr const char* kLeast = "name = \"web1\"\n[folders.up]\npath = \"/srv/uploads\"\n";
@@ -96,6 +98,25 @@ TEST(Config, the_names_of_release_1_0_still_work) {
       with_variables({{"SYNCLINE_BEGIN", "true"}, {"SYNCLINE_BOOTSTRAP", "false"}})->bootstrap);
 }
 
+TEST(Config, TheRemovedAgentIsAcceptedAndWarnedOfOnlyIfItIsSet) {
+  const auto file = [](const char* agent) {
+    return kLeast + std::string("[balancer]\nagent = \"") + agent + "\"\n";
+  };
+  const auto warnings = [](const std::string& text, std::map<std::string, std::string> variables) {
+    return removed_setting_warnings(text, "config.toml",
+                                    [&](const char* name) { return variables[name]; });
+  };
+  const std::string set = file("0.0.0.0:7442");
+  EXPECT_EQ(parse(set).value(), parse(kLeast).value());
+  EXPECT_THAT(warnings(set, {}), ElementsAre(StartsWith("config.toml:5: balancer.agent has no")));
+  EXPECT_THAT(warnings(kLeast, {{"SYNCLINE_BALANCER_AGENT", "0.0.0.0:7442"}}),
+              ElementsAre(StartsWith("SYNCLINE_BALANCER_AGENT has no effect")));
+  EXPECT_THAT(warnings(file(""), {}), ElementsAre());
+  EXPECT_THAT(warnings(kLeast, {}), ElementsAre());
+  EXPECT_THAT(with_folder(set, "config.toml", "media", {"/m"}).value(), StartsWith(set));
+  EXPECT_THAT(config_text(parse(set).value()), Not(HasSubstr("agent")));
+}
+
 TEST(Config, each_folder_has_its_own_settings) {
   const auto c = parse(kLeast + std::string("days = 3\n[folders.media]\nmass_change = \"hold\"\n"));
   ASSERT_TRUE(c) << c.error().message;
@@ -135,7 +156,7 @@ TEST(Config, what_is_written_is_read_back) {
                           {1, 2, 3, 4, 5, MassChangeMode::hold, 6, 7}};
   c.folders["later"] = {};
   c.bandwidth = {"20 MiB/s", {"08:00-18:00 5 MiB/s", "22:00-06:00 unlimited"}};
-  c.balancer = {"0.0.0.0:7442", 86400};
+  c.balancer = {86400};
   const auto back = parse(config_text(c));
   ASSERT_TRUE(back) << back.error().message << "\n" << config_text(c);
   EXPECT_EQ(*back, c);
