@@ -60,8 +60,7 @@ class Command {
   Command add_group(const char* name, const char* help);  // a command must follow its name
   Command with_json();                                    // declares --json
   Command hidden();                                       // from --help
-  Command old_name();      // it works, but is neither completed nor suggested; for the top level
-  Command without_home();  // it runs even if no home is known
+  Command without_home();                                 // it runs even if no home is known
 
   // Returns a new T that lives as long as the Parser.
   template <class T>

@@ -149,7 +149,6 @@ void declare_folder_resume(Command resume) {
             "the folder was restored from a backup or is on a new disk: fetch missing and newer "
             "files from the other servers, and remove the files that they have deleted")
       .excludes(accept);
-  resume.flag("--refill", request.refill, "the old name of --restored").excludes(accept).hidden();
   resume.option("--owner", request.owner,
                 "with root: accept another directory of root's although it has no marker, or "
                 "confirm that only root writes to the folder from now on");

@@ -4,7 +4,6 @@
 
 #include "cli/parse_time.h"
 #include "cli/parser/parser.h"
-#include "cli/parser/suggest.h"
 
 namespace syncline {
 
@@ -83,11 +82,6 @@ Command Command::with_json() {
 
 Command Command::hidden() {
   app_->group("");
-  return *this;
-}
-
-Command Command::old_name() {
-  app_->group(kOldNames);
   return *this;
 }
 

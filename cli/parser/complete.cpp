@@ -30,7 +30,7 @@ void offer_choices(const CLI::Option& option, Offers& offers) {
 }
 
 void offer_commands(const CLI::App& group, Offers& offers) {
-  for (const CLI::App* command : offered_commands(group)) {
+  for (const CLI::App* command : group.get_subcommands({})) {
     offers.emplace(command->get_name(), command->get_description());
     for (const CLI::App* below : command->get_subcommands({}))
       if (expand_short_forms({below->get_name()}).front() == command->get_name())

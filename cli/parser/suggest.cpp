@@ -22,9 +22,9 @@ std::size_t next_command_word(const std::vector<std::string>& words, std::size_t
 // Looks one level down, too: `evict` finds `cluster evict`. Returns "" if nothing is close.
 std::string closest_command(const CLI::App& group, std::string_view word) {
   for (std::size_t edits = 0; edits <= 2 && 2 * edits < word.size(); ++edits) {
-    for (const CLI::App* command : offered_commands(group))
+    for (const CLI::App* command : group.get_subcommands({}))
       if (within_edits(word, command->get_name(), edits)) return command->get_name();
-    for (const CLI::App* command : offered_commands(group))
+    for (const CLI::App* command : group.get_subcommands({}))
       for (const CLI::App* below : command->get_subcommands({}))
         if (within_edits(word, below->get_name(), edits))
           return command->get_name() + " " + below->get_name();
@@ -33,11 +33,6 @@ std::string closest_command(const CLI::App& group, std::string_view word) {
 }
 
 }  // namespace
-
-std::vector<const CLI::App*> offered_commands(const CLI::App& group) {
-  return group.get_subcommands(
-      [](const CLI::App* command) { return command->get_group() != kOldNames; });
-}
 
 std::vector<std::string> expand_short_forms(std::vector<std::string> words) {
   const auto word = words.begin() + static_cast<std::ptrdiff_t>(next_command_word(words, 0));
@@ -57,7 +52,7 @@ std::optional<std::string> explain_wrong_command(const CLI::App& app,
   const CLI::App* group = &app;
   for (std::size_t at = next_command_word(words, 0);; at = next_command_word(words, at + 1)) {
     std::vector<std::string> names;
-    for (const CLI::App* command : offered_commands(*group)) names.push_back(command->get_name());
+    for (const CLI::App* command : group->get_subcommands({})) names.push_back(command->get_name());
     if (names.empty() || group->get_option_no_throw("PATH")) return std::nullopt;
     if (at == words.size()) {
       if (group->get_require_subcommand_min() == 0) return std::nullopt;

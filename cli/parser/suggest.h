@@ -10,11 +10,6 @@ class App;
 // Helps with command words that are short or mistyped. `words` is argv without the program's name.
 namespace syncline {
 
-// The CLI11 group of Command::old_name().
-inline constexpr const char* kOldNames = "old names";
-// Returns the commands below `group`, without those.
-std::vector<const CLI::App*> offered_commands(const CLI::App& group);
-
 // Spells out `invite`, `join`, `members`, `version` and `help [COMMAND]`.
 std::vector<std::string> expand_short_forms(std::vector<std::string> words);
 

@@ -153,7 +153,10 @@ int run_restore(const Context& context, RestoreOptions options) {
   return status;
 }
 
-void declare_restore(Command command) {
+}  // namespace
+
+void add_restore_command(Command above) {
+  Command command = above.add("restore", "restore deleted files, or earlier versions with --at");
   auto& options = command.values<RestoreOptions>();
   RewindRequest& request = options.request;
   command.with_json();
@@ -177,13 +180,6 @@ void declare_restore(Command command) {
   command.flag("--yes", options.yes,
                "do not ask for confirmation when PATH selects more than it names");
   command.runs([&options](const Context& context) { return run_restore(context, options); });
-}
-
-}  // namespace
-
-void add_restore_command(Command above) {
-  declare_restore(above.add("restore", "restore deleted files, or earlier versions with --at"));
-  declare_restore(above.add("undelete", "the old name of `restore`").old_name());
 }
 
 }  // namespace syncline

@@ -51,13 +51,11 @@ void add_resume_command(Command above) {
 }
 
 void add_bootstrap_command(Command above) {
-  const auto run = [](const Context& context) {
-    return put_into_service(context, BootstrapRequest{});
-  };
-  const char* help =
-      "start the cluster from this server's files, if no other server is fully synced";
-  above.add("bootstrap", help).with_json().runs(run);
-  above.add("begin", help).with_json().old_name().runs(run);
+  above
+      .add("bootstrap",
+           "start the cluster from this server's files, if no other server is fully synced")
+      .with_json()
+      .runs([](const Context& context) { return put_into_service(context, BootstrapRequest{}); });
 }
 
 }  // namespace syncline

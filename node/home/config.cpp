@@ -110,8 +110,7 @@ Status take_variables(std::string_view section, Settings settings, const Environ
   std::ranges::sort(settings, {}, [](const Setting& s) { return variable_name("", s.name); });
   for (const Setting& setting : settings) {
     if (!setting.has(Setting::variable)) continue;
-    std::string name = variable_name(section, setting.name);
-    if (variable(name.c_str()).empty()) name = variable_name(section, old_name(setting.name));
+    const std::string name = variable_name(section, setting.name);
     const std::string text = variable(name.c_str());
     if (const Problem problem = text.empty() ? Problem{} : set_typed_text(setting.field, text))
       return fail(Error::Code::invalid, fmt::format("{}: {}", name, *problem));
@@ -189,6 +188,8 @@ std::vector<std::string> removed_setting_warnings(std::string_view text, const s
   if (agent && !agent->get().empty())
     warn_of_agent(fmt::format("{}:{}: balancer.agent", file, agent->source().begin.line));
   if (!variable("SYNCLINE_BALANCER_AGENT").empty()) warn_of_agent("SYNCLINE_BALANCER_AGENT");
+  if (!variable("SYNCLINE_BEGIN").empty())
+    warnings.emplace_back("SYNCLINE_BEGIN has no effect; set SYNCLINE_BOOTSTRAP instead");
   return warnings;
 }
 

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "node/home/old_names.h"
 #include "node/home/setting_table.h"
 #include "protocol/check.h"
 #include "protocol/text/spelling.h"
@@ -77,10 +76,10 @@ const std::vector<SettingKey>& setting_keys() {
 }
 
 Result<SettingKey> find_setting_key(const std::string& name) {
-  const auto found = std::ranges::find(setting_keys(), current_name(name), &SettingKey::name);
+  const auto found = std::ranges::find(setting_keys(), name, &SettingKey::name);
   if (found != setting_keys().end()) return *found;
   // People also type a section before the key, as in history.days.
-  const std::string last(current_name(name.substr(name.rfind('.') + 1)));
+  const std::string last = name.substr(name.rfind('.') + 1);
   const std::string closest = closest_key(last);
   if (closest != last && is_in_config_file(last))
     return fail(

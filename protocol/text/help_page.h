@@ -102,7 +102,7 @@ inline std::string page(const CLI::App& command, std::string_view texts) {
   }
   for (const CLI::App* above = command.get_parent(); above; above = above->get_parent())
     if (const CLI::Option* home = above->get_option_no_throw("--home")) options += row(*home);
-  const std::string text = text_of(full_name(command), texts);  // an old name has none
+  const std::string text = text_of(full_name(command), texts);
   return (text.empty() ? command.get_description() + '\n' : text) +
          section("Usage", usage(command)) + section("Commands", commands) +
          section("Arguments", arguments) + section("Options", options);

@@ -69,8 +69,7 @@ class Chart(unittest.TestCase):
             self.assert_refused(word, *REQUIRED, setting)
 
     def test_the_archive_does_not_bootstrap_unless_told(self):
-        for settings, wanted in (((), "false"), (("archive.begin=true",), "false"),
-                                 (("archive.bootstrap=true",), "true")):
+        for settings, wanted in (((), "false"), (("archive.bootstrap=true",), "true")):
             archive, other = map(variables_of, nodes_of(render(*settings)))
             self.assertEqual(wanted, archive["SYNCLINE_BOOTSTRAP"])
             self.assertEqual("true", archive["SYNCLINE_ARCHIVE"])

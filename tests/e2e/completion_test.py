@@ -30,7 +30,7 @@ class Completion(unittest.TestCase):
         self.assertEqual(["--home"], offers("folder", "add", "--json", "--ho"))
         self.assertEqual(["send-only", "send-receive"], offers("folder", "add", "--mode", "s"))
         self.assertEqual([], offers("init", ""))
-        self.assertEqual(["bootstrap"], offers("b"), "an old name is not offered")
+        self.assertEqual(["bootstrap"], offers("b"))
 
     def test_the_man_page_names_every_command_and_option(self):
         page = re.sub(r"\\f.|\\", "", (PACKAGING / "syncline.1").read_text())

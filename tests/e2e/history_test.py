@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""history, restore, undelete, rewind, purge and the mass-change alarm, on real nodes."""
+"""history, restore, rewind, purge and the mass-change alarm, on real nodes."""
 import datetime
 import os
 import re
@@ -56,8 +56,8 @@ class HistoryTest(e2e_case.ClusterTest):
         self.until(lambda: len(kept_files(three)) == 3, "the files are in history/")
         self.assertEqual({0o100600}, {path.stat().st_mode for path in kept_files(three)})
 
-        self.assertIn("would do: 2 files restored", one.command("undelete", "*", "--dry-run"))
-        one.command("undelete", "*.txt")
+        self.assertIn("would do: 2 files restored", one.command("restore", "*", "--dry-run"))
+        one.command("restore", "*.txt")
         self.expect({"private/a.txt": "second"})
         self.assertEqual(0o40700, (two.folder / "private").stat().st_mode)
         two.command("restore", "private/a.txt", "--at", then, "--as", "old/a.txt")
@@ -117,10 +117,10 @@ class HistoryTest(e2e_case.ClusterTest):
         for path in ("d/a", "./d/a", "uploads/d/a", one.folder / "d/a"):
             self.assertEqual(1, len(one.json("history", path)["versions"]), path)
             self.assertEqual(["d/a"], [e["path"] for e in one.json("deleted", path)], path)
-            for command in (["undelete"], ["restore", "--at", then], ["rewind", "--to", then]):
+            for command in (["restore"], ["restore", "--at", then], ["rewind", "--to", then]):
                 self.assertEqual(1, one.json(*command, path, "--dry-run")["restored"], (command, path))
         for pattern in (".", "uploads", "uploads/d/*", one.folder):
-            self.assertEqual(1, one.json("undelete", pattern, "--dry-run")["restored"], pattern)
+            self.assertEqual(1, one.json("restore", pattern, "--dry-run")["restored"], pattern)
         one.command("restore", "d/a", "--at", then, "--as", "uploads/uploads/d/a")
         self.expect({"uploads/d/a": "a"})
         self.assert_refused(one.cli("history", "purge", "uploads/d/a", "--yes"), 1, "is ambiguous")
@@ -251,7 +251,7 @@ class HistoryTest(e2e_case.ClusterTest):
         self.assert_refused(one.cli("restore", "*.txt", "--at", then, "--as", "x"), 1, "not a pattern")
         self.assert_refused(one.cli("restore", "a.jpg", "g.txt", "--version", "abcd"), 2, "one path")
 
-    def test_undelete_takes_known_paths_literally(self):
+    def test_restore_takes_known_paths_literally(self):
         one = self.farm.nodes[0]
         files = {"v": "1", "x\nv": "2", "d/v": "3"}
         self.write(one, files)
@@ -259,7 +259,7 @@ class HistoryTest(e2e_case.ClusterTest):
             (one.folder / path).unlink()
         self.expect({})
         for path in ("v", "x\nv", "./d/v"):
-            self.assertEqual(1, one.json("undelete", path)["restored"], path)
+            self.assertEqual(1, one.json("restore", path)["restored"], path)
         self.expect(files)
 
     def test_rewind_survives_kill_9_of_two_nodes(self):
@@ -345,9 +345,9 @@ class HistoryTest(e2e_case.ClusterTest):
             path.unlink()
         self.expect({})
         self.assert_refused(one.cli("history", "purge", "media/p1.jpg", "--yes"), 1, "knows no")
-        one.command("undelete", one.folder / "p[1].jpg")
+        one.command("restore", one.folder / "p[1].jpg")
         self.expect({"p[1].jpg": "meant"})
-        one.command("undelete", "p[0-9].jpg")
+        one.command("restore", "p[0-9].jpg")
         self.expect({"p[1].jpg": "meant", "p1.jpg": "other"})
 
     def damage(self, node, paths):

@@ -254,7 +254,7 @@ class BadInput(KeyTest):
             (node.folder / node.name).write_text("x")
             self.start(node, self.key_file(f"{node.name}.key"), [member])
             self.wait_together(node)
-        begun.command("begin")  # its name in release 1.0
+        begun.command("bootstrap")
         stopped.stop()
         for node in (running, stopped, begun):
             self.key_file("next", key.read_text()).rename(self.farm.directory / f"{node.name}.key")

@@ -67,7 +67,7 @@ class ReplacedSite(e2e_case.ClusterTest):
         self.deploy("mkdir releases/2/uploads; ln -s releases/2 next; mv -T next site")
         self.wait_stopped()
         self.assertFalse(self.two.ready())
-        self.two.command("folder", "resume", "--refill")
+        self.two.command("folder", "resume", "--restored")
         self.assert_syncs_the_new_directory()
         self.assertEqual({"photo"}, tree.contents(self.top / "releases/1/uploads").keys())
 

@@ -66,7 +66,7 @@ class Settings(e2e_case.ClusterTest):
         first = self.farm.nodes[0]
         self.assert_refused(first.cli("config", "set", "disposable", "true"), 1, "--folder")
         self.assertEqual("false", self.value(first, "disposable"))
-        first.command("config", "unset", "disposable")  # removes what release 1.2 has stored
+        first.command("config", "unset", "disposable")  # doctor advises this if the cluster has one
         self.set("disposable", "true", "--folder", first.status()["folders"][0]["name"])
         self.assertNotIn("disposable", first.cli("doctor").stdout)
 
@@ -108,7 +108,7 @@ class Settings(e2e_case.ClusterTest):
 
     def test_a_restart_a_new_server_and_a_new_folder_get_the_settings(self):
         first, second = self.farm.nodes
-        self.set("brake", "hold")  # its name in release 1.0
+        self.set("mass_change", "hold")
         second.stop()
         self.until(lambda: first.json("config", "set", "days", "30")["absent"] == ["web2"], "the reply names web2")
         third = self.farm.new_node()

@@ -74,7 +74,7 @@ class Confinement(containers.ServerTest):
         # After an upgrade, a server that is ready may still be copying a history to its new place.
         containers.wait_until(lambda: all(problem["kind"] != "lost_history" for problem in problems()), problems, 60)
         self.assertEqual([], problems())
-        web2.run(f"syncline undelete {folder}/deleted")
+        web2.run(f"syncline restore {folder}/deleted")
         web1.wait_for(f"grep precious {folder}/deleted")
 
     def try_an_intruder(self, release):

@@ -165,7 +165,7 @@ class Install(containers.ServerTest):
         web1.run("install -o mail -g adm -m 640 /etc/passwd /srv/uploads/a; rm /srv/uploads/7.jpg")
         web2.wait_for("test $(stat -c %U /srv/hook/called) = nobody; test ! -e /srv/uploads/7.jpg; "
                       "test $(stat -c %U:%G:%a /srv/uploads/a) = mail:adm:640")
-        web1.run("syncline undelete 7.jpg")
+        web1.run("syncline restore 7.jpg")
         web1.wait_for("grep 7 /srv/uploads/7.jpg")
         web2.run(f"sed -i '/^command/d' {config}; syncline restart")
         self.assertNotIn("cap_setuid", web2.run("systemctl show -p CapabilityBoundingSet synclined"))

@@ -5,7 +5,7 @@
 
 namespace syncline {
 
-// Carries out `syncline history`, `restore`, `undelete`, `rewind`, `approve` and `reject`.
+// Carries out `syncline history`, `restore`, `rewind`, `approve` and `reject`.
 class HistoryCommands {
  public:
   HistoryCommands(ReplicaDriver& driver, const Members& members, const Folders& folders,

@@ -3,7 +3,7 @@
 {{ .Release.Name | trunc 40 | trimSuffix "-" }}
 {{- end }}
 
-{{/* Not empty in the mode daemonSet. The values of release 1.0 have no mode. */}}
+{{/* Not empty in the mode daemonSet. */}}
 {{- define "syncline.perMachine" -}}
 {{ if eq (toString .Values.mode) "daemonSet" }}true{{ end }}
 {{- end }}

@@ -82,7 +82,7 @@ TEST(Config, a_bad_variable_is_named) {
   EXPECT_THAT(error("SYNCLINE_HOOK_COMMAND", "/bin/true"), HasSubstr("SYNCLINE_HOOK_USER"));
 }
 
-TEST(Config, the_names_of_release_1_0_still_work) {
+TEST(Config, AnExistingFileMayHaveOldNames) {
   const auto file = [](const std::string& top, const std::string& folder) {
     return parse(top + kLeast + folder);
   };
@@ -93,9 +93,15 @@ TEST(Config, the_names_of_release_1_0_still_work) {
           .value());
   EXPECT_TRUE(file("", "[hook]\nevents = [\"brake\"]\n"));
   EXPECT_THAT(file("begin = true\nbootstrap = false\n", "").error().message, HasSubstr("old name"));
-  EXPECT_TRUE(with_variables({{"SYNCLINE_BEGIN", "true"}})->bootstrap);
-  EXPECT_FALSE(
-      with_variables({{"SYNCLINE_BEGIN", "true"}, {"SYNCLINE_BOOTSTRAP", "false"}})->bootstrap);
+}
+
+TEST(Config, TheOldVariableForBootstrapIsOnlyWarnedOf) {
+  EXPECT_FALSE(with_variables({{"SYNCLINE_BEGIN", "true"}})->bootstrap);
+  const auto variable = [](std::string_view name) {
+    return name == "SYNCLINE_BEGIN" ? "true" : "";
+  };
+  EXPECT_THAT(removed_setting_warnings(kLeast, "config.toml", variable),
+              ElementsAre(HasSubstr("set SYNCLINE_BOOTSTRAP")));
 }
 
 TEST(Config, TheRemovedAgentIsAcceptedAndWarnedOfOnlyIfItIsSet) {

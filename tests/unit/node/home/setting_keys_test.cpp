@@ -63,7 +63,7 @@ TEST(SettingKeys, the_health_port_takes_a_url_that_cannot_add_to_the_request) {
 TEST(SettingKeys, what_belongs_to_one_server_is_no_key) {
   for (const char* name :
        {"path", "mode", "durability", "name", "listen", "http", "advertise", "discover", "key_file",
-        "ephemeral", "bootstrap", "begin", "hook", "command", "seconds_behind"})
+        "ephemeral", "bootstrap", "hook", "command", "seconds_behind"})
     EXPECT_EQ(find_setting_key(name).error().message,
               std::string(name) +
                   " is a setting of a single server; set it in that server's config.toml");

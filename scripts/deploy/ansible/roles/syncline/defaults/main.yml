@@ -14,7 +14,7 @@ syncline_discover: >-
 
 # The host whose folder is the truth for a new cluster. Give it once, with -e. In an inventory it
 # would one day make an empty replacement of that host serve its folder.
-syncline_bootstrap_on: "{{ syncline_begin_on | default('') }}"  # its name in release 1.0
+syncline_bootstrap_on: ""
 
 # Further variables for the node. For example, {SYNCLINE_HEALTH_PORT: "open+web:80"} lets the load
 # balancer check the servers on TCP port 7440.
