@@ -35,7 +35,7 @@ groups:
           description: "Check that server, and the UDP port between the two."
 
       - alert: SynclineOneCopy
-        expr: max(syncline_complete_copies) < 2
+        expr: max(syncline_fully_synced_copies) < 2
         for: 5m
         labels: {severity: critical}
         annotations:

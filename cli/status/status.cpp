@@ -177,7 +177,7 @@ std::string barrier_lines(const BarrierStatus& b) {
   std::string out = fmt::format(
       "Requests: {} up to date, {} possibly stale, {} refused; {:.1f} ms average wait at the "
       "barrier\n",
-      human_count(b.current), human_count(b.stale + b.off), human_count(b.refused),
+      human_count(b.current), human_count(b.stale), human_count(b.refused),
       static_cast<double>(b.waited_ms) / static_cast<double>(b.total()));
   if (!b.last_failure.empty()) out += "  last failure: " + printable(b.last_failure) + "\n";
   if (b.slow > 0)

@@ -61,11 +61,6 @@ void add_node_metrics(Families& out, const StatusReply& s) {
       s.fully_synced_copies);
   add("syncline_persistent_copies", kGauge, "Fully synced servers that are not ephemeral.",
       s.persistent_copies);
-  // Without these two, the alert rules of release 1.0 would fall silent.
-  add("syncline_complete_copies", kGauge, "Old name of syncline_fully_synced_copies.",
-      s.fully_synced_copies);
-  add("syncline_lasting_copies", kGauge, "Old name of syncline_persistent_copies.",
-      s.persistent_copies);
   add("syncline_absent_members", kGauge, "Ephemeral servers that vanished within the last day.",
       s.absent.size());
   add("syncline_uptime_seconds", kGauge, "Seconds since this process started.", s.uptime_seconds);
@@ -111,7 +106,7 @@ void add_barrier_metrics(Families& out, const BarrierStatus& b) {
        "Requests that have asked /v1/barrier, by result.",
        kCounter,
        {sample({{"result", "current"}}, b.current), sample({{"result", "stale"}}, b.stale),
-        sample({{"result", "refused"}}, b.refused), sample({{"result", "off"}}, b.off)}});
+        sample({{"result", "refused"}}, b.refused)}});
   add_histogram(out, "syncline_barrier_wait_seconds", "Time that requests have spent in barriers.",
                 b.waits);
 }

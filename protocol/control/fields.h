@@ -152,7 +152,7 @@ void fields(Io& io, T& v) {
 
 template <class Io, json::Is<BarrierStatus> T>
 void fields(Io& io, T& v) {
-  io("current", v.current), io("stale", v.stale), io("refused", v.refused), io("off", v.off);
+  io("current", v.current), io("stale", v.stale), io("refused", v.refused);
   io("waited_ms", v.waited_ms), io("last_failure", v.last_failure, limits::control_path_bytes);
   io("slow", v.slow);
   io("last_delay", v.last_delay, limits::control_path_bytes);

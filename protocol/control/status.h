@@ -168,13 +168,12 @@ struct BarrierStatus {
   std::uint64_t current = 0;    // went on with the latest files
   std::uint64_t stale = 0;      // went on without them
   std::uint64_t refused = 0;    // got 503
-  std::uint64_t off = 0;        // always 0 since 1.3; kept for readers of the JSON and the metrics
   std::uint64_t waited_ms = 0;  // all together
   std::string last_failure{};   // the reason of the latest stale or refused one
   std::uint64_t slow = 0;       // waited longer than limits::barrier_slow, whatever the outcome
   std::string last_delay{};     // what the latest slow one waited for
   LatencyHistogram waits{};     // only for /metrics: not part of the JSON
-  std::uint64_t total() const { return current + stale + refused + off; }
+  std::uint64_t total() const { return current + stale + refused; }
   bool operator==(const BarrierStatus&) const = default;
 };
 

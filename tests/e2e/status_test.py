@@ -216,6 +216,21 @@ class Status(WatchingTest):
         self.until(lambda: 0 < first.status()["peers"][0]["progress"]["bytes_left"] < before,
                    "the sender sees the film advance")
 
+    def test_every_alert_and_panel_names_series_that_a_node_exports(self):
+        node = self.farm.nodes[0]
+        node.command("drain")  # an alert names this state
+        samples = re.findall(r"(?m)^(syncline_\w+)(\S*) ", node.http("/metrics")[1])
+        for file in ("alerts", "dashboard"):
+            # An alert's description may name a histogram, whose samples have longer names.
+            text = re.sub(r"description: .*", "", node.command("monitoring", file))
+            named = re.findall(r"(syncline_\w+)(?:\{(.*?)\})?", text)
+            self.assertGreater(len(named), 10)
+            for name, selector in named:
+                labels = re.findall(r'\w+="[^"]*"', selector.replace('\\"', '"'))
+                found = [has for each, has in samples if each == name]
+                self.assertTrue(any(all(label in has for label in labels) for has in found),
+                                f"{file}: no sample of {name} has {labels}")
+
     def test_metrics_and_the_files_for_prometheus(self):
         needs.program("promtool")
         first, second = self.farm.nodes

@@ -184,8 +184,8 @@ function folderRow(folder) {
 }
 
 // Returns nothing while no web server asks this node.
-function barrierRow({current, stale, refused, off, waited_ms, last_failure, last_delay}) {
-  const all = current + stale + refused + off;
+function barrierRow({current, stale, refused, waited_ms, last_failure, last_delay}) {
+  const all = current + stale + refused;
   return all > 0 && el("li.line.folder",
     el("div.grow",
       el("h3", `${counted(all, "request")} since this server started`),
@@ -193,7 +193,7 @@ function barrierRow({current, stale, refused, off, waited_ms, last_failure, last
       last_delay && el("p.quiet", `Last slow request: ${last_delay}`)),
     facts({
       "Up to date": number(current),
-      "Possibly stale": number(stale + off),
+      "Possibly stale": number(stale),
       "Refused with 503": number(refused),
       "Average wait": latency(waited_ms * 1000 / all),
     }));
