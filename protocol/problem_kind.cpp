@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "protocol/old_names.h"
+
 namespace syncline {
 
 constexpr ProblemTraits kProblemKinds[] = {
@@ -9,7 +11,7 @@ constexpr ProblemTraits kProblemKinds[] = {
      "Stop the clone, and reset it as servers.md in the manual describes."},
     {ProblemKind::readable_key, "readable_key", Severity::bad, false,
      "Restrict the key file with chmod, and consider replacing the key."},
-    {ProblemKind::flooded_trust, "flooded_trust", Severity::bad, false,
+    {ProblemKind::revocation_flood, "revocation_flood", Severity::bad, false,
      "A server has been compromised. Follow the steps in SECURITY.md."},
     {ProblemKind::folder_stopped, "folder_stopped", Severity::bad, true,
      "Fix the cause, then run: syncline folder resume"},
@@ -48,10 +50,10 @@ constexpr ProblemTraits kProblemKinds[] = {
     {ProblemKind::membership, "membership", Severity::warning, false, "See: syncline members"},
     {ProblemKind::discovery, "discovery", Severity::warning, false,
      "Check the setting discover, the UDP port and the key."},
-    {ProblemKind::worn_cluster, "worn_cluster", Severity::warning, false, "Plan a new cluster."},
+    {ProblemKind::start_limit, "start_limit", Severity::warning, false, "Plan a new cluster."},
     {ProblemKind::index_space, "index_space", Severity::warning, false,
      "Enlarge the disk of the state directory, or free space on it."},
-    {ProblemKind::history_room, "history_room", Severity::warning, true,
+    {ProblemKind::history_space, "history_space", Severity::warning, true,
      "Free some disk space outside the folder."},
     {ProblemKind::lost_history, "lost_history", Severity::warning, false,
      "Keep the old history directory until Syncline has copied it, as the message says."},
@@ -103,7 +105,8 @@ const ProblemTraits& traits_of(ProblemKind kind) {
 }
 
 ProblemKind problem_kind_named(std::string_view name) {
-  const auto* found = std::ranges::find(kProblemKinds, name, &ProblemTraits::name);
+  const auto* found =
+      std::ranges::find(kProblemKinds, current_name(kRenamedProblems, name), &ProblemTraits::name);
   return found == std::end(kProblemKinds) ? ProblemKind::unknown : found->kind;
 }
 

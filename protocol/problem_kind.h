@@ -12,7 +12,7 @@ namespace syncline {
 enum class ProblemKind : std::uint8_t {
   cloned_server,
   readable_key,
-  flooded_trust,
+  revocation_flood,
   folder_stopped,
   disk_full,
   read_only_disk,
@@ -32,9 +32,9 @@ enum class ProblemKind : std::uint8_t {
   health_port,
   membership,
   discovery,
-  worn_cluster,
+  start_limit,
   index_space,
-  history_room,
+  history_space,
   lost_history,
   unwatched,
   folder_owner,
@@ -71,7 +71,7 @@ struct ProblemTraits {
 };
 std::span<const ProblemTraits> problem_kinds();
 const ProblemTraits& traits_of(ProblemKind kind);
-// Returns ProblemKind::unknown for a name of a later release.
+// Also takes an old name. Returns ProblemKind::unknown for a name of a later release.
 ProblemKind problem_kind_named(std::string_view name);
 // Returns the kind of problem that a path has if reading or writing it fails with this error.
 ProblemKind problem_kind_of(const Error& error);

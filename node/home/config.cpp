@@ -10,11 +10,11 @@
 #include <map>
 #include <optional>
 
-#include "node/home/old_names.h"
 #include "node/home/setting_table.h"
 #include "node/home/toml_library.h"
 #include "protocol/limits.h"
 #include "protocol/member.h"
+#include "protocol/old_names.h"
 #include "protocol/text/text.h"
 
 namespace syncline {
@@ -50,7 +50,7 @@ class Loader {
   Status take(const toml::table& table, const Keys& keys, const std::string& prefix) const {
     for (const auto& [key, value] : table) {
       const std::string name = prefix + printable(key.str());
-      const auto known = keys.find(current_name(key.str()));
+      const auto known = keys.find(current_name(kRenamedSettings, key.str()));
       if (known == keys.end())
         return bad(key.source().begin.line, fmt::format("unknown key \"{}\"", name));
       if (known->first != key.str() && table.contains(known->first))

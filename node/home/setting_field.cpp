@@ -6,10 +6,10 @@
 #include <algorithm>
 #include <charconv>
 
-#include "node/home/old_names.h"
 #include "protocol/address.h"
 #include "protocol/limits.h"
 #include "protocol/member.h"
+#include "protocol/old_names.h"
 #include "protocol/text/duration.h"
 #include "protocol/text/native_path.h"
 
@@ -244,13 +244,14 @@ SettingField command_field(std::vector<std::string>& member) {
 
 SettingField event_types_field(std::vector<std::string>& member) {
   static constexpr auto kTypes =
-      std::to_array<std::string_view>({"arrived", "written", "deleted", "conflict", "unwell",
-                                       "well", "mass_change", "joined", "started", "lost"});
+      std::to_array<std::string_view>({"arrived", "written", "deleted", "conflict", "unhealthy",
+                                       "healthy", "mass_change", "joined", "started", "lost"});
   return {[&member] { return list_value(member); },
           [&member](const SettingValue& value) {
             Problem problem = take_strings(value, member);
             for (std::size_t i = 0, type = 0; !problem && i < member.size(); ++i)
-              problem = find_word({std::string(current_name(member[i]))}, kTypes, type);
+              problem =
+                  find_word({std::string(current_name(kRenamedEvents, member[i]))}, kTypes, type);
             return problem;
           }};
 }

@@ -78,7 +78,7 @@ Settings hook_settings(HookConfig& hook) {
        "run it as."},
       {"user", text_field(hook.user), Setting::variable},
       {"events", event_types_field(hook.events), Setting::variable,
-       "The types of events, such as [\"arrived\", \"conflict\", \"unwell\"]. Empty means all."},
+       "The types of events, such as [\"arrived\", \"conflict\", \"unhealthy\"]. Empty means all."},
       {"timeout_seconds", seconds_field(hook.timeout_seconds, 1, kSecondsOfADay),
        Setting::variable},
   };

@@ -365,7 +365,7 @@ std::vector<ProblemView> Replica::problems() const {
   if (const std::string& clocks = core_->gossip.clock.disagreement(); !clocks.empty())
     views.push_back({kClusterFolder, "", clocks, now_ms, ProblemKind::wrong_clock});
   if (std::string warning = core_->gossip.actor_limit_warning(); !warning.empty())
-    views.push_back({kClusterFolder, "", std::move(warning), now_ms, ProblemKind::worn_cluster});
+    views.push_back({kClusterFolder, "", std::move(warning), now_ms, ProblemKind::start_limit});
   core_->gossip.problems.append_to(views);
   core_->backlogs.append_to(views);
   core_->gossip.receiver.early.append_to(views);

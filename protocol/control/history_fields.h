@@ -69,10 +69,10 @@ void fields(Io& io, T& v) {
   io("changes", v.changes, limits::history_listed);
   io("failures", v.failures, limits::history_listed);
   io("folder", v.folder), io("server", v.server), io("since", v.since), io("spared", v.spared);
-  io("spared_paths", v.spared_paths, limits::history_listed), io("room", v.space, limits::members);
+  io("spared_paths", v.spared_paths, limits::history_listed), io("space", v.space, limits::members);
   io("path", v.path, limits::path_bytes);
-  io("doubted", v.unverified);
-  io("doubts", v.unverified_paths, limits::history_listed);
+  io("unverified", v.unverified);
+  io("unverified_paths", v.unverified_paths, limits::history_listed);
   io("writers", v.writers, limits::members);
 }
 template <class Io, json::Is<RewindRequest> T>

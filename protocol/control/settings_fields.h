@@ -9,7 +9,7 @@
 namespace syncline {
 
 inline const auto& names(SettingEntry::Source) {
-  static constexpr std::array<std::string_view, 3> words{"server", "farm", "folder"};
+  static constexpr std::array<std::string_view, 3> words{"server", "cluster", "folder"};
   return words;
 }
 inline const auto& names(ConfigRequest::Action) {

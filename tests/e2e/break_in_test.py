@@ -102,7 +102,7 @@ class BreakIn(e2e_case.ClusterTest):
         change({"upload": "edited"})
         self.wait_equal()
         rewind = ("rewind", "uploads", "--to", then)
-        self.assertEqual([], archive.json(*rewind, "--dry-run")["doubts"])
+        self.assertEqual([], archive.json(*rewind, "--dry-run")["unverified_paths"])
         web.stop()
         archive.command("cluster", "evict", web.name)
         self.assert_doubts(archive.cli(*rewind, "--yes"), "deleted", "garbled", "outdated")

@@ -43,9 +43,9 @@ class Events(WatchingTest):
         for node in self.farm.nodes:
             self.until_event(node, type="conflict", path="c", server="web2", text=first.conflicts()[0]["id"])
         second.kill9()
-        self.until_match("unwell +web2 +down", lambda: first.command("events"))
+        self.until_match("unhealthy +web2 +down", lambda: first.command("events"))
         second.start()
-        self.until_event(first, type="well", server="web2")
+        self.until_event(first, type="healthy", server="web2")
 
     def test_a_variable_replaces_the_token(self):
         node, token = self.farm.nodes[0], "one-word-for-all-servers"
@@ -115,6 +115,16 @@ class Hook(WatchingTest):
         self.assertEqual(4, (place / "open").read_text().count("->"), "0, 1, 2 and the one that ls reads")
         self.assertNotIn("SYNCLINE_BIN", (place / "environment").read_text())
         self.assertFalse((place / "hacked").exists())
+
+    def test_it_gets_an_event_by_the_name_that_it_has_asked_for(self):
+        first = self.farm.nodes[0]
+        seen = self.install('echo "$SYNCLINE_EVENT $SYNCLINE_SERVER" >> seen',
+                            events=("unwell", "healthy")) / "seen"
+        seen.touch()
+        first.kill9()
+        self.until_match("unwell web1", seen.read_text)
+        first.start()
+        self.until_match(r"\bhealthy web1", seen.read_text)
 
     def test_the_error_output_of_a_successful_call_reaches_the_log(self):
         first, second = self.farm.nodes

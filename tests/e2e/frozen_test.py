@@ -12,6 +12,11 @@ from watching import configure
 PASSING = {"addresses", "http", "linked"}
 
 
+def renamed(answer):
+    """Gives the words in an answer of release 1.6 their current names."""
+    return json.loads(json.dumps(answer).replace('"source": "farm"', '"source": "cluster"'))
+
+
 def is_within(old, new):
     """A later release may say more, and a copy of the disk may add versions of the attributes."""
     if isinstance(old, dict):
@@ -66,7 +71,7 @@ class Frozen(e2e_case.ClusterTest):
         old.wait_ready(self.deadline(30))
         said = frozen_node.answers(old)
         for question, answer in sample["answers"].items():
-            self.assertTrue(is_within(answer, said[question]),
+            self.assertTrue(is_within(renamed(answer), said[question]),
                             f"{question}: {said[question]}")
         return old
 

@@ -122,7 +122,7 @@ class Settings(e2e_case.ClusterTest):
         first.command("folder", "add", media)
         first.command("config", "set", "days", "40", "--folder", "media")
         entries = first.json("config", "get", "days")["settings"]
-        self.assertEqual([("uploads", "30", "farm"), ("media", "40", "folder")], [(e["folder"], e["value"], e["source"]) for e in entries])
+        self.assertEqual([("uploads", "30", "cluster"), ("media", "40", "folder")], [(e["folder"], e["value"], e["source"]) for e in entries])
         self.assertEqual("hold", self.value(first, "mass_change", "--folder", "media"))
         self.assert_refused(first.cli("config", "unset", "days"), 1, "over 7 days", "--yes")
 

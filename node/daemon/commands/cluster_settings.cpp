@@ -2,7 +2,7 @@
 
 #include <spdlog/spdlog.h>
 
-#include "node/home/old_names.h"
+#include "protocol/old_names.h"
 #include "protocol/text/plural.h"
 #include "protocol/text/text.h"
 
@@ -21,7 +21,7 @@ constexpr const char* kAdoptedSettings = "archive/config/adopted/";
 
 // kClusterFolder stands for all folders. The path has the old name, under which clusters store it.
 static std::string setting_path(FolderId folder, const SettingKey& key) {
-  return fmt::format("settings/{:08x}/{}", folder, old_name(key.name));
+  return fmt::format("settings/{:08x}/{}", folder, old_name(kRenamedSettings, key.name));
 }
 
 // Release 1.3 would ignore a `health_port` with a URL, and close its port. So the setting's own

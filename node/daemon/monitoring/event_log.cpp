@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "protocol/old_names.h"
+
 namespace syncline {
 
 constexpr std::uint64_t kJournalBytes = 16 << 20;  // some 200,000 events
@@ -114,8 +116,9 @@ EventsReply EventLog::read(std::uint64_t since) const {
     const auto text = [&r] { return std::string(r.bytes(r.left())); };
     reply.events.push_back(
         {item.number, WallTime{r.varint()}, text(), text(), text(), r.varint(), text(), text()});
-    // The event may be from before its folder became disposable.
     NodeEvent& event = reply.events.back();
+    event.type = std::string(current_name(kRenamedEvents, event.type));
+    // The event may be from before its folder became disposable.
     if (const auto folder = folders_.id_of(event.folder))
       event.path = driver_.replica().shown(*folder, event.path);
     reply.cursor = item.number;

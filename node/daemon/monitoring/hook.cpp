@@ -4,8 +4,8 @@
 
 #include <sstream>
 
-#include "node/home/old_names.h"
 #include "protocol/control/hook_log.h"
+#include "protocol/old_names.h"
 
 namespace syncline {
 
@@ -45,8 +45,8 @@ void Hook::save(std::uint64_t cursor) {
 
 // A hook that asks for an event by its old name is also called with that name.
 static std::string_view type_for(const HookConfig& hook, const NodeEvent& event) {
-  const std::string_view old = old_name(event.type);
-  return std::ranges::count(hook.events, old) > 0 ? old : current_name(event.type);
+  const std::string_view old = old_name(kRenamedEvents, event.type);
+  return std::ranges::count(hook.events, old) > 0 ? old : std::string_view(event.type);
 }
 
 bool Hook::wants(const NodeEvent& event) const {

@@ -8,7 +8,7 @@ namespace syncline {
 constexpr std::chrono::milliseconds kReportInterval{900}, kReportIntervalPerPeer{50};
 constexpr std::chrono::milliseconds kMinReportIntervalPerPeer{5};
 constexpr std::size_t kPeersWithoutPause = 8;
-constexpr std::chrono::seconds kUnwellAfter{5};  // a restart is shorter
+constexpr std::chrono::seconds kUnhealthyAfter{5};  // a restart is shorter
 
 void ServerWatch::poll(const std::function<StatusReply()>& status) {
   const Outline outline{driver_.replica().readiness().state, folders_.all().size(),
@@ -47,28 +47,29 @@ Report ServerWatch::report_of(const StatusReply& s) const {
   return report;
 }
 
-static std::string unwell_key(const NodeId& node) { return "unwell/" + to_hex(node); }
+// The key has the event's old name, under which release 1.6 stores it.
+static std::string unhealthy_key(const NodeId& node) { return "unwell/" + to_hex(node); }
 
 void ServerWatch::forget(const NodeId& member) {
   verdicts_.erase(member);
-  driver_.index().drop_meta(unwell_key(member));
+  driver_.index().drop_meta(unhealthy_key(member));
 }
 
-// The verdict is saved, so that "well" follows "unwell" also across a restart of this node.
+// The verdict is saved, so that "healthy" follows "unhealthy" also across a restart of this node.
 void ServerWatch::judge(const NodeId& id, const std::string& name, std::string_view state,
                         const std::string& reason) {
   if (!verdicts_.contains(id))
-    verdicts_[id].unwell = driver_.index().meta(unwell_key(id)).has_value();
+    verdicts_[id].unhealthy = driver_.index().meta(unhealthy_key(id)).has_value();
   Verdict& verdict = verdicts_[id];
   if (state == "ready" || state == "draining" || state == "drained") {
-    verdict.well_at = Clock::now();
-    if (!std::exchange(verdict.unwell, false)) return;
-    driver_.index().drop_meta(unwell_key(id));
-    events_.raise({.type = "well", .server = name, .text = std::string(state)});
-  } else if (Clock::now() - verdict.well_at > kUnwellAfter &&
-             !std::exchange(verdict.unwell, true)) {
-    driver_.index().put_meta(unwell_key(id), "1");
-    events_.raise({.type = "unwell", .server = name, .text = state_text(state, reason)});
+    verdict.healthy_at = Clock::now();
+    if (!std::exchange(verdict.unhealthy, false)) return;
+    driver_.index().drop_meta(unhealthy_key(id));
+    events_.raise({.type = "healthy", .server = name, .text = std::string(state)});
+  } else if (Clock::now() - verdict.healthy_at > kUnhealthyAfter &&
+             !std::exchange(verdict.unhealthy, true)) {
+    driver_.index().put_meta(unhealthy_key(id), "1");
+    events_.raise({.type = "unhealthy", .server = name, .text = state_text(state, reason)});
   }
 }
 

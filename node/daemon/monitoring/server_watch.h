@@ -5,7 +5,8 @@
 
 namespace syncline {
 
-// Tells the peers how this node is, and raises the events "unwell" and "well" for every server.
+// Tells the peers how this node is, and raises the events "unhealthy" and "healthy" for every
+// server.
 class ServerWatch {
  public:
   ServerWatch(ReplicaDriver& driver, const Folders& folders, Links& links, Activity& activity,
@@ -20,8 +21,8 @@ class ServerWatch {
   // What is worth a report at once: the state, and the numbers of folders and of link changes.
   using Outline = std::tuple<Readiness::State, std::size_t, std::uint64_t>;
   struct Verdict {
-    bool unwell = false;  // as the last event said
-    Clock::time_point well_at = Clock::now();
+    bool unhealthy = false;  // as the last event said
+    Clock::time_point healthy_at = Clock::now();
   };
   Report report_of(const StatusReply& status) const;
   void judge(const NodeId& id, const std::string& name, std::string_view state,

@@ -378,7 +378,7 @@ std::vector<NodeProblem> StatusReporter::member_problems() const {
     out.push_back({ProblemKind::membership, text});
   out.push_back({ProblemKind::membership, members_.rivalry()});
   if (members_.is_flooded())
-    out.push_back({ProblemKind::flooded_trust,
+    out.push_back({ProblemKind::revocation_flood,
                    "a server has flooded the list of revocations, so new revocations may have no "
                    "effect; restore the files that you need, and create a new cluster"});
   for (const Member& m : members_.all()) {

@@ -181,7 +181,7 @@ void OfferReceiver::answer(const NodeId& peer, const Open& open, OfferAnswer::Wh
 void OfferReceiver::set_lacks_space(const NodeId& peer, bool lacks) {
   if (lacks) {
     lacking_space_.insert(peer);
-    folder_.problems.report("", kNoSpaceForVersions, ProblemKind::history_room);
+    folder_.problems.report("", kNoSpaceForVersions, ProblemKind::history_space);
   } else if (lacking_space_.erase(peer) > 0 && lacking_space_.empty()) {
     folder_.problems.clear("");
   }

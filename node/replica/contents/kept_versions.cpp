@@ -101,7 +101,7 @@ void KeptVersions::on_stored(const Record& loser, const Result<Staged>& result) 
   folder_.problems.report(
       loser.path,
       std::string(kCannotKeep) + (error.code == Error::Code::full ? kNoSpace : error.message),
-      error.code == Error::Code::refused ? ProblemKind::history_room : problem_kind_of(error),
+      error.code == Error::Code::refused ? ProblemKind::history_space : problem_kind_of(error),
       Problems::Subject::conflict_loser);
   retries_.emplace(folder_.now_ms() + kMaxRetryMs, loser);
 }

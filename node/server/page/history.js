@@ -5,12 +5,10 @@ const LATEST_EVENTS = 6;
 // Only this page leaves them out: a hook must see every file, whatever an uploader calls it.
 const PROBE = /(^|\/)syncline-check-[0-9a-f]{8}(-\d+)?\.bin$/;
 const FETCHED_EVENTS = 300;
-const EVENT_LABELS = new Map([
-  ["well", "healthy"], ["unwell", "unhealthy"], ["mass_change", "alarm"],
-]);
+const EVENT_LABELS = new Map([["mass_change", "alarm"]]);
 const EVENT_MOODS = new Map([
-  ["arrived", "info"], ["written", "info"], ["conflict", "warn"], ["well", "good"],
-  ["unwell", "bad"], ["mass_change", "bad"],
+  ["arrived", "info"], ["written", "info"], ["conflict", "warn"], ["healthy", "good"],
+  ["unhealthy", "bad"], ["mass_change", "bad"],
 ]);
 
 // Runs a rewind request to its end.

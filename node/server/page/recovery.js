@@ -45,7 +45,7 @@ function rewindPreview(order, reply) {
       const done = await rewind(order)
         .finally(() => show("preview", [el("p.quiet", "The rewind has ended.")]));
       const checked = await followRewind({...order, action: "check", dry_run: true});
-      const [doubt] = [...done.doubts, ...checked.doubts];
+      const [doubt] = [...done.unverified_paths, ...checked.unverified_paths];
       if (doubt)
         throw new Error(`Some files may not have been restored. ${doubt.path}: ${doubt.what}`);
       return `${counted(done.restored, "file")} restored, ${number(done.reverted)} reverted`;
@@ -59,9 +59,9 @@ function rewindPreview(order, reply) {
     }),
     absent.length > 0 &&
       el("p.note.warn", `No answer from ${absent.join(", ")}, which may have more versions.`),
-    ...(reply.room ?? []).filter((room) => room.needed_bytes > room.free_bytes).map((room) =>
-      el("p.note.warn", `${room.server} may run out of disk space: it needs up to ${size(room.needed_bytes)}, ` +
-                        `and has ${size(room.free_bytes)} free.`)),
+    ...(reply.space ?? []).filter((disk) => disk.needed_bytes > disk.free_bytes).map((disk) =>
+      el("p.note.warn", `${disk.server} may run out of disk space: it needs up to ${size(disk.needed_bytes)}, ` +
+                        `and has ${size(disk.free_bytes)} free.`)),
     changes.length + failures.length > 0 &&
       el("ul.rows.lines", {tabIndex: 0}, failures.map(line("bad")), changes.map(line("info")),
          unlisted > 0 && el("li.quiet", withCommands(

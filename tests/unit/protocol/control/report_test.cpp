@@ -1,0 +1,23 @@
+#include "protocol/control/report.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+namespace syncline::report_cases {
+namespace {
+
+TEST(PeerReport, ARenamedProblemKeepsTheNameThatRelease16Knows) {
+  for (const auto& [kind, name] : {std::pair{ProblemKind::history_space, "history_room"},
+                                   {ProblemKind::start_limit, "worn_cluster"},
+                                   {ProblemKind::revocation_flood, "flooded_trust"},
+                                   {ProblemKind::mass_change, "mass_change"}}) {
+    Report report;
+    report.problems.push_back({"uploads", "", "text", {}, kind});
+    const Bytes message = encode_report(report);
+    EXPECT_THAT(message, ::testing::HasSubstr(name));
+    EXPECT_EQ(decode_report(message).value().problems.at(0).kind, kind);
+  }
+}
+
+}  // namespace
+}  // namespace syncline::report_cases
