@@ -11,8 +11,8 @@ std::string version_mismatch(std::uint32_t oldest, std::uint32_t newest, std::st
   if (std::max(oldest, kOldestProtocolVersion) <= std::min(newest, kProtocolVersion)) return {};
   if (newest < kOldestProtocolVersion)
     return fmt::format(
-        "{} speaks protocol version {}, which is too old for {}: upgrade all older servers to "
-        "Syncline 1.2 first, and only then to a later release",
+        "{0} speaks protocol version {1}, which is too old for {2}: upgrade Syncline on {0}, one "
+        "release at a time",
         peer, newest, self);
   return fmt::format(
       "{0} speaks protocol version {1}, which is too new for {2}: upgrade Syncline on {2}, one "

@@ -7,7 +7,7 @@
 namespace syncline {
 
 // The range that this release speaks. It must include the newest version of the release before,
-// so that servers can be upgraded one after the other. Release 1.2 has introduced version 7.
+// so that servers can be upgraded one after the other.
 inline constexpr std::uint32_t kOldestProtocolVersion = 7;
 inline constexpr std::uint32_t kProtocolVersion = 7;
 

@@ -32,7 +32,7 @@ inline constexpr std::chrono::milliseconds kUnfinishedIndexTimeout{20'000},
 struct PreviewQuery {
   std::string node;                // the name under which the server would join
   std::vector<std::string> paths;  // canonical; at most kPreviewFiles
-  bool wants_hashes = false;       // 1.5 does not ask for them, and does not send them
+  bool wants_hashes = false;       // see PreviewAnswer::hash_key
   bool operator==(const PreviewQuery&) const = default;
 };
 

@@ -139,8 +139,6 @@ Bytes encode_tagged_key(const ClusterKey& key) {
   return w.take();
 }
 
-bool is_tagged_key(BytesView value) { return value.size() > encode_key({}).size(); }
-
 bool is_proof(BytesView message) { return message.starts_with(kProofType); }
 
 Bytes encode_proof(std::span<const Bytes> statements) {

@@ -55,9 +55,9 @@ Bytes encode_statement(const Statement& statement, const ClusterId& cluster, con
 // Verifies all signatures. Fails with Error::invalid, also for a kind of a later release.
 Result<Statement> decode_statement(BytesView value, const ClusterId& cluster);
 
-// The record of a key that says nothing of who has issued it. Release 1.0 writes no such tag.
+// The record of a key that says nothing of who has issued it. Without the tag, release 1.6 would
+// endorse the key for whoever has written the record.
 Bytes encode_tagged_key(const ClusterKey& key);
-bool is_tagged_key(BytesView value);
 
 // A Proof is the message that carries statements ahead of all records.
 bool is_proof(BytesView message);

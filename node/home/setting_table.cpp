@@ -41,7 +41,6 @@ Settings top_settings(Config& c) {
        "\nThe address for health checks, metrics and waits. 127.0.0.1 always answers at its port, "
        "too. Other\nmachines need \"Authorization: Bearer TOKEN\", from the file http-token, but "
        "not for health checks."},
-      // Release 1.2 refuses unknown keys, so the default is written as a comment.
       {"health_port", health_port_field(c.health_port), Setting::variable | Setting::cluster,
        "\n\"open\" lets a balancer ask /readyz and /healthz, and nothing else, over TCP at the "
        "address of\n`listen`. With \"open+web:80\", both checks also fail while no web server "

@@ -156,7 +156,7 @@ void LinkTransport::dial_done(const Dial& call, const HandshakeDone& done, const
     return;
   }
   const auto found = peers_.find(call.node);
-  // Release 1.5 answers the init of a refused clone like any other.
+  // A refused clone connects to nobody, even if a peer answers its init.
   if (found == peers_.end() || handler_.is_refused_clone()) return;
   Peer& peer = found->second;
   LinkConnection* link = connections_.live(peer.link);

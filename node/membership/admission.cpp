@@ -111,16 +111,6 @@ JoinReply welcome(const Member& caller, const AdmitContext& c) {
   return reply;
 }
 
-// Releases 1.0 and 1.1 would advise an upgrade that skips 1.2. Their refusal names their version
-// only in its text, which cannot change any more.
-std::string refusal_text(const JoinReply& reply) {
-  for (const std::uint32_t version : {5U, 6U}) {
-    if (reply.refusal.starts_with(fmt::format("the inviter speaks protocol version {},", version)))
-      return version_mismatch(version, version, "the inviting server", "the new server");
-  }
-  return printable(reply.refusal);
-}
-
 tl::unexpected<Error> bad_answer(std::string_view what) {
   return fail(Error::Code::invalid, fmt::format("bad answer from the inviting server: {}", what));
 }
@@ -223,7 +213,7 @@ Member with_admission(Member self, const Token& token) {
 Result<std::vector<Member>> accept_admission(const JoinReply& reply, const Token& token,
                                              const Member& self) {
   if (!reply.refusal.empty())
-    return fail(Error::Code::refused, "the inviting server refused: " + refusal_text(reply));
+    return fail(Error::Code::refused, "the inviting server refused: " + printable(reply.refusal));
   if (reply.cluster != token.cluster) return bad_answer("it belongs to another cluster");
   if (reply.hash_key.is_zero() || derive_join_key(reply.psk) != token.join_key)
     return bad_answer("no keys");
@@ -261,7 +251,7 @@ bool trusts_answerer(const JoinAttempt& attempt, const AdmitContext& context) {
 
 Result<Member> accept_join_reply(const JoinReply& reply, const JoinAttempt& attempt,
                                  const AdmitContext& context) {
-  if (!reply.refusal.empty()) return fail(Error::Code::refused, refusal_text(reply));
+  if (!reply.refusal.empty()) return fail(Error::Code::refused, printable(reply.refusal));
   if (reply.members.empty() || reply.members.front().state != MemberState::joined ||
       !verify(reply.members.front(), context.cluster.cluster) ||
       !verify(credential_of(reply.members.front()), context.cluster.cluster))

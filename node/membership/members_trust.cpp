@@ -117,8 +117,8 @@ std::vector<Departure> Members::departures(Now now) {
   return all;
 }
 
-// Release 1.0 endorses nothing. So we say who wrote its record, while that node is a known member.
-// Returns whether the writer counts.
+// A node that is not fully synced evicts without a checkpoint. So we say who wrote a record that
+// nothing endorses, while that node is a known member. Returns whether the writer counts.
 bool Members::witness(const Mark& subject, const NodeId& writer, Now now) {
   const Member* member = find(writer);
   if (!member || member->state != MemberState::joined || !trust_.accepts(credential_of(*member)))
@@ -128,15 +128,12 @@ bool Members::witness(const Mark& subject, const NodeId& writer, Now now) {
   return true;
 }
 
-// Later releases also write the keys that they only hold or remember, and tag those records.
+// The writer of a key's record need not be its issuer, so only a key that names one is endorsed.
 void Members::witness_keys(Now now) {
   for (const auto& [admitter, key] : keys_.all()) {
-    if (trust_.heads().empty() || !trust_.ruling().lacks(mark_of_key(admitter))) continue;
-    const std::string path = key_path(admitter);
-    const PathEntry* entry = index_->peek(kClusterFolder, path);
-    const bool is_tagged = entry && entry->live && is_tagged_key(entry->live->content.target);
-    if (key.issuer.is_zero() && (is_tagged || key.is_invitation())) continue;
-    witness(mark_of_key(admitter), key.issuer.is_zero() ? writer_at(path) : key.issuer, now);
+    const Mark mark = mark_of_key(admitter);
+    if (!key.issuer.is_zero() && !trust_.heads().empty() && trust_.ruling().lacks(mark))
+      witness(mark, key.issuer, now);
   }
 }
 
@@ -192,7 +189,7 @@ void Members::write_checkpoint(const NodeId& subject, Marks ends, Now now) {
         now);
 }
 
-// A revocation by release 1.0, or by a node that was not fully synced, has no checkpoint yet.
+// A revocation by a node that was not fully synced has no checkpoint yet.
 void Members::complete_revocations(Now now) {
   if (!has_bare_revocation_ || !can_write_checkpoint() || !knows_every_member({})) return;
   write_checkpoint({}, {}, now);

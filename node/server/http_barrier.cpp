@@ -17,9 +17,6 @@ constexpr std::size_t kAddressesToFill = 8;
 constexpr std::uint64_t kUploadBytes = 64 * 1024;
 constexpr std::string_view kRefusedAgent = "syncline-lb-check/refuse";
 constexpr std::size_t kAgentBytes = 200;  // the hooks for PHP and Apache send as many
-// The named locations in the nginx configuration that release 1.2 has generated.
-constexpr const char* kNginxCurrent = "@syncline_current";
-constexpr const char* kNginxLong = "@syncline_long";
 
 // A length that is no number, such as "chunked", is unknown.
 bool is_large_or_unknown(const std::string& length) {
@@ -43,7 +40,7 @@ struct Described {
 };
 
 // nginx's auth_request and Caddy's forward_auth describe the request in one header, which keeps
-// their configuration short. The lines for Caddy of release 1.2 let a client add that header.
+// their configuration short. Through any other hook, that header can only be a client's.
 bool is_from_auth_hook(const http::Request& request) {
   return request.headers.contains("syncline-request") &&
          !request.headers.contains("syncline-client");
@@ -98,8 +95,6 @@ Visit::Kind kind_of_visit(const Described& told) {
 
 }  // namespace
 
-// With the lines of release 1.2, nginx copies Content-Type and Cache-Control into the site's
-// answer. So the answers that let the request go on have neither.
 void write_barrier(HttpExchange& exchange, const BarrierResult& result) {
   using Outcome = BarrierResult::Outcome;
   http::Response& response = exchange.response;
@@ -114,8 +109,6 @@ void write_barrier(HttpExchange& exchange, const BarrierResult& result) {
   // An auth hook takes every 2xx for "go on".
   const int ask_again = is_from_auth_hook(exchange.request) ? 425 : 202;
   response.status = again ? ask_again : 204;
-  if (exchange.request.header("syncline-resume") == kNginxCurrent)
-    response.headers["X-Accel-Redirect"] = again ? kNginxLong : kNginxCurrent;
   if (again) return;
   response.headers["Syncline-Barrier"] = result.outcome == Outcome::current ? "current" : "stale";
 }

@@ -71,7 +71,7 @@ std::string DiskTraits::refusal(std::string_view path, const Content& content) c
       !stays_in_folder(path, content.target))
     return "the symlink points outside the folder, and safe_links is on; remove it or change its "
            "target";
-  // Release 1.1 believes such a link beside a marker, so no application may get one from a node.
+  // No member may give an application a way to the marker or the history.
   if (content.kind == Kind::symlink && is_own_path(content.target))
     return "the symlink points to Syncline's own files; remove it";
   while (windows_names && !path.empty()) {

@@ -128,8 +128,8 @@ Fd find_store(int parent) {
   return name.empty() ? Fd() : open_subdirectory(parent, name);
 }
 
-// A store in one of these directories is outside the site already. It stays where the systemd unit
-// can reach it, also the unit of release 1.2 after a downgrade.
+// A store in one of these directories is outside the site already. It stays where release 1.6
+// has put it.
 bool holds_sites(const std::filesystem::path& directory) {
   return directory == "/srv" || directory == "/var/www" || directory == "/usr/share" ||
          directory == "/usr/local";

@@ -111,7 +111,7 @@ Status build_marker(FileSystem& fs, const std::string& at, const Folder::Identit
 // Removes a marker directory from staging. If an application has put other files into it, they
 // stay, because removing them could take arbitrarily long.
 void discard_marker(FileSystem& fs, const std::string& at) {
-  for (const char* name : {"/folder", "/folder.seal", ""}) (void)fs.remove_file(at + name);
+  for (const char* name : {"/folder", ""}) (void)fs.remove_file(at + name);
   (void)fs.remove_directory(at);
 }
 
@@ -122,10 +122,6 @@ Result<Marker> read_marker(FileSystem& fs, const Folder::Identity& identity) {
   const auto file = opened.and_then(&File::stat);
   if (!file) return tl::unexpected(file.error());
   Marker marker{file->fingerprint};
-  // Release 1.1 kept a symlink beside the marker, and recorded that link's inode in the index.
-  // Report the same inode until write_marker() removes the link.
-  const auto old_link = fs.stat(names::kOldMarkerLink);
-  if (old_link) marker.fingerprint.inode = old_link->fingerprint.inode;
   const auto root = fs.stat("");
   marker.has_foreign_owner =
       !fs.is_own(*file) && !(fs.traits().modes && root && root->uid == file->uid);
@@ -137,8 +133,7 @@ Result<Marker> read_marker(FileSystem& fs, const Folder::Identity& identity) {
   // `syncline init` and `syncline folder resume` create `.syncline` with mode 0700, because it may
   // have to hold the node's working files. If those are elsewhere, it should be readable by others.
   const bool is_open = fs.store_path().empty() || (directory && (directory->mode & 077) != 0);
-  marker.fits =
-      !old_link && has_owner(*file) && (site || is_open) && directory && has_owner(*directory);
+  marker.fits = has_owner(*file) && (site || is_open) && directory && has_owner(*directory);
   return marker;
 }
 
@@ -146,7 +141,6 @@ Status write_marker(FileSystem& fs, const Folder::Identity& identity, std::int64
   if (const Status fixed = fs.fix_store(); !fixed) return fixed;
   if (fs.store_path().empty()) {
     const std::string unfinished = fmt::format("{}/marker.new", kOwnDirectory);
-    (void)fs.remove_file(names::kOldMarkerLink);
     return write_marker_file(fs, unfinished, identity)
         .and_then([&](const auto& file) { return file->set_attributes(0600, mtime_ns); })
         .and_then([&] { return fs.replace(unfinished, names::kMarker); });
@@ -172,7 +166,6 @@ Status set_marker_mtime(FileSystem& fs, const Folder::Identity& identity, std::i
 Status remove_marker(FileSystem& fs, const Folder::Identity& identity) {
   if (const Status ours = check_identity(fs, identity); !ours) return ours;
   const Status removed = fs.remove_file(names::kMarker);
-  (void)fs.remove_file(names::kOldMarkerLink);
   // This fails, as it should, if the directory also holds the node's working files.
   (void)fs.remove_directory(kOwnDirectory);
   return removed;
@@ -187,7 +180,6 @@ Status create_marker(FileSystem& fs, const Folder::Identity& identity) {
   const Status made = fs.make_directory(kOwnDirectory, 0700);
   if (!made && made.error().code != Error::Code::exists) return made;
   if (auto usable = fs.probe(); !usable) return usable;
-  (void)fs.remove_file(names::kOldMarkerLink);  // release 1.1 may have left this symlink
   const std::string unfinished = fmt::format("{}.new", names::kMarker);
   return write_marker_file(fs, unfinished, identity)
       .and_then([&](const auto&) { return fs.replace(unfinished, names::kMarker); })

@@ -13,8 +13,6 @@
 namespace syncline::folder_names {
 
 inline constexpr std::string_view kMarker = ".syncline/folder";
-// A symlink that release 1.1 kept beside the marker, the file that identifies the folder.
-inline constexpr std::string_view kOldMarkerLink = ".syncline/folder.seal";
 inline constexpr std::string_view kStaging = ".syncline/staging";
 inline constexpr std::string_view kVersions = ".syncline/versions";
 inline constexpr std::string_view kHistory = ".syncline/history";

@@ -271,7 +271,7 @@ class Machine(DoctorTest):
         self.until(lambda: any(problem["path"] for problem in node.status()["problems"]),
                    "the FIFO is reported")
         for name, script in (("systemctl", "echo synclined.service"),
-                             ("journalctl", f"cat {node.log}; echo the hook fails at event 3: hunter2")):
+                             ("journalctl", f"cat {node.log}")):
             (tools / name).write_text(f"#!/bin/sh\n{script}\n")
             (tools / name).chmod(0o755)
         as_service = (f"PATH={tools}:$PATH; mount -t tmpfs none /run; mkdir -p /run/systemd/system;"
@@ -281,7 +281,7 @@ class Machine(DoctorTest):
         self.assertEqual(0, done.returncode, done.stderr)
         self.assertRegex(done.stdout, r"(?s)## System\nsyncline \d.*## Checks.*FIFO.*flush.*## Status\n1 of 1"
                                       r".*## Members.*web1.*## Settings.*days.*## Log.*the history directory is"
-                                      r".*standard error at event \d+: hook_stderr=\[removed.*at event \[removed")
+                                      r".*standard error at event \d+: hook_stderr=\[removed")
         in_home = re.findall(r"[0-9a-f]{64}", (node.home / "identity").read_text() + (node.home / "cluster").read_text())
         for secret in ("private words", "hunter2", token[20:40], key[20:40], http_token(node), *in_home):
             self.assertNotIn(secret, done.stdout)

@@ -133,7 +133,7 @@ class FetchOnMiss(e2e_case.ClusterTest):
         self.farm.wait_linked(self.deadline(30))
         self.assertIsNone(self.get(first, "nothing"))
 
-    def test_the_requests_of_the_lines_that_release_1_2_has_generated(self):
+    def test_each_form_of_request_brings_a_new_upload(self):
         writer, reader, _ = self.farm.nodes
         upload = {"Syncline-Client": "192.0.2.7, 10.0.0.1", "Syncline-Agent": "Firefox", "Syncline-Method": "POST",
                   "Syncline-Type": "multipart/form-data", "Syncline-Length": "chunked"}
@@ -146,8 +146,7 @@ class FetchOnMiss(e2e_case.ClusterTest):
                 self.assertEqual((None, None), (got.getheader("Content-Type"), got.getheader("Cache-Control")))
                 return got.status, got.getheader("X-Accel-Redirect")
 
-        for name, target, resume in (("nginx-barrier", "/v1/barrier?long=1", "@syncline_current"),
-                                     ("caddy-barrier", "/v1/barrier?id=0a-1b&long=1", None),
+        for name, target, resume in (("barrier", "/v1/barrier?long=1", None),
                                      ("nginx-fetch", "/v1/fetch/uploads/nginx-fetch", "@syncline_resume"),
                                      ("caddy-fetch", "/v1/fetch/?path=uploads%2Fcaddy-fetch", None)):
             self.assertEqual(204, answer(writer, "/v1/barrier?long=1", None)[0])

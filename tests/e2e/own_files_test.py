@@ -199,7 +199,6 @@ class OwnFiles(e2e_case.ClusterTest):
         self.assertEqual([], list((self.two.folder / "held/private").iterdir()))
 
     def test_a_store_inside_the_site_moves_out_when_the_mount_is_gone(self):
-        """Release 1.2 made the folder's parent a mount of its own."""
         self.begin(mount="folder")
         for mount in ("home", None):
             before = self.two.store()
@@ -269,10 +268,10 @@ class OwnFiles(e2e_case.ClusterTest):
         self.assert_uploads_arrive()
 
     def test_the_marker_is_a_plain_file_of_the_sites(self):
-        """Laravel's allFiles() throws at any symlink, such as that of release 1.1."""
+        """Laravel's allFiles() throws at any symlink."""
         self.begin()
         self.two.stop()
-        self.root(self.two, "ln -s ../.syncline/folder .syncline/folder.seal; install -d -o www-data ../staging")
+        self.root(self.two, "install -d -o www-data ../staging")
         self.start()
         self.assert_undisturbed()
         self.assertEqual(["folder"], [path.name for path in (self.two.folder / ".syncline").iterdir()])

@@ -55,9 +55,9 @@ Seeds message_seeds() {
   LogSigner signer({}, {});
   const std::vector<Message> messages{
       Hello{kProtocolVersion, "web1", kNowMs, kSender, true, vector},
-      Hello{7, "web1", kNowMs, kSender, true, vector, 0, 5},  // as 1.2 writes it
-      Hello{6, "web1", kNowMs, kSender, true, vector, 0, 5},  // 1.1, which is told to upgrade
-      Hello{5, "web1", kNowMs, kSender, true, vector, 0, 5},  // 1.0, likewise
+      Hello{7, "web1", kNowMs, kSender, true, vector, 0, 5},  // a range that includes ours
+      Hello{6, "web1", kNowMs, kSender, true, vector, 0, 5},  // too old
+      Hello{5, "web1", kNowMs, kSender, true, vector, 0, 5},  // likewise
       Announce{kSender, true, vector},
       VectorPage{VectorPage::Of::gc_watermark, vector},
       Digest{old},
@@ -190,9 +190,9 @@ Seeds membership_seeds() {
           encode_revocation(member.node),
           encode_folder({folder_id_of("media"), "media"}),
           encode_join_request({kProtocolVersion, member}),
-          encode_join_request({7, member, 5}),  // as 1.2 writes it
-          encode_join_request({6, member, 5}),  // 1.1, which is told to upgrade
-          encode_join_request({5, member, 5}),  // 1.0, likewise
+          encode_join_request({7, member, 5}),  // a range that includes ours
+          encode_join_request({6, member, 5}),  // too old
+          encode_join_request({5, member, 5}),  // likewise
           encode_preview_query({"web2", {"a/b.jpg"}}),
           encode_preview_answer({1, 9, {{Kind::file, 9, 5, 7}}}),
           encode_preview_query({"web2", {"a/b.jpg"}, true}),

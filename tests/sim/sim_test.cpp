@@ -104,7 +104,7 @@ TEST(AbsenceSeedTest, NoSafeguardActsAndNoSessionReturns) {
   EXPECT_GT(ended_sessions, 200u);
 }
 
-// Without this rule, a returning server makes the others restart, as it did in release 1.5.
+// Without this rule, a returning server makes the others restart.
 TEST(AbsenceSeedTest, FindsTheFalseForkRepair) {
   const RuleWatch watch("ended_session_is_no_evidence");
   const auto is_false_restart = [](const Violation& v) {

@@ -30,15 +30,10 @@ std::string system_text() {
   return text;
 }
 
-// The log repeats what the hook has printed, which may be anything. After an upgrade, the journal
-// still has lines of release 1.2, which did not mark that output.
+// The log repeats what the hook has printed, which may be anything.
 std::string without_hook_output(const std::string& line) {
-  constexpr std::string_view kLineOfRelease12 = "the hook fails at event ";
-  for (const std::string_view mark : {kHookOutputField, kLineOfRelease12}) {
-    if (const std::size_t at = line.find(mark); at != line.npos)
-      return line.substr(0, at + mark.size()) + "[removed]";
-  }
-  return line;
+  const std::size_t at = line.find(kHookOutputField);
+  return at == line.npos ? line : line.substr(0, at + kHookOutputField.size()) + "[removed]";
 }
 
 std::string log_text(const std::string& home) {

@@ -79,7 +79,7 @@ Diagnostics examine_stopped(const std::string& home, const RunDoctor& options, c
   return found;
 }
 
-// Release 1.2 accepted `config set disposable true` without --folder, and that value still counts.
+// `config set` refuses `disposable` without --folder, but an older cluster may still store it.
 Diagnostics check_disposable(const std::string& home) {
   const ConfigRequest request{.action = ConfigRequest::Action::get, .key = "disposable"};
   const ConfigReply reply = ask(home, request).value_or(ConfigReply{});

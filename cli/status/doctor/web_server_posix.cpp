@@ -40,7 +40,6 @@ struct OurLines {
   bool ask_the_node = false;
   bool lack_the_port = false;      // in a file that asks the node
   bool have_auth_request = false;  // nginx's barrier
-  bool are_from_1_2 = false;       // nginx's barrier of releases 1.1 and 1.2
   std::int64_t changed_s = 0;
 };
 
@@ -119,7 +118,6 @@ OurLines find_our_lines(const WebServer& server, const std::string& port) {
       const std::string& word = words[i];
       asks |= asks_the_node(words[i - 1], word);
       lines.have_auth_request |= word == "syncline-barrier";
-      lines.are_from_1_2 |= word == "@syncline_current";
       if (!is_script && word.find("syncline") != std::string::npos)
         lines.changed_s = std::max<std::int64_t>(lines.changed_s, about.st_mtime);
       if (is_our_lua_script(word)) add(root / word);
@@ -178,13 +176,6 @@ std::optional<Diagnostic> check_lines(const WebServer& server, std::optional<std
                       kWebServer,
                       name + " has not been reloaded since its configuration changed",
                       {reload}};
-  if (lines.are_from_1_2) {
-    return Diagnostic{
-        note,
-        kWebServer,
-        "nginx has the configuration of an earlier release, which still works",
-        {"to remove it or to replace it with a shorter one, see barrier.md in the manual"}};
-  }
   return Diagnostic{ok, kWebServer, name + " has Syncline's configuration"};
 }
 

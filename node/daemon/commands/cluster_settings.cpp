@@ -24,8 +24,8 @@ static std::string setting_path(FolderId folder, const SettingKey& key) {
   return fmt::format("settings/{:08x}/{}", folder, old_name(kRenamedSettings, key.name));
 }
 
-// Release 1.3 would ignore a `health_port` with a URL, and close its port. So the setting's own
-// path has the value without the URL, and a second path has the whole value.
+// Release 1.6 stores `health_port` at two paths, and reads it from both: the setting's own path has
+// the value without the URL, and the second path has the whole value.
 constexpr const char* kHealthPortPath = "settings/00000000/health_port";
 constexpr const char* kHealthUrlPath = "settings/00000000/health_port_url";
 static_assert(kClusterFolder == 0);
@@ -54,7 +54,7 @@ ClusterSettings::Texts ClusterSettings::read() const {
       if (key.is_per_folder) read_one(setting_path(folder.id, key));
   }
   read_one(kHealthUrlPath);
-  // If the two values disagree, a node of release 1.3 has changed the setting since.
+  // The whole value counts only while the two agree.
   if (const auto whole = texts.extract(kHealthUrlPath); whole && texts.contains(kHealthPortPath)) {
     std::string& text = texts.at(kHealthPortPath);
     if (text == health_port_without_url(whole.mapped())) text = whole.mapped();

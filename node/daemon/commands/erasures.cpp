@@ -115,8 +115,7 @@ void Erasures::poll() {
 Result<ControlReply> Erasures::outcome_of(const Confirmation& ended) const {
   std::vector<std::string> gaps, parts;
   for (const auto& [member, remainder] : ended.remainders) {
-    std::string why = remainder ? remainder_text(*remainder)
-                                : "it has not answered, which a release before 1.6 never does";
+    std::string why = remainder ? remainder_text(*remainder) : "it has not answered";
     if (std::ranges::count(ended.absent, member) > 0) why = "it is down";
     if (!why.empty()) gaps.push_back(fmt::format("{} ({})", members_.name_of(member), why));
   }

@@ -13,7 +13,7 @@ namespace syncline {
 constexpr std::size_t kMaxOwnerships = 4096;    // of one folder
 constexpr std::chrono::seconds kOwnerCheck{1};  // nothing announces a new user
 constexpr int kSurveyPauseFactor = 20;          // surveys take at most 5 % of one core
-// The second is for the other roles than the owner, which 1.5 must not take for owners.
+// The second is for the other roles than the owner.
 constexpr std::string_view kUnsetPrefix = "unset owner/", kUnsetAccessPrefix = "unset access/";
 
 // The value repeats the key's parts, so that open() need not parse a name.

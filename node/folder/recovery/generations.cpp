@@ -21,7 +21,7 @@ std::int64_t step_after(std::int64_t ns, std::int64_t step_ns) {
 std::string tree_name(FolderId folder) { return "tree/" + std::to_string(folder); }
 std::string next_name(FolderId folder) { return "stamp/" + std::to_string(folder); }
 
-// Returns the next generation, or 0 if none is stored, as in an index of release 1.0.0.
+// Returns the next generation, or 0 if none is stored.
 std::int64_t load_next(const Index& index, FolderId folder) {
   const Bytes value = index.meta(next_name(folder)).value_or("");
   return value.empty() ? 0 : static_cast<std::int64_t>(Reader(value).u64());

@@ -48,7 +48,7 @@ RestoreDetector::RestoreDetector(const FolderContext& context) : context_(contex
   }
   const auto saved = context.index.meta(restored_key(context.options.id));
   if (!saved) return;
-  Reader in(*saved);  // release 1.3 wrote only the first number, so the others are read as 0
+  Reader in(*saved);  // the last two numbers may be missing, and are then read as 0
   report_ = saved_ = Report{in.varint(), in.varint(), in.varint()};
 }
 

@@ -62,23 +62,18 @@ void Comparisons::ask(const NodeId& node, Comparison& comparison) {
 
 // True if this node has the page's versions in the page's range. A page without an end covers the
 // rest of the folder. The range may have any number of tombstones here that the peer has collected.
-// Release 1.4 does not know TreeQuery::until, so the sum of all versions matches, too.
 bool Comparisons::matches(FolderId folder, std::string after, const TreeSum& page) const {
   const Bytes end = path_key(page.upto);
-  Hash128 all, early;
-  const auto has_same_sum = [&] { return page.sum == early || page.sum == all; };
+  Hash128 sum;
   for (std::size_t versions = 0; versions <= kPageEntries;) {
     const auto entries = env_.index.below(folder, "", after, kPageEntries);
     for (const auto& [path, entry] : entries) {
-      if (!page.upto.empty() && path_key(path) > end) return has_same_sum();
-      if (!exists(entry)) continue;
-      const Hash128 checksum = checksum_of(*entry.live);
-      add_to_sum(all, checksum);
-      if (entry.live->hlc > until_) continue;
-      add_to_sum(early, checksum);
+      if (!page.upto.empty() && path_key(path) > end) return page.sum == sum;
+      if (!exists(entry) || entry.live->hlc > until_) continue;
+      add_to_sum(sum, checksum_of(*entry.live));
       ++versions;
     }
-    if (entries.empty() || entries.back().first == page.upto) return has_same_sum();
+    if (entries.empty() || entries.back().first == page.upto) return page.sum == sum;
     after = entries.back().first;
   }
   return false;

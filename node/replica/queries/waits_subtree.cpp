@@ -88,7 +88,7 @@ void Waits::on_settled(Wait& wait, const NodeId& peer, const Result<Settled>& an
   using What = Settled::What;
   if (wait.over) return;
   if (!answer) return on_answer(wait, peer, tl::unexpected(answer.error()));
-  // Release 1.4 does not know that it was asked for durability. Its silence ends in a timeout.
+  // This answer does not promise durability, so the wait ends in a timeout.
   if (wait.probe.durable && answer->what == What::applied) return;
   const std::optional<std::set<NodeId>>& heard = wait.subtree->heard;
   const bool agrees = (answer->what == What::applied || answer->what == What::durable) &&

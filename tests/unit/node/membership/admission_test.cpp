@@ -81,20 +81,12 @@ TEST_F(AdmitTest, admit_takes_nobody_whose_keys_do_not_fit) {
   EXPECT_TRUE(ask(r).admitted);
 }
 
-TEST_F(AdmitTest, a_release_before_1_2_is_told_to_upgrade_through_it_on_either_side) {
+TEST_F(AdmitTest, AnOlderServerJoinsOnlyWithACommonVersion) {
   JoinRequest r = request(make_identity());
-  r.oldest_version = 5;
-  r.version = 6;
-  EXPECT_THAT(refusal(r), HasSubstr("to Syncline 1.2 first"));
-  r.version = 7;
-  EXPECT_TRUE(ask(r).admitted) << "release 1.2";
-
-  JoinReply of_1_1;
-  of_1_1.refusal =
-      "the inviter speaks protocol version 6, the new server 7: update Syncline on the older one";
-  const auto joined = accept_admission(of_1_1, token_, r.member);
-  ASSERT_FALSE(joined);
-  EXPECT_THAT(joined.error().message, HasSubstr("to Syncline 1.2 first"));
+  r.oldest_version = r.version = kOldestProtocolVersion - 1;
+  EXPECT_THAT(refusal(r), HasSubstr("too old"));
+  r.version = kOldestProtocolVersion;
+  EXPECT_TRUE(ask(r).admitted);
 }
 
 // Every member, and so every former one, can open a join link with the key's secret.

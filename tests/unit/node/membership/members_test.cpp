@@ -111,16 +111,15 @@ TEST_F(MembersTest, a_revocation_outlives_the_index_and_the_key_file) {
   EXPECT_TRUE(replica_->values("revoked").contains(revocation_path(key.admitter)));
 }
 
-TEST_F(MembersTest, a_revocation_of_release_1_0_gets_a_checkpoint_that_outlives_the_index) {
+TEST_F(MembersTest, ABareRevocationGetsACheckpointThatOutlivesTheIndex) {
   const Token token{{}, {}, make_identity().link.secret};
   const NodeId admitter = key_of(token).admitter;
   feed(Evict{peer_.node});  // or this node would wait for what that one knows
-  feed(AddKey{key_of(token)});
-  replica_->put_value(key_path(admitter), encode_key(key_of(token)), now_);
+  feed(IssueKey{key_of(token)});
   pass(0);
   const Member early = with_admission(make_member(make_identity(), {}, "early", {}, {}), token);
   feed(Introduced{early});
-  ASSERT_TRUE(members_->find(early.node)) << "this node has seen a member write the key";
+  ASSERT_TRUE(members_->find(early.node));
   feed(Evict{early.node});
   replica_->put_value(revocation_path(admitter), encode_revocation(admitter), now_);
   pass(0);
@@ -130,6 +129,16 @@ TEST_F(MembersTest, a_revocation_of_release_1_0_gets_a_checkpoint_that_outlives_
   replica_->put_value(member_path(late.node), encode_member(late), now_);
   pass(0);
   EXPECT_FALSE(members_->find(late.node));
+}
+
+TEST_F(MembersTest, AMembersEvictionCountsWithoutACheckpointOfItsOwn) {
+  feed(Evict{make_identity().node});
+  replica_->put_value(departure_path(peer_.node),
+                      encode_departure({peer_.node, MemberState::evicted, self_.node}), now_);
+  pass(0);
+  EXPECT_TRUE(members_->peers().empty());
+  pass(0);  // judges the endorsement that this node has written
+  EXPECT_FALSE(members_->trust().ruling().lacks(mark_of_departure(peer_.node)));
 }
 
 TEST_F(MembersTest, a_member_that_has_missed_a_checkpoint_is_not_believed) {

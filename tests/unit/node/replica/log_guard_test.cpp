@@ -246,11 +246,11 @@ TEST_F(OtherRelease, LinksOnlyWithACommonVersion) {
     return victim().peers().back().linked;
   };
   EXPECT_TRUE(links(kProtocolVersion, kProtocolVersion + 1));
-  EXPECT_TRUE(links(5, 7)) << "release 1.2";
-  EXPECT_FALSE(links(5, 6)) << "release 1.1";
+  EXPECT_TRUE(links(kOldestProtocolVersion - 1, kOldestProtocolVersion));
+  EXPECT_FALSE(links(kOldestProtocolVersion - 2, kOldestProtocolVersion - 1));
   ASSERT_EQ(victim().problems().size(), 1u);
   EXPECT_EQ(victim().problems()[0].kind, ProblemKind::old_release);
-  EXPECT_NE(victim().problems()[0].text.find("to Syncline 1.2 first"), std::string::npos);
+  EXPECT_NE(victim().problems()[0].text.find("upgrade Syncline on other"), std::string::npos);
   EXPECT_FALSE(links(kProtocolVersion + 1, kProtocolVersion + 2));
   pass_seconds(20);
   ASSERT_EQ(victim().problems().size(), 1u);

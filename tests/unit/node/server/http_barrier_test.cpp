@@ -27,7 +27,6 @@ const std::string kBarrier = "GET /v1/barrier HTTP/1.1\r\n\r\n";
 const std::string kLongBarrier = "GET /v1/barrier?long=1 HTTP/1.1\r\n\r\n";
 const std::string kUpload = "Syncline-Method: PUT\r\nSyncline-Length: chunked\r\n";
 const std::string kToken = "Authorization: Bearer s3cret\r\n";
-const std::string kNginx = "Syncline-Resume: @syncline_current\r\n";
 
 auto has_status(int status) { return StartsWith("HTTP/1.1 " + std::to_string(status) + " "); }
 auto has_header(const std::string& line) { return HasSubstr("\r\n" + line + "\r\n"); }
@@ -103,7 +102,7 @@ TEST(HttpVisit, one_header_says_the_same_as_several) {
   EXPECT_EQ(kind("PUT|0|||::1|"), Visit::Kind::write);
   EXPECT_EQ(kind("DELETE||||::1|"), Visit::Kind::write);
   EXPECT_EQ(kind(""), Visit::Kind::read);
-  // The lines for Caddy of release 1.2 pass on this header if a client sends it.
+  // A hook that sends several headers may pass this one on from a client.
   EXPECT_EQ(visit_with({{"syncline-request", "PUT||||::1|"}, {"syncline-client", "::2"}}).client,
             visit_with({{"syncline-client", "::2"}}).client);
 }
@@ -192,15 +191,12 @@ TEST_F(HttpBarrierTest, one_connection_gets_every_outcome) {
     EXPECT_THAT(client.get("/v1/barrier"),
                 AllOf(has_status(204), has_header(std::string("Syncline-Barrier: ") + word),
                       has_header("Syncline-Node: 0a1b"), Not(HasSubstr("X-Accel"))));
-    EXPECT_THAT(client.get("/v1/barrier", kNginx),
-                has_header("X-Accel-Redirect: @syncline_current"));
   }
   EXPECT_THAT(client.get("/v1/barrier", "Syncline-Resume: /secret\r\n"), Not(HasSubstr("X-Accel")));
   barriers_.outcome = Outcome::ask_again;
-  EXPECT_THAT(client.get("/v1/barrier", kNginx),
-              AllOf(has_status(202), has_header("X-Accel-Redirect: @syncline_long")));
+  EXPECT_THAT(client.get("/v1/barrier"), has_status(202));
   barriers_.outcome = Outcome::refused;
-  EXPECT_THAT(client.get("/v1/barrier", kNginx),
+  EXPECT_THAT(client.get("/v1/barrier"),
               AllOf(has_status(503), has_header("Retry-After: 1"), EndsWith("web2 is behind\n"),
                     Not(HasSubstr("X-Accel"))));
 }
