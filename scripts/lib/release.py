@@ -24,7 +24,7 @@ CHECKS = {
     "soak": f"{SOAK} --minutes 3",
     "soak-optional-steps": f"{SOAK} --minutes 3 --optional-steps",
     "year": f"{WITH_SHIPPED} scripts/soak year",
-    "upgrade": f"{SOAK} --upgrade-from 1.5.0",
+    "upgrade": f"{SOAK} --upgrade-from 1.6.0",
     "portable": "scripts/test portable",
     "kubernetes": "FOLDER_MB=200 scripts/test kubernetes",
     "sanitizers": "scripts/test check --short",

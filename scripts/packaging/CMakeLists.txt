@@ -4,7 +4,6 @@ install(FILES synclined.service synclined-handover.service DESTINATION lib/syste
 # People try `systemctl status syncline`. Alias= in the unit would hold only while it is enabled.
 file(CREATE_LINK synclined.service ${CMAKE_CURRENT_BINARY_DIR}/syncline.service SYMBOLIC)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/syncline.service DESTINATION lib/systemd/system)
-install(PROGRAMS remove-old-drop-ins DESTINATION lib/syncline)
 install(FILES 60-syncline.conf DESTINATION lib/sysctl.d)
 # Profiles only name the ports, and open none. ufw reads only /etc, where `pack` puts a copy.
 install(FILES firewall/syncline.xml firewall/syncline-health.xml DESTINATION lib/firewalld/services)

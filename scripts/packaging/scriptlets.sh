@@ -15,8 +15,6 @@ reload_units() {
 after_installation() {
   if [ -e /usr/local/bin/synclined ]; then
     echo "syncline: the copy in /usr/local is used in place of this package; remove that copy" >&2
-  else
-    /usr/lib/syncline/remove-old-drop-ins || true
   fi
   [ -d /run/systemd/system ] || return 0
   # Reads all of sysctl.d, so that the administrator's own values win. Containers may refuse.

@@ -29,7 +29,7 @@ def linked(node):
 def linked_at(node):
     """Reads from the log when the last link came up. Asking would take longer than the catch-up."""
     lines = [line for line in node.log.read_text(errors="replace").splitlines()
-             if " connected to " in line or " linked to " in line]  # the latter before 1.3
+             if " connected to " in line]
     return datetime.datetime.fromisoformat(lines[-1].split()[0]).timestamp()
 
 

@@ -10,23 +10,11 @@ from install_test import NODE_PID, RPM
 SITE = "/home/site/public_html"
 FOLDER = f"{SITE}/uploads"
 DROP_INS = "/etc/systemd/system/synclined.service.d"
-RUNTIME_DROP_INS = "/run/systemd/system/synclined.service.d"
 SECRETS = ("/etc/shadow", "/etc/ssh/ssh_host_ed25519_key", "/etc/ssl/private/site.key",
            "/etc/letsencrypt/archive/site/privkey1.pem", "/root/.ssh/id_ed25519",
            "/root/.aws/credentials", "/root/.my.cnf")
 READ_ONLY = ("/etc/x", "/usr/bin/x", "/usr/lib/x", "/usr/local/bin/x")
 AS_SITE = "setpriv --reuid=www-data --regid=www-data --clear-groups"
-HEADING = "# Syncline rewrites this file. For your own settings: systemctl edit synclined\n[Service]\n"
-# The history of each folder lands inside the site with the drop-in of release 1.2.
-OLD_FOLDERS = (FOLDER, "/var/lib/wp/content/media", "/var/lib/wp/content/themes",
-               "/usr/share/site/files", "/opt/docs")
-KEPT_LINE = 'ReadWritePaths="-/etc/site"\n'
-OLD_DROP_IN = HEADING + f"""BindPaths="-{SITE}"
-ReadWritePaths="-{SITE}"
-ReadWritePaths="-/var/lib/wp/content"
-ReadWritePaths="-/usr/share/site"
-ReadWritePaths="-/opt/docs"
-"""
 
 
 def can(server, command):
@@ -143,43 +131,28 @@ class Confinement(containers.ServerTest):
         self.try_deploys(f"ln -s $(readlink {SITE}) old; new=$(date +%s%N); mv next $new; "
                          f"ln -s $new link; mv -T link {SITE}")
 
-    def try_an_upgrade(self, install, kept=""):
-        def install_like_1_2(server):
-            install(server)
-            server.run("sed -i 's/^ProtectSystem=.*/ProtectSystem=strict/; s/^ProtectHome=.*/ProtectHome=tmpfs/; "
-                       "s/^ReadWritePaths=.*/StateDirectory=syncline\\nStateDirectoryMode=0700/' "
-                       "$(systemctl show --value -p FragmentPath synclined)")
-            server.run(f"mkdir -p /etc/site {' '.join(OLD_FOLDERS)}")
-            server.write(f"{DROP_INS}/folder.conf", OLD_DROP_IN + kept)
-            server.write(f"{DROP_INS}/own.conf", "[Service]\nBindReadOnlyPaths=/mnt\n")
-            server.run(f"mkdir {RUNTIME_DROP_INS}; cd {RUNTIME_DROP_INS}; touch 00-confine.conf needs added")
-
-        _, web2 = self.pair(install=install_like_1_2)
-        for folder in OLD_FOLDERS[1:]:
-            self.add_folder(folder)
-        for folder in OLD_FOLDERS:
-            self.delete_a_file(folder)
-        in_sites = "find /home /var/lib/wp /usr/share/site /opt -path '*/.syncline/*' -name history"
-        self.assertEqual(len(OLD_FOLDERS), len(web2.run(in_sites).split()))
+    def try_an_upgrade(self, install):
+        _, web2 = self.pair(install=install)
+        web2.run(f"mkdir -p {DROP_INS}")
+        web2.write(f"{DROP_INS}/own.conf", "[Service]\nBindReadOnlyPaths=/mnt\n")
+        self.delete_a_file()
+        pid = web2.run(NODE_PID)
         install(web2)
-        for folder in OLD_FOLDERS:
-            self.assert_undeletes(folder)
-        self.assertEqual("", web2.run(in_sites))
-        web2.run(f"test ! -e {SITE}/.syncline; test ! -e /var/lib/wp/content/.syncline; "
-                 f"test ! -e {RUNTIME_DROP_INS}; grep /mnt {DROP_INS}/own.conf")
-        self.assertEqual(kept and HEADING + kept, web2.run(f"cat {DROP_INS}/folder.conf 2> /dev/null || true"))
+        self.assertNotEqual(pid, web2.run(NODE_PID))
+        self.assert_undeletes()
+        web2.run(f"grep /mnt {DROP_INS}/own.conf")
 
-    def test_the_deb_removes_old_drop_ins_and_keeps_each_history(self):
-        self.try_an_upgrade(lambda server: server.run("dpkg -i syncline_*.deb"), kept=KEPT_LINE)
+    def test_the_deb_restarts_the_node_and_keeps_the_history(self):
+        self.try_an_upgrade(lambda server: server.run("dpkg -i syncline_*.deb"))
 
-    def test_the_rpm_removes_old_drop_ins_and_keeps_each_history(self):
+    def test_the_rpm_restarts_the_node_and_keeps_the_history(self):
         def install(server):
             server.install("apt install -y --no-install-recommends rpm")
             server.run(f"{RPM} -U --force syncline-*.rpm")
 
         self.try_an_upgrade(install)
 
-    def test_the_tarball_removes_old_drop_ins_and_keeps_each_history(self):
+    def test_the_tarball_restarts_the_node_and_keeps_the_history(self):
         self.try_an_upgrade(lambda server: pages.Reader([server]).follow(pages.steps("cli/manual/upgrade.md", "With the tarball")))
 
     def test_a_server_joins_with_a_private_key_file(self):

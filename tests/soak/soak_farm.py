@@ -38,7 +38,6 @@ http {{
     uwsgi_temp_path {run}/uwsgi; scgi_temp_path {run}/scgi;
     include conf.d/*.conf;
     server {{
-        {first}
         listen 80;
         root {root};
         client_max_body_size 64m;
@@ -47,7 +46,6 @@ http {{
         location @unavailable {{ return 503; }}
         location / {{ try_files $uri /index.php$is_args$args; }}
         location = /index.php {{
-            {hook}
             include /etc/nginx/fastcgi.conf;
             fastcgi_pass 127.0.0.1:9000;
         }}
@@ -57,10 +55,8 @@ http {{
 """
 _FETCH_ON_MISS = "include snippets/syncline.conf;"
 # The site's own lines, by the set-up. For the balancer's retry, a missing upload must get 404.
-_DEFAULT_SITE = {"first": "", "hook": "", "last": f"location {URI} {{ try_files $uri =404; }}"}
-_SITE_WITH_BOTH_STEPS = {"first": "", "hook": "", "last": _FETCH_ON_MISS}
-_SITE_OF_1_2 = {"first": "if ($syncline_asking) { set $syncline_guarded 1; break; }",
-                "hook": "include snippets/syncline-barrier.conf;", "last": _FETCH_ON_MISS}
+_DEFAULT_SITE = {"last": f"location {URI} {{ try_files $uri =404; }}"}
+_SITE_WITH_BOTH_STEPS = {"last": _FETCH_ON_MISS}
 _libc = ctypes.CDLL(None)
 
 
@@ -144,18 +140,13 @@ class Server(Node):
     def _addresses(self):
         return ("--name", self.name)
 
-    def has_release_1_2(self):
-        """Its `lb` knows no optional steps, and always generates the lines for both."""
-        return "--barrier" not in self.command("lb", "haproxy", "--help")
-
     def print_lines(self):
         """Runs `syncline lb`, and returns the directory that it has written."""
         printed = self.directory / "lb"
         shutil.rmtree(printed, ignore_errors=True)
         options = [] if self.cluster.affinity else ["--no-affinity"]
-        if not self.has_release_1_2():
-            self.command("config", "set", "health_port", "open+web:80")
-            options += ["--barrier", "--fetch-on-miss"] if self.cluster.optional_steps else []
+        self.command("config", "set", "health_port", "open+web:80")
+        options += ["--barrier", "--fetch-on-miss"] if self.cluster.optional_steps else []
         self.command("lb", "haproxy", "--uri", URI, "--listen", "80", *options, "--output-dir", printed)
         return printed
 
@@ -166,9 +157,6 @@ class Server(Node):
         if not self.cluster.optional_steps:
             assert not own.exists(), f"by default, `lb` must generate nothing for {self.name}"
             site = _DEFAULT_SITE
-        elif self.has_release_1_2():
-            shutil.copytree(own / "nginx", nginx, dirs_exist_ok=True)
-            site = _SITE_OF_1_2
         else:
             (nginx / "snippets").mkdir()
             for file in ("conf.d/syncline.conf", "snippets/syncline.conf"):

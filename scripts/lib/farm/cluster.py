@@ -73,8 +73,7 @@ class Node:
 
     def store(self):
         """The directory of the first folder's working files and history, as the log names it."""
-        # Releases before 1.3 call it the store.
-        named = rf"{re.escape(str(self.folder.resolve()))}: the (?:history directory|store) is (/.*)"
+        named = rf"{re.escape(str(self.folder.resolve()))}: the history directory is (/.*)"
         paths = re.findall(named, self.log.read_text(errors="replace"))
         return pathlib.Path(paths[-1]) if paths else self.folder / ".syncline"
 
@@ -132,7 +131,7 @@ class Node:
         self._use_real_port()
 
     def join(self, token):
-        """Confirms the join if it asks for that. Releases before 1.5 do not know --yes."""
+        """Confirms the join if it asks for that."""
         words = ("cluster", "join", "-", self.folder, *self._addresses())
         try:
             self.command(*words, input=token + "\n")
