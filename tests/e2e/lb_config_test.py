@@ -64,7 +64,7 @@ class Printed(e2e_case.ClusterTest):
 
     def test_what_programs_and_parsers_say(self):
         here = [f"--server=web{n}=127.0.0.1:{9100 + n}" for n in (1, 2, 3)]
-        for number, options in enumerate(([], [*ALL_PARTS, "--explain", "--site", "www.example.org", "--app-backend", "127.0.0.1:8080"])):
+        for number, options in enumerate(([], [*ALL_PARTS, "--site", "www.example.org", "--app-backend", "127.0.0.1:8080"])):
             for kind in filter(installed, BALANCERS):
                 printed = self.lb(kind, *here, *options, "--listen", "9180")
                 self.assert_accepted(kind, f"{kind}{number}", parts_of(printed))
@@ -75,9 +75,6 @@ class Printed(e2e_case.ClusterTest):
         for text in (self.farm.nodes[0].command("lb", kind, *here) for kind in (*BALANCERS, "traefik", "iis")):
             for name in ("web1", "web2", "web3", "balancer"):
                 self.assertIn(name, text)
-            self.assertNotIn("replaces `", text)
-        text = self.farm.nodes[0].command("lb", "haproxy", *here, "--explain")
-        self.assertRegex(text, r"# replaces `use_backend app1 if METH_POST`.*\n +default_backend app\n")
 
     def assert_accepted(self, kind, name, parts):
         status, said = WebServer(kind, self.farm.directory / "checked" / name, parts).check()
@@ -126,7 +123,7 @@ class Printed(e2e_case.ClusterTest):
         self.assertEqual("http://syncline/{R:0}", balancer.find(".//globalRules/rule/action").get("url"))
         self.assertEqual(["readyz", "healthz"], [a.get("url").rpartition("/")[2] for part in (app, checks) for a in part.iterfind(".//action[@url]")],
                          "nothing but the checks bypasses the site")
-        text = self.farm.nodes[0].command("lb", "iis", *[f"--server=web{n}=h{n}" for n in (1, 2, 3)], "--explain")
+        text = self.farm.nodes[0].command("lb", "iis", *[f"--server=web{n}=h{n}" for n in (1, 2, 3)])
         whole = xml.etree.ElementTree.fromstring("<all>" + re.sub(r"(?ms)^// ==.*?(?=^<!--)", "", text) + "</all>")  # without the C#
         self.assertEqual(4 if len({part["for"] for part in printed["parts"]}) > 2 else 2, len(whole.findall("configuration")))
 

@@ -49,8 +49,7 @@ void add_haproxy_values(const LbPlan& plan, LbValues& values) {
   // the cookie or the table says, and is then none of the tries in turn.
   values.update({{"counts_turns", !o.no_affinity || retries_misses(plan)},
                  {"retries", std::to_string(servers_asked(plan) - (o.no_affinity ? 1 : 0))},
-                 {"ready_request", request},
-                 {"agent_port", o.agent_port}});
+                 {"ready_request", request}});
   for (LbValues& server : values["servers"])
     server["check_is_apart"] = server["check_address_host"] != server["host"];
 }
@@ -144,9 +143,9 @@ void add_upload_values(const LbPlan& plan, LbValues& values) {
   }
 }
 
-LbValues balancer_values(const LbPlan& plan, bool explain) {
+LbValues balancer_values(const LbPlan& plan) {
   const LbOptions& o = plan.options;
-  LbValues values = common_values(o, explain);
+  LbValues values = common_values(o);
   values.update({{"listen", o.listen},
                  {"listen_is_80", o.listen == 80},
                  {"affinity", !o.no_affinity},
@@ -335,9 +334,9 @@ std::vector<std::string> lb_advice(const LbPlan& plan) {
   return lines;
 }
 
-std::vector<LbPart> balancer_parts(const LbPlan& plan, bool explain) {
+std::vector<LbPart> balancer_parts(const LbPlan& plan) {
   const LbOptions& o = plan.options;
-  const LbValues values = balancer_values(plan, explain);
+  const LbValues values = balancer_values(plan);
   auto parts =
       parts_named(o.balancer, o.subrequest ? "subrequest-" : "", {"balancer", "route"}, values);
   if (o.is_whole() || o.extends_backend()) parts = framed(o, parts, values);

@@ -195,7 +195,7 @@ std::size_t requests_to(const LbObservation& seen, const std::string& name) {
 bool is_in_service(const LbCheckServer& server) { return server.ready >= 0 && server.ready < 500; }
 
 // Judges the servers that were named with --server.
-void judge_health(const LbCheckOptions& o, const LbObservation& seen, Diagnostics& out) {
+void judge_health(const LbObservation& seen, Diagnostics& out) {
   for (const LbCheckServer& s : seen.servers) {
     if (is_in_service(s)) continue;
     const std::size_t n = requests_to(seen, s.name);
@@ -211,7 +211,7 @@ void judge_health(const LbCheckOptions& o, const LbObservation& seen, Diagnostic
     else if (seen.readers.empty())
       out.push_back({unknown, fmt::format("health checks: {} is not ready; without the header {}, "
                                           "this check cannot tell whether it gets requests",
-                                          s.name, o.server_header)});
+                                          s.name, kLbServerHeader)});
     else
       out.push_back(
           {good, fmt::format("health checks: {} is not ready and got no request", s.name)});
@@ -353,7 +353,7 @@ void judge_test_files(const LbCheckOptions& o, const LbObservation& seen, Diagno
   } else {
     judge_unserved(o, seen, out);
   }
-  judge_health(o, seen, out);
+  judge_health(seen, out);
   judge_rest(seen, out);
 }
 

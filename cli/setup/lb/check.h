@@ -17,6 +17,10 @@ namespace syncline {
 // health checks on lets its node answer there. Any other answers 404, and the balancer's cookie or
 // header names the server.
 inline constexpr const char* kLbHealthyPath = "/syncline-healthz";
+// The path at which such a web server tells whether its node is ready.
+inline constexpr const char* kLbReadyPath = "/syncline-readyz";
+// The response header in which a web server may send its name.
+inline constexpr const char* kLbServerHeader = "X-Served-By";
 
 // The cookies of the lines that `syncline lb` generates. The first names a server. nginx hashes the
 // second, which may have any value.
@@ -39,9 +43,7 @@ struct LbCheckOptions {
   std::string upload_path = "{name}";  // relative to url, or absolute
   bool upload_is_described = false;    // the user gave one of the three above
   std::string read_path = "{name}";
-  std::string app_path = "/";                 // a page of the application
-  std::string server_header = "X-Served-By";  // the response header that names the server
-  std::string ready_path = "/syncline-readyz";
+  std::string app_path = "/";  // a page of the application
   std::uint32_t probes = 12;
   std::uint64_t timeout_ms = 5000;           // for all probes to reach all servers
   std::vector<std::string> not_web_servers;  // members that the balancer need not use
@@ -66,7 +68,7 @@ struct LbProbe {
 struct LbCheckServer {
   std::string url;
   std::string name;  // from its header; else the URL
-  int ready = -1;    // status of ready_path
+  int ready = -1;    // status of kLbReadyPath
 };
 // Who answered a series of requests for kLbHealthyPath through the balancer.
 struct LbTurns {

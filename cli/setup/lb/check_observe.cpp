@@ -164,12 +164,13 @@ class SiteProber {
     LbCheckServer server{o_.servers[i], o_.servers[i], -1};
     // Any response may carry the server's name.
     for (const std::string& path :
-         {std::string("/"), servers_[i].path_of(o_.read_path, "syncline-check"), o_.ready_path}) {
+         {std::string("/"), servers_[i].path_of(o_.read_path, "syncline-check"),
+          std::string(kLbReadyPath)}) {
       const auto answer = servers_[i].client().Get(path);
       if (!answer) continue;
-      if (answer->has_header(o_.server_header))
-        server.name = answer->get_header_value(o_.server_header);
-      if (path == o_.ready_path) server.ready = answer->status;
+      if (answer->has_header(kLbServerHeader))
+        server.name = answer->get_header_value(kLbServerHeader);
+      if (path == kLbReadyPath) server.ready = answer->status;
     }
     seen_.servers.push_back(std::move(server));
   }
@@ -183,7 +184,7 @@ class SiteProber {
       answer = client.Get(path);
     if (!answer) return {};
     return {answer->status, answer->status == 200 && answer->body == bytes_of(probe),
-            answer->get_header_value(o_.server_header)};
+            answer->get_header_value(kLbServerHeader)};
   }
 
   Read read_through_balancer(const LbProbe& probe) {
@@ -204,7 +205,7 @@ class SiteProber {
                                              : client.Post(path, bytes_of(probe), type);
     if (!answer) return;
     probe.upload_status = answer->status;
-    probe.taken_by = answer->get_header_value(o_.server_header);
+    probe.taken_by = answer->get_header_value(kLbServerHeader);
   }
 
   void read_back(LbProbe& probe, std::uint32_t number) {

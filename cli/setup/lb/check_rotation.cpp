@@ -94,7 +94,7 @@ class RotationWatcher {
         label = bare_label(value);
     }
     // A CDN may put the name of its cache into this header.
-    const std::string header = answer.get_header_value(o_.server_header);
+    const std::string header = answer.get_header_value(kLbServerHeader);
     if (label.empty()) return o_.member ? member_called(header) : header;
     const std::string name = member_called(label);
     return name.empty() ? label : name;

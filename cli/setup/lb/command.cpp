@@ -15,7 +15,6 @@ namespace {
 
 struct PrintLb {
   LbOptions options;
-  bool explain = false;
   std::string part;                // print only this one; empty: all
   std::string output_dir;          // write files there; empty: print
   std::string app_server, checks;  // words for `options`
@@ -44,7 +43,7 @@ int print_lb_parts(const Context& context, const PrintLb& print_lb) {
   if (config && !config->settings.empty()) options.health_port = config->settings.front().value;
   const auto plan = make_lb_plan(options, *members, *status);
   if (!plan) return failed(plan.error());
-  auto parts = make_lb_parts(*plan, print_lb.explain);
+  auto parts = make_lb_parts(*plan);
   if (!print_lb.part.empty()) {
     const auto part = find_lb_part(parts, print_lb.part);
     if (!part) return failed(part.error());
@@ -121,11 +120,6 @@ void declare_lb_print(Command command, LbProgram program) {
       .between(1, kLastPort)
       .hidden();
   command
-      .option("--agent-port", o.agent_port,
-              "for HAProxy: also use Syncline's agent check (see [balancer] in config.toml)")
-      .between(1, kLastPort)
-      .hidden();
-  command
       .option("--listen", o.listen,
               "generate a complete file for a new load balancer that listens on this port")
       .between(1, kLastPort)
@@ -173,10 +167,6 @@ void declare_lb_print(Command command, LbProgram program) {
               "where health checks go: node (Syncline's port; the default if possible) or app (the "
               "web server)")
       .one_of({"app", "node"});
-  command
-      .flag("--explain", lb.explain,
-            "add comments that compare the result with a setup that pins POST to one server")
-      .hidden();
   command.with_json().runs([&lb](const Context& context) {
     if (!lb.app_server.empty()) lb.options.app_server = lb_program(lb.app_server);
     if (!lb.checks.empty()) lb.options.checks = lb.checks == "app" ? LbChecks::app : LbChecks::node;
@@ -226,14 +216,6 @@ void declare_lb_check(Command command) {
   command
       .option("--app-path", o.app_path, "a page that the application answers, to test the barrier")
       .shows_default();
-  command.option("--server-header", o.server_header, "response header that names the server")
-      .shows_default()
-      .hidden();
-  command
-      .option("--ready-path", o.ready_path,
-              "the path at which a web server reports whether it is ready")
-      .shows_default()
-      .hidden();
   command.option("--probes", o.probes, "number of test files")
       .between(2, limits::lb_check_probes)
       .shows_default()

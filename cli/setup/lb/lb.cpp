@@ -54,11 +54,11 @@ tl::unexpected<Error> unusable_output(const Error& error) {
 
 }  // namespace
 
-std::vector<LbPart> make_lb_parts(const LbPlan& plan, bool explain) {
-  std::vector<LbPart> parts = balancer_parts(plan, explain);
+std::vector<LbPart> make_lb_parts(const LbPlan& plan) {
+  std::vector<LbPart> parts = balancer_parts(plan);
   const std::vector<std::string> advice = lb_advice(plan);
   parts.front().notes.insert(parts.front().notes.begin(), advice.begin(), advice.end());
-  std::ranges::move(web_server_parts(plan, explain), std::back_inserter(parts));
+  std::ranges::move(web_server_parts(plan), std::back_inserter(parts));
   return parts;
 }
 

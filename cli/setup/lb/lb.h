@@ -23,9 +23,8 @@ struct LbPart {
   std::string text;
 };
 
-// Returns the balancer's parts, then those of each group of app servers with equal settings. With
-// `explain`, comments name the lines that they replace in a farm with pinned POST and rsync.
-std::vector<LbPart> make_lb_parts(const LbPlan& plan, bool explain);
+// Returns the balancer's parts, then those of each group of app servers with equal settings.
+std::vector<LbPart> make_lb_parts(const LbPlan& plan);
 
 // Returns what to do before the parts are installed, and who needs the barrier, as lines of text.
 // The first part's notes begin with the same lines.

@@ -28,18 +28,11 @@ std::string prefix_regex(std::string_view uri) {
   return out;
 }
 
-LbValues common_values(const LbOptions& o, bool explain) {
-  return {
-      {"site", o.site},
-      {"check_host", o.site.empty() ? kCheckHost : o.site},
-      {"ready_path", "/syncline-readyz"},
-      {"healthy_path", kLbHealthyPath},
-      {"explain", explain},
-      {"why_pin", "every server may take an upload"},
-      {"why_affinity", "a user may be sent to another server at any time"},
-      {"why_check", "a server gets requests only while it is ready"},
-      {"replaces_rsync",
-       "replaces `* * * * * rsync -az app1::uploads/ ...`: Syncline sends each upload at once"}};
+LbValues common_values(const LbOptions& o) {
+  return {{"site", o.site},
+          {"check_host", o.site.empty() ? kCheckHost : o.site},
+          {"ready_path", kLbReadyPath},
+          {"healthy_path", kLbHealthyPath}};
 }
 
 std::vector<std::string> guessed_prefix_notes(const LbOptions& o) {

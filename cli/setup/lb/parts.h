@@ -20,7 +20,7 @@ std::string_view program_name(LbProgram program);
 std::string prefix_regex(std::string_view uri);
 
 // Returns the variables that the templates of balancers and of web servers share.
-LbValues common_values(const LbOptions& o, bool explain);
+LbValues common_values(const LbOptions& o);
 
 // Returns the notes that say which URL prefixes were guessed, and how to correct them.
 std::vector<std::string> guessed_prefix_notes(const LbOptions& o);
@@ -32,9 +32,9 @@ std::optional<LbPart> make_part(std::string_view program, std::string_view name,
 
 // Returns what is added to a balancer: its groups of servers, and the site's lines that use them.
 // A whole configuration, or a list of changes to the site's own backend, has both in one part.
-std::vector<LbPart> balancer_parts(const LbPlan& plan, bool explain);
+std::vector<LbPart> balancer_parts(const LbPlan& plan);
 
 // Returns the parts of each group of web servers with equal settings.
-std::vector<LbPart> web_server_parts(const LbPlan& plan, bool explain);
+std::vector<LbPart> web_server_parts(const LbPlan& plan);
 
 }  // namespace syncline

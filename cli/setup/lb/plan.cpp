@@ -379,8 +379,6 @@ Result<LbPlan> make_lb_plan(const LbOptions& options, const MembersReply& member
         "--app-server: haproxy and traefik serve no files; choose nginx, apache, caddy or iis");
   if (const Status good = choose_folders(plan, status); !good) return tl::unexpected(good.error());
   if (const Status good = check_words(o); !good) return tl::unexpected(good.error());
-  if (o.agent_port != 0 && o.balancer != LbProgram::haproxy)
-    return invalid("--agent-port: only HAProxy supports an agent check");
   if (o.is_whole() && o.balancer == LbProgram::iis)
     return invalid(
         "--listen: a complete file cannot be generated for IIS; set the port in its site's "

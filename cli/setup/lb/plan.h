@@ -38,7 +38,6 @@ struct LbOptions {
   std::uint16_t listen = 0;             // the port of a new balancer; 0: add to an existing one
   std::uint16_t app_port = 0;           // the web servers' port; 0: as in health_port, else 80
   std::uint16_t http_port = 0;          // the nodes' HTTP port; 0: as each node reports, else 7441
-  std::uint16_t agent_port = 0;         // the nodes' port for HAProxy's agent-check; 0: not used
   bool no_affinity = false;             // a client's requests go to the servers in turn
   bool barrier = false;        // web servers get the barrier's hook; no_affinity implies it
   bool fetch_on_miss = false;  // web servers have a missing upload fetched

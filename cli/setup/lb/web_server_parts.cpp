@@ -28,10 +28,10 @@ std::string percent_encoded(std::string_view text) {
   return out;
 }
 
-LbValues app_values(const LbOptions& o, const LbServer& server, bool explain) {
+LbValues app_values(const LbOptions& o, const LbServer& server) {
   Address node = parse_address(server.node).value_or(Address{});
   if (node.host == "localhost") node.host = "127.0.0.1";  // nginx would need a resolver
-  LbValues values = common_values(o, explain);
+  LbValues values = common_values(o);
   values.update({{"upload_regex", kUploadRegex},
                  {"app_port", server.port},
                  {"app_port_is_80", server.port == 80},
@@ -123,14 +123,14 @@ std::vector<LbPart> parts_of_group(const LbOptions& o, std::string_view machine,
 
 }  // namespace
 
-std::vector<LbPart> web_server_parts(const LbPlan& plan, bool explain) {
+std::vector<LbPart> web_server_parts(const LbPlan& plan) {
   const LbOptions& o = plan.options;
   std::vector<LbPart> parts;
   const auto groups = group_servers(plan);
   for (const ServerGroup& group : groups) {
     const std::string machine = fmt::format("{}app server: {}", groups.size() == 1 ? "every " : "",
                                             fmt::join(group.names, ", "));
-    for (LbPart& part : parts_of_group(o, machine, app_values(o, group.example, explain))) {
+    for (LbPart& part : parts_of_group(o, machine, app_values(o, group.example))) {
       part.nodes = group.names;
       parts.push_back(std::move(part));
     }

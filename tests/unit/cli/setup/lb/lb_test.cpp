@@ -54,9 +54,7 @@ LbOptions with(const std::function<void(LbOptions&)>& change) {
   return o;
 }
 
-std::string text(const LbOptions& options, bool explain = false) {
-  return render(make_lb_parts(plan(options), explain));
-}
+std::string text(const LbOptions& options) { return render(make_lb_parts(plan(options))); }
 
 TEST(Lb, members_become_servers_by_the_address_that_others_reach) {
   const LbPlan p = plan();
@@ -167,13 +165,13 @@ TEST(Lb, every_folder_has_a_prefix_and_a_bare_option_is_about_the_first_alone) {
 
 TEST(Lb, nothing_pins_a_method_and_everything_is_filled_in) {
   for (std::size_t i = 0; i < std::size(kLbPrograms); ++i) {
-    for (const bool explain : {false, true}) {
+    for (const bool has_options : {false, true}) {
       LbOptions o;
       o.balancer = static_cast<LbProgram>(i);
-      o.app_backend = explain ? "127.0.0.1:8080" : "";
-      o.barrier = o.fetch_on_miss = explain;
-      o.site = explain ? "www.example.org" : "";
-      const std::string all = text(o, explain);
+      o.app_backend = has_options ? "127.0.0.1:8080" : "";
+      o.barrier = o.fetch_on_miss = has_options;
+      o.site = has_options ? "www.example.org" : "";
+      const std::string all = text(o);
       SCOPED_TRACE(all);
       EXPECT_THAT(all, Not(HasSubstr("{{")));
       EXPECT_THAT(all, Not(HasSubstr("}}")));
@@ -181,33 +179,9 @@ TEST(Lb, nothing_pins_a_method_and_everything_is_filled_in) {
       EXPECT_THAT(all, HasSubstr("2001:db8::3"));
       EXPECT_EQ(all.find("readyz") == all.npos, o.balancer == LbProgram::nginx);
       EXPECT_THAT(all, Not(HasSubstr("/v1/file"))) << "it would bypass the site's rules";
-      EXPECT_EQ(all.find("replaces `") != std::string::npos, explain);
-      if (!explain) {
-        EXPECT_FALSE(
-            std::regex_search(std::regex_replace(all, std::regex("\n-.*"), ""),
-                              std::regex("METH_POST|method POST|Method\\(`POST|\\bPOST;")));
-      }
+      EXPECT_FALSE(std::regex_search(std::regex_replace(all, std::regex("\n-.*"), ""),
+                                     std::regex("METH_POST|method POST|Method\\(`POST|\\bPOST;")));
     }
-  }
-}
-
-TEST(Lb, explain_names_the_old_line_above_the_new_one) {
-  LbOptions o;
-  o.fetch_on_miss = true;
-  for (const auto& [program, old, now] :
-       {std::tuple{LbProgram::nginx, "map $request_method", "proxy_pass http://app;"},
-        {LbProgram::haproxy, "use_backend app1 if METH_POST", "default_backend app"},
-        {LbProgram::apache, "RewriteCond %{REQUEST_METHOD} =POST", "ProxyPass \"/\""},
-        {LbProgram::caddy, "@post method POST", "reverse_proxy"},
-        {LbProgram::traefik, "Method(`POST`)", "service ="},
-        {LbProgram::iis, "^POST$", "action type=\"Rewrite\" url=\"http://syncline"}}) {
-    o.balancer = program;
-    const std::string all = text(o, true);
-    const std::size_t at = all.find(old, all.find("replaces `"));
-    ASSERT_NE(at, all.npos) << old;
-    const std::size_t line = all.find('\n', at) + 1;
-    EXPECT_THAT(all.substr(line, all.find('\n', line) - line), HasSubstr(now));
-    EXPECT_THAT(all, HasSubstr("* * * * * rsync")) << "the job of every minute is replaced as well";
   }
 }
 
@@ -220,7 +194,7 @@ TEST(Lb, checks_go_to_the_health_port_if_the_balancer_can_ask_it) {
     const bool is_direct = program != apache && program != iis;
     EXPECT_EQ(plan(o).servers[0].check.text(), is_direct ? "10.0.0.1:7440" : "10.0.0.1:80");
     EXPECT_EQ(text(o).find("reach TCP port 7440") != std::string::npos, is_direct);
-    for (const LbPart& part : make_lb_parts(plan(o), false))
+    for (const LbPart& part : make_lb_parts(plan(o)))
       EXPECT_TRUE(part.nodes.empty() || (!is_direct && part.name == "checks")) << part.name;
   }
 }
@@ -249,13 +223,13 @@ TEST(Lb, checks_node_still_means_an_http_port_that_is_open) {
   o.checks = LbChecks::node;
   const MembersReply members{{member("a", {"10.0.0.1:7440"}, "0.0.0.0:7441"),
                               member("b", {"10.0.0.2:7440"}, "10.1.0.2:7444")}};
-  std::string all = render(make_lb_parts(plan(o, members), false));
+  std::string all = render(make_lb_parts(plan(o, members)));
   EXPECT_THAT(all, HasSubstr("server a 10.0.0.1:80 cookie a check port 7441"));
   EXPECT_THAT(all, HasSubstr("server b 10.0.0.2:80 cookie b check addr 10.1.0.2 port 7444"));
   EXPECT_THAT(all, Not(HasSubstr("health_port")));
   o.balancer = LbProgram::caddy;
   EXPECT_THAT(refusal(o, members), HasSubstr("checks the same port on every server"));
-  all = render(make_lb_parts(plan(o, {{members.members[0]}}), false));
+  all = render(make_lb_parts(plan(o, {{members.members[0]}})));
   EXPECT_THAT(all, HasSubstr("health_port 7441"));
 }
 
@@ -279,7 +253,7 @@ TEST(Lb, the_health_port_is_asked_for_only_while_the_balancer_misses_something) 
 TEST(Lb, a_script_may_send_the_files_of_several_folders) {
   LbOptions o;
   o.uris = {"/download.php", "avatars=/download.php"};
-  const auto all = render(make_lb_parts(make_lb_plan(o, three(), two_folders()).value(), false));
+  const auto all = render(make_lb_parts(make_lb_plan(o, three(), two_folders()).value()));
   ASSERT_THAT(all, HasSubstr("location /download.php {"));
   EXPECT_EQ(all.find("/download.php {"), all.rfind("/download.php {"))
       << "nginx refuses a second one";
@@ -305,24 +279,14 @@ TEST(Lb, a_missing_upload_is_asked_for_on_five_servers_at_most) {
     members.members.push_back(
         member(std::string("web") + last, {std::string("10.0.0.") + last + ":7440"}));
   const LbOptions o = with([](auto& options) { options.balancer = LbProgram::haproxy; });
-  const std::string all = render(make_lb_parts(plan(o, members), false));
+  const std::string all = render(make_lb_parts(plan(o, members)));
   EXPECT_THAT(all, HasSubstr("    retries 5\n"));
   EXPECT_THAT(all, HasSubstr("Only 5 servers are asked"));
 }
 
-TEST(Lb, haproxy_may_ask_the_agent_as_well) {
-  LbOptions o;
-  o.balancer = LbProgram::haproxy;
-  EXPECT_THAT(text(o), Not(HasSubstr("agent-")));
-  o.agent_port = 7442;
-  EXPECT_THAT(text(o), HasSubstr(" agent-check agent-port 7442 agent-inter 1s\n"));
-  o.balancer = LbProgram::nginx;
-  EXPECT_THAT(refusal(o), HasSubstr("only HAProxy"));
-}
-
 TEST(Lb, json_has_every_part) {
   const LbPlan p = plan(with([](auto& o) { o.fetch_on_miss = true; }));
-  const auto json = nlohmann::json::parse(lb_json(p, make_lb_parts(p, false)));
+  const auto json = nlohmann::json::parse(lb_json(p, make_lb_parts(p)));
   EXPECT_EQ(json["balancer"], "nginx");
   EXPECT_EQ(json["servers"].size(), 3u);
   ASSERT_EQ(json["parts"].size(), 3u);
@@ -379,7 +343,7 @@ TEST(Lb, a_folder_of_keys_or_sessions_gets_a_url_only_on_request) {
     const auto text_for = [&](std::vector<std::string> uris) {
       LbOptions o;
       o.uris = std::move(uris);
-      return render(make_lb_parts(make_lb_plan(o, three(), folders).value(), false));
+      return render(make_lb_parts(make_lb_plan(o, three(), folders).value()));
     };
     EXPECT_THAT(text_for({}), HasSubstr("the folder first holds keys or sessions"));
     EXPECT_THAT(text_for({}), Not(HasSubstr("location /first")));
@@ -428,7 +392,7 @@ TEST(Lb, no_part_is_named_like_a_file_of_the_farm_unless_a_whole_one_is_asked_fo
   for (std::size_t i = 0; i < std::size(kLbPrograms); ++i) {
     LbOptions o;
     o.balancer = static_cast<LbProgram>(i);
-    for (const LbPart& part : make_lb_parts(plan(o), false)) {
+    for (const LbPart& part : make_lb_parts(plan(o))) {
       EXPECT_TRUE(!part.file.starts_with('/') || part.file.find("syncline") != part.file.npos)
           << part.file;
       EXPECT_THAT(part.file, Not(::testing::AnyOf("web.config", "applicationHost.config")));
@@ -439,7 +403,7 @@ TEST(Lb, no_part_is_named_like_a_file_of_the_farm_unless_a_whole_one_is_asked_fo
     o.balancer = LbProgram::haproxy;
     o.listen = 81;
   }));
-  const LbPart file = make_lb_parts(whole, false).front();
+  const LbPart file = make_lb_parts(whole).front();
   EXPECT_EQ(file.file, "/etc/haproxy/haproxy.cfg");
   EXPECT_THAT(file.text, HasSubstr("    bind :81\n    default_backend syncline\n"));
 }

@@ -28,18 +28,18 @@ LbPlan plan_for(LbProgram web_server, bool barrier, bool fetch_on_miss) {
   return plan;
 }
 
-std::string text_of(const LbPlan& plan) { return render(web_server_parts(plan, true)); }
+std::string text_of(const LbPlan& plan) { return render(web_server_parts(plan)); }
 
 std::vector<std::string> names_of(const LbPlan& plan) {
   std::vector<std::string> names;
-  for (const LbPart& part : web_server_parts(plan, false)) names.push_back(part.name);
+  for (const LbPart& part : web_server_parts(plan)) names.push_back(part.name);
   return names;
 }
 
 // Counts the web server's own lines, with closing braces, but without comments and blank lines.
 std::size_t lines_of(const LbPlan& plan) {
   std::size_t count = 0;
-  for (const LbPart& part : web_server_parts(plan, false)) {
+  for (const LbPart& part : web_server_parts(plan)) {
     std::istringstream lines(part.name == "php" ? "" : part.text);
     for (std::string line; std::getline(lines >> std::ws, line);) {
       if (line.starts_with('#')) continue;

@@ -20,7 +20,7 @@ std::string verdict(const std::string& site) {
   plan.options.app_server = LbProgram::nginx;
   plan.options.barrier = true;
   std::map<std::string, std::string> files{{"/etc/nginx/site", site}};
-  for (const LbPart& part : make_lb_parts(plan, false)) files[part.file] = part.text;
+  for (const LbPart& part : make_lb_parts(plan)) files[part.file] = part.text;
   const auto includes = [&](const std::string& pattern, const std::string&) {
     return std::vector<NginxFile>{{pattern, files["/etc/nginx/" + pattern]}};
   };
