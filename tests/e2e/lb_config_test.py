@@ -176,9 +176,10 @@ class Printed(e2e_case.ClusterTest):
             self.assertIn(f":{each.http_port}", (out / "app" / each.name / "etc/nginx/snippets/syncline.conf").read_text())
         self.assert_refused(node.cli(*command, "--part", "snippet"), 1, "--output-dir")
         self.assert_refused(node.cli(*command, "--part", "x"), 1, "balancer, http, snippet")
+        self.assert_refused(node.cli(*command, "--part", "php"), 1, "--barrier")
         for name in ("snippet", "barrier", "php", "checks"):
-            self.assertIn(f"Part: {name}", node.command("lb", "haproxy", *command[3:], "--http-port=7441", "--part", name),
-                          "a script for 1.2 names no optional step")
+            text = node.command(*command, *ALL_PARTS, "--http-port=7441", "--part", name)
+            self.assertIn(f"Part: {name}", text)
         node.command(*command, "--output-dir", out)
         mine = out / "app/web3/etc/nginx/snippets/syncline.conf"
         mine.write_text("edited")

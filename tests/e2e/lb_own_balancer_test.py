@@ -32,7 +32,7 @@ COMPARED_HEADERS = ("Strict-Transport-Security", "X-Frame-Options", "Content-Sec
                     "Cache-Control", "Location")
 UPGRADE = {"Connection": "Upgrade", "Upgrade": "websocket",
            "Sec-WebSocket-Key": 22 * "A" + "==", "Sec-WebSocket-Accept": "ICX+Yqv66kxgM0FcWaLWlFLwTAI="}
-BURST = 500  # connections to one health port, of which 1.3 allowed 256 for one address
+BURST = 500  # connections to one health port from one address
 TRUSTING = ssl._create_unverified_context()
 
 

@@ -50,8 +50,6 @@ void add_haproxy_values(const LbPlan& plan, LbValues& values) {
   values.update({{"counts_turns", !o.no_affinity || retries_misses(plan)},
                  {"retries", std::to_string(servers_asked(plan) - (o.no_affinity ? 1 : 0))},
                  {"ready_request", request}});
-  for (LbValues& server : values["servers"])
-    server["check_is_apart"] = server["check_address_host"] != server["host"];
 }
 
 void add_nginx_values(const LbPlan& plan, LbValues& values) {
@@ -165,7 +163,6 @@ LbValues balancer_values(const LbPlan& plan) {
                                  {"host", server.host},
                                  {"port", server.port},
                                  {"check_address", server.check.text()},
-                                 {"check_address_host", server.check.host},
                                  {"check_port", server.check.port}});
   using enum LbProgram;
   if (o.balancer == haproxy) add_haproxy_values(plan, values);
@@ -193,7 +190,7 @@ void advise_on_health_port(const LbPlan& plan, std::vector<std::string>& lines) 
   const std::string wanted = wanted_health_port(plan);
   std::set<std::uint16_t> ports;
   for (const LbServer& server : plan.servers)
-    if (server.uses_health_port) ports.insert(server.check.port);
+    if (plan.options.checks == LbChecks::node) ports.insert(server.check.port);
   if (!ports.empty() && !plan.options.health_port.starts_with("open"))
     lines.push_back(fmt::format(
         "First let the load balancer reach TCP port {} of each server, and run on one server:",
@@ -226,10 +223,7 @@ void advise_on_checks(const LbPlan& plan, std::vector<std::string>& lines) {
         "The load balancer checks Syncline through the web servers, so install the part");
     lines.push_back("`checks` on each of them first.");
   }
-  // A node's HTTP port, which `--checks node` may choose, does not check the application.
-  if (plan.options.checks == LbChecks::app ||
-      std::ranges::any_of(plan.servers, &LbServer::uses_health_port))
-    advise_on_health_port(plan, lines);
+  advise_on_health_port(plan, lines);
 }
 
 std::string_view oldest_version(LbProgram balancer) {

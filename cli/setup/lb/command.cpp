@@ -24,14 +24,6 @@ struct CheckLb {
   std::string folder;  // name; empty: the node's first
 };
 
-// Scripts for 1.2 ask for a web server's part by its name alone, because all parts were made then.
-void add_steps_for_part(std::string_view part, LbOptions& o) {
-  if (part == "checks" && !o.checks) o.checks = LbChecks::app;
-  if (o.barrier || o.fetch_on_miss || o.no_affinity) return;
-  o.fetch_on_miss = part == "snippet" || part == "http" || part == "script";
-  o.barrier = o.fetch_on_miss || part == "php" || part.starts_with("barrier");
-}
-
 int print_lb_parts(const Context& context, const PrintLb& print_lb) {
   const auto members = ask(context.home, MembersRequest{});
   if (!members) return failed(members.error());
@@ -170,7 +162,6 @@ void declare_lb_print(Command command, LbProgram program) {
   command.with_json().runs([&lb](const Context& context) {
     if (!lb.app_server.empty()) lb.options.app_server = lb_program(lb.app_server);
     if (!lb.checks.empty()) lb.options.checks = lb.checks == "app" ? LbChecks::app : LbChecks::node;
-    add_steps_for_part(lb.part, lb.options);
     return print_lb_parts(context, lb);
   });
 }

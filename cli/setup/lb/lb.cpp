@@ -72,8 +72,10 @@ Result<LbPart> find_lb_part(const std::vector<LbPart>& parts, std::string_view n
                     name));
   std::set<std::string> names;
   for (const LbPart& part : parts) names.insert(part.name);
-  return fail(Error::Code::invalid, fmt::format("--part {}: no such part; choose one of: {}", name,
-                                                fmt::join(names, ", ")));
+  return fail(Error::Code::invalid,
+              fmt::format("--part {}: no such part; add the option that generates it, such as "
+                          "--barrier, or choose one of: {}",
+                          name, fmt::join(names, ", ")));
 }
 
 Result<std::vector<std::string>> write_lb_parts(const std::vector<LbPart>& parts,

@@ -233,12 +233,7 @@ Address address_of(const MemberStatus& member) {
 void place_node(LbServer& server, const MemberStatus& member, const LbOptions& o) {
   Address http = parse_address(member.http).value_or(Address{"127.0.0.1", kHttpPort});
   if (o.http_port != 0) http.port = o.http_port;
-  // In 1.2, `--checks node` meant the node's HTTP port, so it still does where that port is open.
-  server.uses_health_port = o.checks != LbChecks::node || http.is_loopback();
-  if (server.uses_health_port)
-    server.check = {server.host, address_of(member).port};
-  else
-    server.check = {http.is_wildcard() ? server.host : http.host, http.port};
+  server.check = {server.host, address_of(member).port};
   if (!http.is_loopback()) http.host = "127.0.0.1";
   server.node = http.text();
   // Only the health port knows whether the application is alive.
@@ -302,8 +297,7 @@ std::string obstacle_to_direct_checks(const LbPlan& plan) {
       balancer == caddy || balancer == traefik || plan.options.keeps_own_check();
   const LbServer& first = plan.servers.front();
   for (const LbServer& server : plan.servers) {
-    if (asks_one_port &&
-        (server.check.host != server.host || server.check.port != first.check.port))
+    if (asks_one_port && server.check.port != first.check.port)
       return fmt::format("{} checks the same port on every server, but {} has Syncline at {}", name,
                          server.name, server.check.text());
     // Behind one NAT address, for example, the health ports cannot be told apart.
@@ -332,10 +326,7 @@ Status choose_checks(LbPlan& plan) {
     checks =
         obstacle.empty() && !would_miss_a_dead_web_server(plan) ? LbChecks::node : LbChecks::app;
   if (checks == LbChecks::node) return {};
-  for (LbServer& server : plan.servers) {
-    server.check = {server.host, server.port};
-    server.uses_health_port = false;
-  }
+  for (LbServer& server : plan.servers) server.check = {server.host, server.port};
   return {};
 }
 

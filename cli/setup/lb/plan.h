@@ -73,12 +73,11 @@ struct LbServer {
   std::string name;
   std::string host;  // of its web server, as the balancer reaches it; IPv6 without brackets
   std::uint16_t port = 80;
-  std::string node;               // HOST:PORT of its node's HTTP server, from the same machine
-  std::string tag{};              // what its node sends in the header Syncline-Node
-  Address check{};                // where the balancer sends health checks
-  bool uses_health_port = false;  // `check` needs the setting health_port
-  std::string ready_node{};       // HOST:PORT of its health port, if that checks the application
-  std::string address() const;    // host:port
+  std::string node;             // HOST:PORT of its node's HTTP server, from the same machine
+  std::string tag{};            // what its node sends in the header Syncline-Node
+  Address check{};              // where the balancer sends health checks
+  std::string ready_node{};     // HOST:PORT of its health port, if that checks the application
+  std::string address() const;  // host:port
 };
 
 struct LbPlan {

@@ -216,21 +216,19 @@ TEST(Lb, checks_go_through_the_web_servers_where_the_ports_do_not_allow_more) {
   EXPECT_EQ(plan(o).options.checks, LbChecks::app) << "both health ports would be gateway:7440";
 }
 
-TEST(Lb, checks_node_still_means_an_http_port_that_is_open) {
+TEST(Lb, DirectChecksGoToTheHealthPortEvenIfTheHttpPortIsOpen) {
   LbOptions o;
   o.balancer = LbProgram::haproxy;
   o.listen = 80;
   o.checks = LbChecks::node;
   const MembersReply members{{member("a", {"10.0.0.1:7440"}, "0.0.0.0:7441"),
-                              member("b", {"10.0.0.2:7440"}, "10.1.0.2:7444")}};
-  std::string all = render(make_lb_parts(plan(o, members)));
-  EXPECT_THAT(all, HasSubstr("server a 10.0.0.1:80 cookie a check port 7441"));
-  EXPECT_THAT(all, HasSubstr("server b 10.0.0.2:80 cookie b check addr 10.1.0.2 port 7444"));
-  EXPECT_THAT(all, Not(HasSubstr("health_port")));
+                              member("b", {"10.0.0.2:7450"}, "10.1.0.2:7444")}};
+  const std::string all = render(make_lb_parts(plan(o, members)));
+  EXPECT_THAT(all, HasSubstr("server a 10.0.0.1:80 cookie a check port 7440"));
+  EXPECT_THAT(all, HasSubstr("server b 10.0.0.2:80 cookie b check port 7450"));
+  EXPECT_THAT(all, HasSubstr("config set health_port"));
   o.balancer = LbProgram::caddy;
   EXPECT_THAT(refusal(o, members), HasSubstr("checks the same port on every server"));
-  all = render(make_lb_parts(plan(o, {{members.members[0]}})));
-  EXPECT_THAT(all, HasSubstr("health_port 7441"));
 }
 
 TEST(Lb, the_health_port_is_asked_for_only_while_the_balancer_misses_something) {
