@@ -201,7 +201,7 @@ class ExistingFarm(e2e_case.ClusterTest):
 
     def test_checks_that_reach_another_site_and_a_rule_for_post(self):
         def spoil(text):
-            return filled(text, **{f"Host {SITE}": "Host localhost", "shop if {": "shop if METH_POST or {"})
+            return filled(text, **{f"Host: {SITE}": "Host: localhost", "shop if {": "shop if METH_POST or {"})
 
         for node in self.farm.nodes:
             self.start_app_server(node, "nginx")

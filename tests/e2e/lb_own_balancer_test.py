@@ -165,6 +165,7 @@ class OwnBalancer(Farm):
                            for part in printed["parts"] for name in part["nodes"]}
         parts = parts_of(printed)
         texts = {part["name"]: part["text"] for part in parts}
+        texts["notes"] = "\n".join(parts[0]["notes"])
         after = change(texts)
         self.plain = self.start(kind, before)
         self.ours = self.start(kind, after, [part | {"text": texts[part["name"]]}

@@ -7,7 +7,7 @@ Lua hook. All but Caddy, which has none built in, have a cache.
 """
 import re
 
-from farm.lb_changes import added, result
+from farm.lb_changes import added
 from farm.web_server import APACHE_MODULES
 
 ADDRESSES = ("127.0.0.11", "127.0.0.12", "127.0.0.13")
@@ -18,7 +18,9 @@ def for_each_server(line):
                    for number, address in enumerate(ADDRESSES, 1))
 
 
-HAPROXY_CHECK = "    option httpchk GET /health\n    http-check expect string healthy\n"
+HAPROXY_OPTION = "    option httpchk GET /health\n"
+HAPROXY_EXPECT = "    http-check expect string healthy\n"
+HAPROXY_CHECK = HAPROXY_OPTION + HAPROXY_EXPECT
 HAPROXY_SERVERS = for_each_server("    server {name} {address}:TLS_PORT check ssl verify none")
 HAPROXY = """defaults
     mode http
@@ -201,27 +203,37 @@ CacheSocache shmcb
 
 
 # Each function does what the output of `syncline lb` says. It takes the texts of the parts by name,
-# removes those that are no files to install, and returns the site's own file.
+# and the first part's comment as "notes". It removes the parts that are no files to install, and
+# returns the site's own file.
+
+def with_own_check(changes, notes, option, send="", expect=""):
+    """Returns the added lines for a backend that has `option httpchk`, and perhaps these lines."""
+    ours = [line + "\n" for line in notes.splitlines() if line.startswith("    http-check")]
+    check = option + ours[0] + (send or ours[1]) + (expect or ours[2]) + "".join(ours[3:])
+    lines = added(changes).replace(added(changes, "option tcp-check", "timeout check"), check)
+    return re.sub(r"backend \w+_syncline\n", lambda line: line[0] + option + send + expect, lines)
+
+
+def haproxy_lines(parts, option=HAPROXY_OPTION, expect=HAPROXY_EXPECT):
+    return with_own_check(parts.pop("balancer"), parts["notes"], option, expect=expect)
+
 
 def change_haproxy(parts):
-    changes = re.sub(r"(?m)^\+ +server .*", r"\g<0> ssl verify none", parts.pop("balancer"))
-    changes = re.sub(r"\+ +timeout check.*\n", "", changes)  # the site has its own
-    option, expect = HAPROXY_CHECK.splitlines(keepends=True)
-    check = option + added(changes, "http-check connect", "http-check expect") + expect
-    rest = re.sub(r" +option httpchk.*\n", HAPROXY_CHECK, added(changes, "http-check connect port"))
-    return (HAPROXY.replace("    balance leastconn\n", added(changes, "backend", "option httpchk"))
-            .replace(HAPROXY_CHECK + HAPROXY_SERVERS, check + rest))
+    lines = re.sub(r"(?m)^ +server .*", r"\g<0> ssl verify none", haproxy_lines(parts))
+    lines = re.sub(r" +timeout check.*\n", "", lines)  # the site has its own
+    rules, option, rest = lines.partition(HAPROXY_OPTION)
+    return (HAPROXY.replace("    balance leastconn\n", rules)
+            .replace(HAPROXY_CHECK + HAPROXY_SERVERS, option + rest))
 
 
 def change_haproxy_with_a_slow_check(parts):
-    return HAPROXY_SLOW_HEAD + result(parts.pop("balancer"), "backend")
+    lines = haproxy_lines(parts, "    option httpchk GET /\n", expect="")
+    return HAPROXY_SLOW_HEAD + "backend site\n" + lines
 
 
 def change_weighted_haproxy(parts):
-    lines = added(parts.pop("balancer"))
+    lines = haproxy_lines(parts)
     for old, new in ((r" +cookie syncline_server .*\n", HAPROXY_COOKIE),
-                     (r" +option httpchk.*\n", HAPROXY_CHECK), ("status 200-399", "string healthy"),
-                     ("(?=http-check connect default)", "option httpchk GET /health\n"),
                      ("cookie web", "cookie at-web"), ("at-web1", "at-web1 weight 2"), ("retries 3", "retries 4"),
                      ("option allbackups", ""), ("(?=backend site_)", HAPROXY_SORRY.replace("check", "no-check"))):
         lines = re.sub(old, new, lines)

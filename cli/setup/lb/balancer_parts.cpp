@@ -38,18 +38,31 @@ std::string quoted_for_regex(std::string_view text) {
   return out;
 }
 
+// Syncline's step of HAProxy's check, as a request for `http-check` and as bytes for `tcp-check`.
+void add_haproxy_check_values(const LbPlan& plan, LbValues& values) {
+  const auto path = values["ready_path"].get<std::string>();
+  const auto host = values["check_host"].get<std::string>();
+  std::string request = "meth GET uri " + path;
+  std::string text = fmt::format(R"(GET {} HTTP/1.0\r\n)", path);
+  std::string place = fmt::format("port {}", plan.servers.front().check.port);
+  if (plan.options.checks == LbChecks::app) {
+    request += fmt::format(" ver HTTP/1.1 hdr Host {} hdr X-Forwarded-Proto https", host);
+    text += fmt::format(R"(Host: {}\r\nX-Forwarded-Proto: https\r\n)", host);
+    place = "default";
+  }
+  values.update({{"ready_request", request},
+                 {"ready_request_text", text + R"(\r\n)"},
+                 {"ready_place", place}});
+}
+
 void add_haproxy_values(const LbPlan& plan, LbValues& values) {
   const LbOptions& o = plan.options;
-  std::string request = "meth GET uri " + values["ready_path"].get<std::string>();
-  if (o.checks == LbChecks::app)
-    request += fmt::format(" ver HTTP/1.1 hdr Host {} hdr X-Forwarded-Proto https",
-                           values["check_host"].get<std::string>());
+  add_haproxy_check_values(plan, values);
   // Only a counter that is hashed onto a fixed map leads the retries to every server. The stick
   // table keeps a writer without cookies in place when that map changes. The first try may go where
   // the cookie or the table says, and is then none of the tries in turn.
   values.update({{"counts_turns", !o.no_affinity || retries_misses(plan)},
-                 {"retries", std::to_string(servers_asked(plan) - (o.no_affinity ? 1 : 0))},
-                 {"ready_request", request}});
+                 {"retries", std::to_string(servers_asked(plan) - (o.no_affinity ? 1 : 0))}});
 }
 
 void add_nginx_values(const LbPlan& plan, LbValues& values) {

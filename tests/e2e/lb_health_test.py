@@ -1,0 +1,157 @@
+"""A server that has passed the site's own health check, and whose Syncline is ready, stays in
+service, whatever the application answers to a request that no visitor would send.
+
+A site can also seem to work because the balancer has fallen back to all servers. So each test
+drains a server, which only a working health check takes out.
+"""
+import http.server
+import re
+import threading
+
+import e2e_case
+from farm.lb_changes import added, result
+from farm.ports import free_port
+from farm.web_server import WebServer
+from lb_default_test import Client, Farm
+from lb_own_balancers import with_own_check
+
+SITE = "www.example.com"
+HAPROXY_HEAD = """defaults
+    mode http
+    timeout connect 5s
+    timeout client 30s
+    timeout server 30s
+frontend www
+    bind 127.0.0.1:{port}
+    default_backend app
+backend app
+"""
+
+
+class Application(http.server.ThreadingHTTPServer):
+    """Serves only /page, and only for the site's name. Everything else gets the status `refusal`,
+    where None hangs up, as nginx's `return 444` does for a host name that it does not know.
+    """
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            app, host = self.server, self.headers.get("Host", "").partition(":")[0]
+            app.requests.add((host, self.path))
+            if host != SITE and app.refusal is None:
+                return
+            status = 200 if (host, self.path) == (SITE, "/page") else app.refusal or 404
+            self.send_response(502 if app.is_dead else status)
+            self.send_header("Location", f"https://{SITE}{self.path}")
+            self.send_header("X-Served-By", app.name)
+            self.send_header("Content-Length", "0")
+            self.end_headers()
+
+        do_OPTIONS = do_GET
+
+        def log_message(self, *_):
+            pass
+
+    def __init__(self, node, port):
+        super().__init__((node.host.address, port), self.Handler)
+        self.name, self.refusal, self.is_dead, self.requests = node.name, 404, False, set()
+        threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
+
+    def handle_error(self, *_):
+        """HAProxy ends its checks with a reset."""
+
+    def stop(self):
+        self.shutdown()
+        self.server_close()
+
+
+class Health(Farm):
+    def setUp(self):
+        super().setUp()
+        self.add_nodes(2)
+
+    def start_applications(self):
+        self.applications = [Application(node, self.web_port) for node in self.farm.nodes]
+        for application in self.applications:
+            self.addCleanup(application.stop)
+
+    def refuse_with(self, status):
+        self.say(f"the application refuses other requests with {status}")
+        for application in self.applications:
+            application.refusal = status
+
+    def follow_the_advice(self, kind, *options):
+        first = self.farm.nodes[0]
+        output = first.command("lb", kind, f"--app-port={self.web_port}", *options)
+        for advice in re.findall(r"syncline (config set .*)", output):
+            first.command(*advice.split())
+
+    def serve(self, kind, parts):
+        server = WebServer(kind, self.farm.directory / f"server-{free_port()}", parts)
+        self.addCleanup(server.stop)
+        server.start()
+        return server
+
+    def start_haproxy(self, name, lines):
+        port = self.ports[name] = free_port()
+        text = HAPROXY_HEAD.format(port=port) + lines
+        server = self.serve("haproxy", [{"file": "haproxy.cfg", "text": text}])
+        e2e_case.wait_until(server.listening(port), server.log, self.deadline(30))
+
+    def users(self, kind):
+        answers = [Client(self.ports[kind], self.any_address()).ask(path="/page", Host=SITE)
+                   for _ in range(24)]
+        return {answer.server if answer.status == 200 else answer.status for answer in answers}
+
+    def check_a_drain(self):
+        first = self.farm.nodes[0]
+        first.command("drain")
+        self.wait_for_users({"web2"})
+        first.command("resume")
+        self.wait_for_users({"web1", "web2"})
+
+    def check_a_dead_application(self):
+        self.applications[1].is_dead = True
+        self.wait_for_users({"web1"})
+
+    def test_haproxy_without_an_http_check_requests_no_page(self):
+        self.start_applications()
+        self.follow_the_advice("haproxy")
+        changes = self.generate("haproxy")["parts"][0]["text"]
+        self.start_haproxy("plain", result(changes, "backend").removeprefix("backend app\n"))
+        self.check_a_drain()
+        for application in self.applications:
+            self.assertEqual({(SITE, "/page")}, application.requests)
+        self.applications[1].stop()
+        self.wait_for_users({"web1"})
+        # HAProxy sends a refused request elsewhere, so only its log shows what the check has found.
+        for backend in ("app", "app_syncline"):
+            e2e_case.wait_until(lambda: f"Server {backend}/web2 is DOWN" in self.logs(), self.logs,
+                                self.deadline(30))
+        self.farm.nodes[0].kill9()
+        e2e_case.wait_until(lambda: "Running on backup" in self.logs(), self.logs,
+                            self.deadline(30))
+        self.wait_for_users({"web1"})
+
+    def logs(self):
+        return "".join(log.read_text() for log in self.farm.directory.glob("server-*/output.log"))
+
+    def test_haproxy_keeps_the_check_that_the_site_had(self):
+        self.start_applications()
+        self.follow_the_advice("haproxy")
+        part = self.generate("haproxy")["parts"][0]
+        changes, notes = part["text"], "\n".join(part["notes"])
+        send = f"http-check send meth GET uri /page ver HTTP/1.1 hdr Host {SITE}\n"
+        self.start_haproxy("send", with_own_check(changes, notes, "option httpchk\n", send))
+        self.start_haproxy("expect", with_own_check(changes, notes, "option httpchk GET /\n",
+                                                    expect="http-check expect status 404\n"))
+        old_form = rf"option httpchk GET /page HTTP/1.1\r\nHost:\ {SITE}" + "\n"
+        self.start_haproxy("old form", with_own_check(changes, notes, old_form))
+        own = r'tcp-check send "GET / HTTP/1.0\r\n\r\n"' + "\ntcp-check expect string 404\n"
+        last = "tcp-check connect default\n"
+        self.start_haproxy("tcp-check", added(changes).replace(last, last + own))
+        self.check_a_drain()
+        self.check_a_dead_application()
+
+
+if __name__ == "__main__":
+    e2e_case.main()
