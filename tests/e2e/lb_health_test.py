@@ -11,8 +11,9 @@ import threading
 import e2e_case
 from farm.lb_changes import added, result
 from farm.ports import free_port
-from farm.web_server import WebServer
-from lb_default_test import Client, Farm
+from farm.web_server import WebServer, installed, parts_of
+from lb_default_test import BALANCERS, Client, Farm
+from lb_farm import SITE_FILES
 from lb_own_balancers import with_own_check
 
 SITE = "www.example.com"
@@ -26,6 +27,33 @@ frontend www
     default_backend app
 backend app
 """
+# Web servers that redirect all requests but those for /page to HTTPS, or ask them for a login.
+NGINX = """server {{ listen {address}; include snippets/syncline-checks.conf; {rule}
+    location = /page {{ add_header X-Served-By {name}; return 200; }} }}"""
+APACHE = """LoadModule auth_basic_module /usr/lib/apache2/modules/mod_auth_basic.so
+LoadModule authn_core_module /usr/lib/apache2/modules/mod_authn_core.so
+LoadModule authz_user_module /usr/lib/apache2/modules/mod_authz_user.so
+Listen {address}
+<VirtualHost {address}>
+    Include conf-available/syncline-checks.conf
+    Header always set X-Served-By {name}
+    Redirect 200 /page
+    {rule}
+</VirtualHost>"""
+CADDY = """http://www.example.com:{port} {{
+    bind {host}
+    import syncline-checks.caddy
+    @others not path /page /syncline-readyz /syncline-healthz
+    {rule}
+    header X-Served-By {name}
+}}"""
+GUARDED_SITES = (
+    ("nginx", NGINX, "if ($uri != /page) { return 301 https://$host$request_uri; }"),
+    ("nginx", NGINX, "auth_basic staff; auth_basic_user_file /dev/null;"),
+    ("apache", APACHE, "RewriteEngine on\nRewriteRule !^/page https://%{HTTP_HOST}/ [R]"),
+    ("apache", APACHE, "<LocationMatch ^/(?!page)>\nAuthType Basic\nAuthName staff\n"
+                       "Require valid-user\n</LocationMatch>"),
+    ("caddy", CADDY, "redir @others https://{host}{uri}"))
 
 
 class Application(http.server.ThreadingHTTPServer):
@@ -151,6 +179,46 @@ class Health(Farm):
         self.start_haproxy("tcp-check", added(changes).replace(last, last + own))
         self.check_a_drain()
         self.check_a_dead_application()
+
+    def start_new_balancers(self, kinds, *options):
+        self.follow_the_advice("caddy", *options)
+        self.start_balancers(kinds, *options)
+
+    def test_the_probe_passes_whatever_the_application_answers(self):
+        self.start_applications()
+        self.start_new_balancers([kind for kind in BALANCERS if kind != "apache"], f"--site={SITE}")
+        for status in (404, 401, 301, None):
+            self.refuse_with(status)
+            self.check_a_drain()
+        self.check_a_dead_application()
+
+    def test_the_probe_guesses_no_host_name(self):
+        self.start_applications()
+        self.refuse_with(None)
+        self.start_new_balancers([kind for kind in BALANCERS if kind != "apache"])
+        self.check_a_drain()
+        self.applications[1].stop()
+        self.wait_for_users({"web1"})
+
+    def test_checks_through_web_servers_that_redirect_or_ask_for_a_login(self):
+        options = [f"--site={SITE}", "--checks=app"]
+        for kind, site, rule in GUARDED_SITES:
+            if not installed(kind):
+                continue
+            self.say(f"{kind}: {rule}")
+            printed, servers = self.generate("haproxy", f"--app-server={kind}", *options), []
+            for node in self.farm.nodes:
+                host, port = node.host.address, self.web_port
+                text = site.format(address=f"{host}:{port}", host=host, port=port, name=node.name,
+                                   rule=rule)
+                own = {"file": SITE_FILES[kind], "text": text}
+                servers.append(self.serve(kind, [*parts_of(printed, node.name), own]))
+            if not self.balancers:
+                self.start_balancers(BALANCERS, *options)
+                self.start_haproxy("plain", added(printed["parts"][0]["text"]))
+            self.check_a_drain()
+            for server in servers:
+                server.stop()
 
 
 if __name__ == "__main__":

@@ -187,36 +187,43 @@ LbValues balancer_values(const LbPlan& plan) {
   return values;
 }
 
-// Returns the value of health_port that suits the balancer. If the balancer has only one check, the
-// nodes check the application for it, provided that all servers have that at the same port.
+// If the balancer has only one check, the nodes check the web server for it, provided that all
+// servers have that at the same port.
+bool nodes_check_the_site(const LbPlan& plan) {
+  return !plan.options.keeps_own_check() &&
+         std::ranges::all_of(plan.servers, [&](const LbServer& server) {
+           return server.port == plan.servers.front().port;
+         });
+}
+
+// Returns the value of health_port that suits the balancer. It names a page only if the site's name
+// is known, because many web servers hang up or answer 503 for any other name.
 std::string wanted_health_port(const LbPlan& plan) {
+  const LbOptions& o = plan.options;
   const std::uint16_t port = plan.servers.front().port;
-  const bool is_same = std::ranges::all_of(
-      plan.servers, [&](const LbServer& server) { return server.port == port; });
-  if (plan.options.keeps_own_check() || !is_same) return "open";
-  const std::string& site = plan.options.site;
-  return fmt::format("open+web:http://{}{}/", site.empty() ? "localhost" : site,
-                     port == 80 ? "" : fmt::format(":{}", port));
+  if (!nodes_check_the_site(plan)) return "open";
+  if (o.site.empty()) return o.checks == LbChecks::app ? "open" : fmt::format("open+web:{}", port);
+  return fmt::format("open+web:http://{}{}/", o.site, port == 80 ? "" : fmt::format(":{}", port));
 }
 
 void advise_on_health_port(const LbPlan& plan, std::vector<std::string>& lines) {
+  const LbOptions& o = plan.options;
   const std::string wanted = wanted_health_port(plan);
   std::set<std::uint16_t> ports;
-  for (const LbServer& server : plan.servers)
-    if (plan.options.checks == LbChecks::node) ports.insert(server.check.port);
-  if (!ports.empty() && !plan.options.health_port.starts_with("open"))
+  for (const LbServer& server : plan.servers) ports.insert(server.check.port);
+  if (o.checks == LbChecks::node && !o.health_port.starts_with("open"))
     lines.push_back(fmt::format(
         "First let the load balancer reach TCP port {} of each server, and run on one server:",
         fmt::join(ports, ", ")));
-  else if (wanted != "open" && !plan.options.probes_application())
+  else if (wanted != "open" && wanted != o.health_port && !o.probes_application())
     lines.push_back("To keep visitors from a server whose application is dead, run on one server:");
   else
     return;
   lines.push_back("    syncline config set health_port " + wanted);
-  if (wanted == "open") return;
+  if (wanted == "open" || o.site.empty()) return;
   lines.push_back(
       "Each server requests that URL from itself, so name a small page of your application.");
-  if (plan.options.checks == LbChecks::app)
+  if (o.checks == LbChecks::app)
     lines.push_back("Then generate these files again, because the part `checks` changes with it.");
 }
 
@@ -237,6 +244,8 @@ void advise_on_checks(const LbPlan& plan, std::vector<std::string>& lines) {
     lines.push_back("`checks` on each of them first.");
   }
   advise_on_health_port(plan, lines);
+  if (nodes_check_the_site(plan) && plan.options.site.empty() && !plan.options.probes_application())
+    lines.push_back("To notice a dead application behind a running web server, add: --site HOST");
 }
 
 std::string_view oldest_version(LbProgram balancer) {

@@ -241,7 +241,10 @@ TEST(Lb, the_health_port_is_asked_for_only_while_the_balancer_misses_something) 
   EXPECT_THAT(text(o), Not(HasSubstr("config set")));
   o.balancer = LbProgram::caddy;
   EXPECT_THAT(text(o), Not(HasSubstr("reach TCP port")));
-  EXPECT_THAT(text(o), HasSubstr("config set health_port open+web:http://localhost/\n"));
+  EXPECT_THAT(text(o), HasSubstr("config set health_port open+web:80\n"));
+  o.health_port = "open+web:80";
+  EXPECT_THAT(text(o), Not(HasSubstr("config set")));
+  EXPECT_THAT(text(o), HasSubstr("a running web server, add: --site HOST"));
   o.site = "www.example.com";
   EXPECT_THAT(text(o), HasSubstr("health_port open+web:http://www.example.com/\n"));
   o.health_port = "open+web:http://www.example.com/ping";
