@@ -99,7 +99,7 @@ class OwnConfiguration(e2e_case.ClusterTest):
         trace = calls.read_text()
         self.assertEqual(1, trace.count(f'"{pem}"'))
         self.assertRegex(trace, rf"(?s)write\(1, [^\n]*requests went to.*htons\({port}\).*"
-                                rf"write\(1, [^\n]*12 uploads.*htons\({port}\).*write\(1, [^\n]*barrier")
+                                rf"write\(1, [^\n]*12 uploads.*htons\({port}\).*write\(2, [^\n]*the page")
 
     def test_nginx(self):
         for rule in ("", NO_NAME):
@@ -114,6 +114,35 @@ class OwnConfiguration(e2e_case.ClusterTest):
         self.assertRegex(report, "unclear +health checks: cannot tell, because nginx does not ask")
         self.assertRegex(report, "ok +12 of 12 uploads")
         self.assertRegex(self.check(port, prefix="/attachments/"), "unclear +reading uploads: cannot tell")
+
+    def requests_for_test_files(self):
+        logs = (self.farm.directory / str(port) / "access.log" for port in self.web.values())
+        return sum(log.read_text().count("/syncline-check-") for log in logs)
+
+    def assert_no_test_file_is_left(self):
+        def left():
+            return [(list(node.folder.rglob("*.bin")), ".bin" in node.command("deleted"))
+                    for node in self.farm.nodes]
+
+        e2e_case.wait_until(lambda: left() == 2 * [([], False)], left, self.deadline(20))
+
+    def test_it_gives_up_on_files_that_are_never_served(self):
+        report = self.check(self.haproxy(OUR_COOKIE, prefix="x"), prefix="/attachments/")
+        self.assertRegex(report, "unclear +reading uploads: cannot tell")
+        self.assertNotIn("barrier", report)
+        self.assertEqual(5, self.requests_for_test_files())
+        self.assert_no_test_file_is_left()
+
+    def test_the_url_of_a_subdirectory(self):
+        # The first name is that of the folder, too, so that the URL fits two directories.
+        for directory in ("uploads/2026/10", "2026/10"):
+            (self.farm.nodes[0].folder / directory).mkdir(parents=True)
+        self.wait_equal()
+        port = self.nginx("hash $cookie_syncline_key consistent")
+        for prefix in ("/uploads/2026/10/", "/uploads/"):
+            report = self.check(port, prefix=prefix, timeout="30s")
+            self.assertRegex(report, "ok +12 of 12 uploads")
+            self.assert_no_test_file_is_left()
 
 
 if __name__ == "__main__":

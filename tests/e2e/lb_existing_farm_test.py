@@ -218,6 +218,7 @@ class ExistingFarm(e2e_case.ClusterTest):
         check = first.host.popen([self.farm.binaries / "syncline", *self.check_of(port, timeout), "--home", first.home],
                                  stderr=subprocess.PIPE, text=True)
         with check:
+            self.assertIn("Sending requests", check.stderr.readline())
             self.assertIn("Draining web1", check.stderr.readline())
             check.send_signal(signal.SIGINT)
             self.assertIn("interrupted", check.stderr.read())

@@ -117,7 +117,10 @@ void judge_unserved(const LbCheckOptions& o, const LbObservation& seen, Diagnost
   const LbProbe& probe = seen.probes.front();
   const std::string fact = fmt::format("{} does not serve the test files in {} ({})", o.url,
                                        o.member->folder.path, status_text(probe.first_read));
-  if (std::ranges::count(probe.in_the_end, true) > 0)
+  const auto is_on_a_server = [](const LbProbe& p) {
+    return std::ranges::count(p.in_the_end, true) > 0;
+  };
+  if (std::ranges::any_of(seen.probes, is_on_a_server))
     out.push_back({bad, fact + ", although a web server does; see the URL's prefix and --header"});
   else if (is_outage(probe.first_read))
     out.push_back({bad, fact + "; see the logs of the load balancer and the web servers"});
@@ -319,16 +322,8 @@ LbDiagnostic judge_barrier(const LbCheckOptions& o, const LbObservation& seen,
 
 // The barrier is optional, but it works only if all servers have it.
 void judge_barriers(const LbCheckOptions& o, const LbObservation& seen, Diagnostics& out) {
-  if (seen.barriers.empty()) return;
-  const int page = seen.barriers.front().plain;
-  const bool is_hidden = page == 401 || is_outage(page);
-  if (o.needs_barrier || std::ranges::any_of(seen.barriers, shows_barrier)) {
-    for (const LbBarrierProbe& probe : seen.barriers) out.push_back(judge_barrier(o, seen, probe));
-  } else if (is_hidden) {
-    out.push_back(judge_barrier(o, seen, seen.barriers.front()));
-  } else {
-    out.push_back({good, fmt::format("barrier: not in use at {} (optional)", o.app_path)});
-  }
+  if (!o.needs_barrier && std::ranges::none_of(seen.barriers, shows_barrier)) return;
+  for (const LbBarrierProbe& probe : seen.barriers) out.push_back(judge_barrier(o, seen, probe));
 }
 
 void judge_rest(const LbObservation& seen, Diagnostics& out) {

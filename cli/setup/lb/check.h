@@ -60,7 +60,7 @@ struct LbProbe {
   int first_read = -1;           // status of the read through the balancer right after the upload
   bool first_right = false;      // that read gave 200 and the right bytes
   std::string read_from;         // the server that answered it; empty if unknown
-  std::string stored_as;         // its path in the member's folder, if it was looked for there
+  std::string stored_as;         // its path in the member's folder, if that is known
   std::vector<bool> at_once;     // per server: the first read gave the right bytes
   std::vector<bool> in_the_end;  // per server: a read within the time-out did
   std::optional<bool> removed;   // nullopt: nothing to remove

@@ -5,6 +5,8 @@
 #include <filesystem>
 #include <future>
 #include <random>
+#include <span>
+#include <utility>
 
 #include "cli/ask.h"
 #include "cli/setup/lb/site.h"
@@ -16,10 +18,13 @@ namespace syncline {
 namespace {
 
 constexpr unsigned kMissAttempts = 64;  // enough for a balancer to pick every server
-constexpr unsigned kReadsPerCheck = 4;  // one of them may reach a server that lacks the probe
+// How often a probe is read again before the check gives up. The pauses begin short, and add up to
+// the timeout, because the probe may still be on its way to the server that gets the read.
+constexpr unsigned kRepeatedReads = 4;
+constexpr std::uint64_t kPauseGrowth = 4;
 constexpr unsigned kMaxRedirects = 16;
 constexpr std::size_t kProbeBytes = 8 * 1024;
-constexpr std::size_t kConcurrentPurges = 12;  // each waits some seconds for every server's disk
+constexpr std::size_t kConcurrentPurges = 16;  // each waits some seconds for every server's disk
 
 std::string bytes_of(const LbProbe& probe) {
   std::string out;
@@ -53,6 +58,19 @@ std::map<std::string, LbProbe*> find_probes(const std::string& folder,
   return found;
 }
 
+// Returns the directories of a folder that may be served at `url_path`, each with a final slash.
+// The folder itself comes first: "", "content/images/" and "images/" for /content/images/{name}.
+std::vector<std::string> directories_for(const std::string& url_path) {
+  std::vector<std::string> directories{""};
+  const std::size_t end = url_path.rfind('/', url_path.find_first_of("?{")) + 1;
+  for (std::size_t start = 1; start < end; start = url_path.find('/', start) + 1) {
+    const std::string directory = url_path.substr(start, end - start);
+    // This keeps the probes out of ".." and .syncline.
+    if (("/" + directory).find("/.") == std::string::npos) directories.push_back(directory);
+  }
+  return directories;
+}
+
 class SiteProber {
  public:
   SiteProber(const LbCheckOptions& options, LbSite balancer, std::vector<LbSite> servers)
@@ -66,8 +84,10 @@ class SiteProber {
       return fail(Error::Code::io,
                   fmt::format("cannot write into {}; run this as root", o_.member->folder.path));
     progress(seen_, LbStage::test_files);
-    probe_missing_file();
-    probe_fetch_on_miss();
+    if (seen_.is_served) {
+      probe_missing_file();
+      probe_fetch_on_miss();
+    }
     progress(seen_, LbStage::missing_files);
     probe_barriers();
     progress(seen_, LbStage::barrier);
@@ -85,13 +105,14 @@ class SiteProber {
 
   // Stops after the first upload if that cannot be read by its name: it may be hard to remove.
   void probe_by_upload() {
+    say_step("Uploading test files, and reading them back.");
     bool is_renamed = false;
     for (std::uint32_t i = 0; i < o_.probes && !is_renamed && !is_interrupted(); ++i) {
       LbProbe& probe = seen_.probes.emplace_back();
       probe.name = random_name();
       upload(probe);
       read_back(probe, i);
-      is_renamed = i == 0 && is_taken(probe.upload_status) && !is_ever_served(probe);
+      is_renamed = i == 0 && is_taken(probe.upload_status) && !first_served({&probe, 1});
     }
     if (!is_renamed) wait_for_all();
     remove_uploads();
@@ -100,26 +121,62 @@ class SiteProber {
     seen_.probes.clear();
   }
 
+  // Writes a probe into `directory` of the member's folder and reads it, unless it cannot be
+  // written.
+  std::optional<LbProbe> write_probe(const std::string& directory, std::uint32_t number) {
+    LbProbe probe;
+    // The same names each time, because every node remembers a purged path for ever.
+    probe.name = fmt::format("syncline-check-{:.8}-{}.bin", to_hex(o_.member->status.id), number);
+    probe.stored_as = directory + probe.name;
+    remove_file_below(o_.member->folder.path, probe.stored_as);  // of a check that was killed
+    if (!create_public_file(o_.member->folder.path, probe.stored_as, bytes_of(probe)))
+      return std::nullopt;
+    probe.upload_status = 201;
+    read_back(probe, number);
+    return probe;
+  }
+
   // Returns false if the folder cannot be written.
   bool probe_by_writing() {
+    say_step("Writing test files into the folder, and reading them through the load balancer.");
     seen_.written_locally = true;
-    bool is_written = true;
-    for (std::uint32_t i = 0; i < o_.probes && !is_interrupted(); ++i) {
-      LbProbe probe;
-      // The same names each time, because every node remembers a purged path for ever.
-      probe.name = fmt::format("syncline-check-{:.8}-{}.bin", to_hex(o_.member->status.id), i);
-      remove_file_below(o_.member->folder.path, probe.name);  // of a check that was killed
-      is_written = create_public_file(o_.member->folder.path, probe.name, bytes_of(probe));
-      if (!is_written) break;
-      probe.upload_status = 201;
-      read_back(probe, i);
-      seen_.probes.push_back(std::move(probe));
+    // One probe in each directory that the URL may stand for. Their names differ, so that a read
+    // tells which directory is served.
+    std::vector<LbProbe> trials;
+    for (const std::string& directory :
+         directories_for(balancer_.path_of(o_.read_path, "{name}"))) {
+      if (!trials.empty() && trials.back().first_right) break;
+      if (auto probe = write_probe(directory, static_cast<std::uint32_t>(trials.size())))
+        trials.push_back(*std::move(probe));
     }
-    seen_.is_served = std::ranges::any_of(seen_.probes, &LbProbe::first_right) ||
-                      (!seen_.probes.empty() && is_ever_served(seen_.probes.front()));
-    wait_for_all();
-    erase_written();
+    if (trials.empty()) return false;
+    const LbProbe* served = first_served(trials);
+    seen_.is_served = served != nullptr;
+    bool is_written = true;
+    if (served) {
+      seen_.probes.push_back(*served);
+      const auto next_number = static_cast<std::uint32_t>(trials.size());
+      std::erase_if(trials, [&](const LbProbe& p) { return p.name == seen_.probes.front().name; });
+      is_written = write_further_probes(next_number);
+      wait_for_all();
+    } else {
+      seen_.probes = std::exchange(trials, {});
+      ask_servers_again();
+    }
+    erase_written(trials);
     return is_written;
+  }
+
+  // Writes them beside the first probe. Returns false on failure.
+  bool write_further_probes(std::uint32_t number) {
+    const LbProbe& first = seen_.probes.front();
+    const std::string directory = first.stored_as.substr(0, first.stored_as.rfind(first.name));
+    while (seen_.probes.size() < o_.probes && !is_interrupted()) {
+      auto probe = write_probe(directory, number++);
+      if (!probe) return false;
+      seen_.probes.push_back(*std::move(probe));
+    }
+    return true;
   }
 
   // Returns the member's counters of requests for missing files, as text.
@@ -153,6 +210,7 @@ class SiteProber {
   }
 
   void probe_barriers() {
+    say_step(fmt::format("Requesting the page {} through the load balancer.", o_.app_path));
     seen_.barriers.push_back(probe_barrier(o_, balancer_, turns_for_all(o_)));
     for (std::size_t i = 0; i < servers_.size(); ++i) {
       seen_.barriers.push_back(probe_barrier(o_, servers_[i], 1));
@@ -220,40 +278,53 @@ class SiteProber {
     probe.in_the_end = probe.at_once;
   }
 
-  bool is_ever_served(const LbProbe& probe) const {
-    return probe.first_right || poll_site(o_.timeout_ms, [&] {
-             for (unsigned i = 0; i < kReadsPerCheck; ++i)
-               if (read(balancer_, probe).right) return true;
-             return false;
-           });
+  // Returns the first of `probes` that the balancer serves within the timeout, or null.
+  const LbProbe* first_served(std::span<const LbProbe> probes) const {
+    for (const LbProbe& probe : probes)
+      if (probe.first_right) return &probe;
+    std::uint64_t waited_ms = 0;
+    for (unsigned left = kRepeatedReads; left-- > 0 && !is_interrupted();) {
+      std::uint64_t due_ms = o_.timeout_ms;
+      for (unsigned i = 0; i < left; ++i) due_ms /= kPauseGrowth;
+      poll_site(due_ms - std::exchange(waited_ms, due_ms), [] { return false; });  // a pause
+      for (const LbProbe& probe : probes)
+        if (read(balancer_, probe).right) return &probe;
+    }
+    return nullptr;
+  }
+
+  // Reads the probes that a server has not had yet. Returns whether all servers have all of them.
+  bool ask_servers_again() {
+    bool all = true;
+    for (LbProbe& p : seen_.probes) {
+      for (std::size_t s = 0; s < servers_.size() && is_taken(p.upload_status); ++s) {
+        if (!p.in_the_end[s]) p.in_the_end[s] = read(servers_[s], p).right;
+        all = all && p.in_the_end[s];
+      }
+    }
+    return all;
   }
 
   void wait_for_all() {
-    poll_site(o_.timeout_ms, [&] {
-      bool all = true;
-      for (LbProbe& p : seen_.probes) {
-        for (std::size_t s = 0; s < servers_.size() && is_taken(p.upload_status); ++s) {
-          if (!p.in_the_end[s]) p.in_the_end[s] = read(servers_[s], p).right;
-          all = all && p.in_the_end[s];
-        }
-      }
-      return all;
-    });
+    poll_site(o_.timeout_ms, [&] { return ask_servers_again(); });
   }
 
   // Removes the files that probe_by_writing() made, and their past: `syncline deleted` would list
   // them. Never do this for a path that the site has chosen: it could have the past of any file
   // erased. A server that cannot confirm a purge now obeys it later, so the answers do not matter.
-  void erase_written() {
+  void erase_written(std::vector<LbProbe>& unserved_trials) {
+    say_step("Removing the test files from all servers.");
     std::deque<std::future<void>> purges;
-    for (LbProbe& probe : seen_.probes) {
-      probe.removed = remove_file_below(o_.member->folder.path, probe.name);
-      if (!*probe.removed) continue;
+    const auto erase = [&](LbProbe& probe) {
+      probe.removed = remove_file_below(o_.member->folder.path, probe.stored_as);
+      if (!*probe.removed) return;
       if (purges.size() == kConcurrentPurges) purges.pop_front();  // waits for it
       purges.push_back(std::async(std::launch::async, [this, &probe] {
-        (void)ask(o_.member->home, PurgeRequest{o_.member->folder.name, probe.name});
+        (void)ask(o_.member->home, PurgeRequest{o_.member->folder.name, probe.stored_as});
       }));
-    }
+    };
+    std::ranges::for_each(unserved_trials, erase);
+    std::ranges::for_each(seen_.probes, erase);
   }
 
   bool is_deleted_at(const LbSite& site, const LbProbe& probe) const {

@@ -42,6 +42,7 @@ class RotationWatcher {
     if (!answer)
       return fail(Error::Code::io, fmt::format("no answer from {}: {}", balancer_.origin,
                                                httplib::to_string(answer.error())));
+    say_step("Sending requests to see which servers get them.");
     // A balancer that adds a slash to every path does so without asking any server.
     if (answer->get_header_value("Location").find(path_ + "/") != std::string::npos) path_ += '/';
     // A balancer that has just started may not have checked every server yet.
@@ -179,9 +180,8 @@ class RotationWatcher {
 
   void watch_a_drain() {
     const std::string &home = o_.member->home, &name = o_.member->status.node;
-    fmt::print(stderr,
-               "Draining {} for a few seconds. If this check is killed, run: syncline resume\n",
-               printable(name));
+    say_step(fmt::format(
+        "Draining {} for a few seconds. If this check is killed, run: syncline resume", name));
     const auto drain = ask(home, DrainRequest{kDrainTimeoutMs}, kDrainTimeoutMs + kAnswerMs);
     if (drain && drain->done) {
       poll_site(o_.timeout_ms, [&] {

@@ -171,7 +171,8 @@ void declare_lb_check(Command command) {
   LbCheckOptions& o = lb.options;
   command
       .option("URL", o.url,
-              "the URL of the uploads on the load balancer: http://HOST[:PORT]/uploads/")
+              "the URL of the uploads, or of a subdirectory, on the load balancer: "
+              "http://HOST[:PORT]/uploads/")
       .required();
   command
       .repeated("--server", o.servers,

@@ -74,6 +74,8 @@ LbSite LbSite::with_agent(const std::string& agent) const {
   return site;
 }
 
+void say_step(const std::string& step) { fmt::print(stderr, "{}\n", printable(step)); }
+
 bool poll_site(std::uint64_t timeout_ms, const std::function<bool()>& done) {
   using std::chrono::steady_clock;
   const auto until = steady_clock::now() + std::chrono::milliseconds(timeout_ms);

@@ -34,6 +34,9 @@ struct LbSite {
 // `headers` are "NAME: VALUE". Error::invalid: a malformed URL or header.
 Result<LbSite> lb_site_of(const std::string& url, const std::vector<std::string>& headers);
 
+// Tells the administrator on stderr what the check does next, because a stage can take seconds.
+void say_step(const std::string& step);
+
 // Calls `done` until it returns true, the time is up, or the check is interrupted. Returns its last
 // result. Polls, because neither a balancer nor a web server announces a change.
 bool poll_site(std::uint64_t timeout_ms, const std::function<bool()>& done);

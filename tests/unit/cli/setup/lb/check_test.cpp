@@ -254,6 +254,19 @@ TEST_F(LbCheckOnAMember, the_optional_steps_may_be_missing_but_not_half_installe
   EXPECT_THAT(report(), HasSubstr("problem  fetch on miss: no request"));
 }
 
+TEST_F(LbCheckOnAMember, ABarrierIsMentionedOnlyIfItIsThereOrAskedFor) {
+  for (const int status : {200, 301, 401, 404, 502}) {
+    seen.barriers = {{"", status, {{status, 24}}}};
+    options.needs_barrier = false;
+    EXPECT_THAT(report(), ::testing::Not(HasSubstr("barrier"))) << status;
+    options.needs_barrier = true;
+    EXPECT_THAT(report(), HasSubstr("barrier")) << status;
+  }
+  options.needs_barrier = false;
+  seen.barriers = {{"", 200, {{403, 24}}}};
+  EXPECT_THAT(report(), HasSubstr("ok       barrier"));
+}
+
 TEST(LbCheck, off_a_member_a_renamed_upload_is_no_problem) {
   LbObservation seen;
   seen.renamed.emplace().upload_status = 200;
