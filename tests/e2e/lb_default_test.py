@@ -206,6 +206,19 @@ class Scripted(Farm):
         for (kind, name), cookie in cookies.items():
             self.assertEqual(name, Client(self.ports[kind]).ask(Cookie=cookie).server, f"{kind}: a cookie outlives new servers")
 
+    def test_the_same_command_after_a_join(self):
+        def generate(kind):
+            out = self.farm.directory / kind
+            self.farm.nodes[0].command("lb", kind, "--output-dir", out)
+            return "".join(file.read_text() for file in out.glob("balancer/**/*") if file.is_file())
+
+        kinds = ("haproxy", "nginx", "apache", "caddy", "traefik", "iis")
+        for kind in kinds:
+            self.assertNotIn("127.0.0.14", generate(kind))
+        self.add_nodes(1)
+        for kind in kinds:
+            self.assertIn("127.0.0.14", generate(kind))
+
     def test_nginx_without_the_subrequest(self):
         for more in (0, 2):
             if more:

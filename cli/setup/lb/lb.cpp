@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <sodium.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -29,22 +30,65 @@ std::string comment_of(const LbPart& part, std::string_view text) {
 }
 
 struct OutputFile {
-  std::string path, text;
-  bool exists = false;  // with this text
+  std::string path, text;  // the path is relative to the output directory
 };
 
-std::vector<OutputFile> output_files(const std::vector<LbPart>& parts,
-                                     const std::filesystem::path& directory) {
+std::vector<OutputFile> output_files(const std::vector<LbPart>& parts) {
   std::vector<OutputFile> files;
   for (const LbPart& part : parts) {
-    std::vector<std::string> machines;
+    std::vector<std::filesystem::path> machines;
     for (const std::string& node : part.nodes) machines.push_back("app/" + node);
     if (machines.empty()) machines.push_back("balancer");
     const auto file = std::filesystem::path(part.file).relative_path();
-    for (const std::string& machine : machines)
-      files.push_back({(directory / machine / file).string(), render({part})});
+    for (const std::filesystem::path& machine : machines)
+      files.push_back({(machine / file).generic_string(), render({part})});
   }
   return files;
+}
+
+// This file in the output directory has the checksum of each text that was written there, so that a
+// later run can tell its own files from those that somebody has edited.
+constexpr const char* kChecksumsFile = ".checksums";
+constexpr std::size_t kMaxOutputBytes = 1 << 20;
+
+std::string checksum_line(std::string_view text) {
+  unsigned char sum[crypto_hash_sha256_BYTES];
+  crypto_hash_sha256(sum, reinterpret_cast<const unsigned char*>(text.data()), text.size());
+  return fmt::format("{:02x}\n", fmt::join(sum, ""));
+}
+
+std::string output_path(const std::string& directory, const std::string& path) {
+  return (directory / std::filesystem::path(path).make_preferred()).string();
+}
+
+// Returns nullopt for a file that does not exist.
+Result<std::optional<std::string>> read_output(const std::string& path) {
+  auto text = read_trusted_file(path, kMaxOutputBytes);
+  if (text) return std::optional(*std::move(text));
+  if (text.error().code == Error::Code::not_found) return std::optional<std::string>();
+  return tl::unexpected(text.error());
+}
+
+// Returns those of `files` that have to be written, after the new checksums if there are any.
+Result<std::vector<OutputFile>> changed_files(const std::vector<OutputFile>& files,
+                                              const std::string& directory) {
+  const auto stored = read_output(output_path(directory, kChecksumsFile));
+  if (!stored) return tl::unexpected(stored.error());
+  const std::string known = stored->value_or("");
+  std::string checksums = known;
+  std::vector<OutputFile> changed;
+  for (const OutputFile& file : files) {
+    const std::string path = output_path(directory, file.path), line = checksum_line(file.text);
+    if (checksums.find(line) == checksums.npos) checksums += line;
+    const auto found = read_output(path);
+    if (!found) return tl::unexpected(found.error());
+    if (*found == file.text) continue;
+    if (*found && known.find(checksum_line(**found)) == known.npos)
+      return fail(Error::Code::exists, path + " exists, and may have changes of yours");
+    changed.push_back(file);
+  }
+  if (checksums != known) changed.insert(changed.begin(), OutputFile{kChecksumsFile, checksums});
+  return changed;
 }
 
 tl::unexpected<Error> unusable_output(const Error& error) {
@@ -80,21 +124,16 @@ Result<LbPart> find_lb_part(const std::vector<LbPart>& parts, std::string_view n
 
 Result<std::vector<std::string>> write_lb_parts(const std::vector<LbPart>& parts,
                                                 const std::string& directory) {
-  std::vector<OutputFile> files = output_files(parts, directory);
-  for (OutputFile& file : files) {
-    const auto found = read_trusted_file(file.path, file.text.size() + 1);
-    if (!found && found.error().code != Error::Code::not_found)
-      return unusable_output(found.error());
-    if (found && *found != file.text)
-      return unusable_output({Error::Code::exists, file.path + " exists and differs"});
-    file.exists = found.has_value();
+  const std::vector<OutputFile> files = output_files(parts);
+  const auto changed = changed_files(files, directory);
+  if (!changed) return unusable_output(changed.error());
+  for (const OutputFile& file : *changed) {
+    remove_file_below(directory, file.path);  // if an old file stays, the next step says so
+    const Status created = create_trusted_file(output_path(directory, file.path), file.text);
+    if (!created) return unusable_output(created.error());
   }
   std::vector<std::string> written;
-  for (const OutputFile& file : files) {
-    const Status created = file.exists ? Status{} : create_trusted_file(file.path, file.text);
-    if (!created) return unusable_output(created.error());
-    written.push_back(file.path);
-  }
+  for (const OutputFile& file : files) written.push_back(output_path(directory, file.path));
   return written;
 }
 

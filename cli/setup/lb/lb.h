@@ -34,8 +34,9 @@ std::vector<std::string> lb_advice(const LbPlan& plan);
 Result<LbPart> find_lb_part(const std::vector<LbPart>& parts, std::string_view name);
 
 // Writes each part to DIRECTORY/balancer/FILE or DIRECTORY/app/NODE/FILE. Returns the paths.
-// Error::exists: one exists with other contents, and nothing was written. Error::refused: a path
-// leads through another user's link. Any other error: a file could not be read or written.
+// Replaces the files that an earlier call has written. Error::exists: a file is in the way that was
+// edited or has another origin, and nothing was written. Error::refused: a path leads through
+// another user's link. Any other error: a file could not be read or written.
 Result<std::vector<std::string>> write_lb_parts(const std::vector<LbPart>& parts,
                                                 const std::string& directory);
 
