@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "cli/ask.h"
+#include "cli/servers/members.h"
 
 namespace syncline {
 namespace {
@@ -88,9 +89,9 @@ Result<std::vector<RewindReply::Line>> await_arrivals(const Context& context,
   Arrivals arrivals(context, folder, *status);
   for (const std::string& server : skipped) arrivals.ignore(server);
   // An evicted archive has only its own folder to put back.
-  const auto is_out = [](const MemberStatus& m) { return m.self && m.state != "joined"; };
-  if (std::ranges::any_of(members->members, is_out)) {
-    for (const PeerStatus& peer : status->peers) arrivals.ignore(peer.name);
+  if (is_former_member(*members)) {
+    for (const MemberStatus& member : members->members)
+      if (!member.self && member.state == "joined") arrivals.ignore(member.name);
   }
   for (const std::string& path : paths) {
     if (const Status asked = arrivals.await(path); !asked) return tl::unexpected(asked.error());

@@ -95,11 +95,6 @@ Status report_unknown_past(const Context& context, const RewindRequest& request,
 }
 
 Status report_unverified_servers(const Context& context, RewindReply& reply) {
-  const auto members = ask(context.home, MembersRequest{});
-  if (!members) return tl::unexpected(members.error());
-  const bool is_out = std::ranges::any_of(members->members, [](const MemberStatus& member) {
-    return member.self && member.state != "joined";
-  });
   std::this_thread::sleep_for(kReportAge);
   Followers followers;
   auto status = ask(context.home, StatusRequest{});
@@ -109,7 +104,7 @@ Status report_unverified_servers(const Context& context, RewindReply& reply) {
   }
   if (!status) return tl::unexpected(status.error());
   report_problems(status->node, status->problems, status->totals.problems, reply);
-  if (is_out) return {};  // an evicted archive has only its own folder to put back
+  // An evicted archive has no peers, and only its own folder to put back.
   for (const PeerStatus& peer : status->peers) {
     if (std::ranges::count(peer.declined, reply.folder) > 0) continue;
     if (!followers.has_followed(peer))

@@ -3,13 +3,22 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
+
 #include "cli/commands.h"
 #include "cli/output.h"
 #include "cli/table.h"
 
 namespace syncline {
 
+bool is_former_member(const MembersReply& reply) {
+  return std::ranges::any_of(reply.members, [](const MemberStatus& m) {
+    return m.self && (m.state == "left" || m.state == "evicted");
+  });
+}
+
 std::string render_members(const MembersReply& reply) {
+  const char* unconnected = is_former_member(reply) ? "none" : "DOWN";
   Table table({{"member", kLeft},
                {"state", kLeft},
                {"connection", kLeft},
@@ -21,7 +30,7 @@ std::string render_members(const MembersReply& reply) {
                m.state + (m.ephemeral ? ", ephemeral" : "") + (m.archive ? ", archive" : ""),
                m.self     ? "this server"
                : m.linked ? "up"
-                          : "DOWN",
+                          : unconnected,
                fmt::format("{}", fmt::join(m.addresses, " ")),
                m.admitted_by.empty() ? "(founder)" : m.admitted_by, to_hex(m.id).substr(0, 16)});
   return table.text();

@@ -32,6 +32,15 @@ class Membership(e2e_case.ClusterTest):
         self.assertFalse((gone.folder / "still two").exists())
         self.assertFalse((first.folder / "late").exists())
 
+    def assert_calls_nobody_down(self, former):
+        e2e_case.wait_until(
+            lambda: not any(m["linked"] and not m["self"] for m in former.json("members")["members"]),
+            "the former member has closed its connections",
+            self.deadline(30),
+        )
+        self.assertNotRegex(former.command("status"), r"\bdown\b|no connection|invite")
+        self.assertNotIn("DOWN", former.command("members"))
+
     def test_leave(self):
         first, second, third = self.farm.nodes
         for i in range(30):
@@ -46,6 +55,7 @@ class Membership(e2e_case.ClusterTest):
         for i in range(30):
             self.assertEqual((third.folder / f"upload-{i}").read_bytes(), (holder.folder / f"upload-{i}").read_bytes())
         self.wait_out(third, "left")
+        self.assert_calls_nobody_down(third)
         self.assert_refused(third.cli("cluster", "leave"), 1, "no longer in the cluster")
         self.assert_refused(third.cli("wait", "upload-1"), 1, "left")
         third.stop()
@@ -71,6 +81,7 @@ class Membership(e2e_case.ClusterTest):
         self.assert_refused(first.cli("cluster", "evict", "web3"), 1, "no longer in the cluster")
         self.wait_members(second, {"web1": "joined", "web2": "joined", "web3": "evicted"})
         self.wait_out(third, "evicted")
+        self.assert_calls_nobody_down(third)
         self.assert_refused(third.cli("cluster", "invite"), 1, "no longer in the cluster")
         self.assert_apart(third, first)
         self.say("it comes back with a new home, and with what it had")

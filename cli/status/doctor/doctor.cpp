@@ -6,6 +6,7 @@
 
 #include "cli/ask.h"
 #include "cli/process.h"
+#include "cli/servers/members.h"
 #include "cli/setup/import/rsync_jobs.h"
 #include "cli/setup/releases.h"
 #include "cli/status/doctor/checks.h"
@@ -95,13 +96,6 @@ Diagnostics check_disposable(const std::string& home) {
           "then: syncline config unset disposable"}});
   }
   return found;
-}
-
-// Such a node has no links, and no firewall is to blame.
-bool is_former_member(const MembersReply& all) {
-  return std::ranges::any_of(all.members, [](const MemberStatus& m) {
-    return m.self && (m.state == "left" || m.state == "evicted");
-  });
 }
 
 Diagnostics examine_running(const std::string& home, const RunDoctor& options,

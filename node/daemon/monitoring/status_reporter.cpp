@@ -194,6 +194,8 @@ void StatusReporter::add_peers(StatusReply& s) const {
   for (const Member& m : members_.all()) {
     if (m.node == home_.identity.node && !m.addresses.empty()) s.address = m.addresses.front();
     if (m.node == home_.identity.node || m.state != MemberState::joined) continue;
+    // A former member connects to nobody, so it cannot tell whether the others are up.
+    if (members_.is_gone()) continue;
     PeerStatus p;
     p.name = m.name;
     p.id = m.node;
