@@ -127,18 +127,38 @@ class Machine(DoctorTest):
         self.assertRegex(self.findings(done, "rsync"), "note cron copies into this folder: /var/spool/cron/root:1.* -> ")
 
     def nginx(self, user):
-        """Returns commands that start a master and its worker."""
+        """Returns commands that start a master and its worker, which runs no application."""
         needs.program("nginx")
         place = self.farm.directory
         (place / f"{user}.conf").write_text(f"user {user} daemon; pid {place}/pid; error_log /dev/null; events {{}}")
         return (f"nginx -e /dev/null -c {place}/{user}.conf; "
                 f"until grep -qs '^Uid:.'$(id -u {user}) /proc/[0-9]*/status; do sleep 0.02; done")
 
+    def site(self, user):
+        """Returns commands that start nginx, and an application server as the same user."""
+        return (
+            f"setpriv --reuid {user} sleep 600 >/dev/null 2>&1 &\n"
+            "until grep -qsx sleep /proc/$!/comm; do sleep 0.02; done; " + self.nginx(user)
+        )
+
+    def test_an_nginx_that_only_proxies_need_not_write(self):
+        self.found()
+        folder = self.node.folder
+
+        def line():
+            return self.findings(self.shell(self.node, self.nginx("nobody")), "site's user")
+
+        self.assertRegex(line(), "^note .* belongs to root.*--user NAME$")
+        shutil.chown(folder, "daemon")
+        self.assertEqual(f"ok daemon can write to {folder}", line())
+        folder.chmod(0o555)
+        self.assertRegex(line(), "^bad daemon cannot write")
+
     def test_whether_the_site_can_write(self):
         self.found()
         folder, outside = self.node.folder, self.farm.directory / "outside"
 
-        def line(before=self.nginx("nobody"), options="--json"):
+        def line(before=self.site("nobody"), options="--json"):
             return self.findings(self.shell(self.node, before, options), "site's user")
 
         def fix(finding):
@@ -151,7 +171,7 @@ class Machine(DoctorTest):
         self.assertRegex(finding := line(), f"^bad nobody cannot write to {folder} ")
         fix(finding)
         self.assertEqual((f"ok nobody can write to {folder}", 0), (line(), outside.stat().st_uid))
-        self.assertRegex(line(self.nginx("daemon")), "^note no worker .* which nobody owns -> [^>]*--user NAME$")
+        self.assertRegex(line(self.site("daemon")), "^note no worker .* which nobody owns -> [^>]*--user NAME$")
 
         (folder / "2026" / "$(id)\n\x1b[2J").mkdir(parents=True)
         shutil.chown(folder / "2026", "nobody")
@@ -170,7 +190,7 @@ class Machine(DoctorTest):
         self.found()
         fake = shutil.copy("/bin/sh", self.tools() / "php-fpm8.2")
         as_daemon = "setpriv --reuid daemon"
-        started = ">/dev/null 2>&1 &\nuntil grep -qsx tail /proc/[0-9]*/comm; do sleep 0.02; done; " + self.nginx("nobody")
+        started = ">/dev/null 2>&1 &\nuntil grep -qsx tail /proc/[0-9]*/comm; do sleep 0.02; done; " + self.site("nobody")
         for master, user in ((f"{fake} -c '{as_daemon} tail -f /dev/null; :'", "daemon"),
                              (f"{as_daemon} {fake} -c 'tail -f /dev/null; :'", "nobody")):
             self.assertRegex(self.findings(self.shell(self.node, master + started), "site's user"), f"^bad {user} cannot")

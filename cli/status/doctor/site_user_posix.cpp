@@ -105,11 +105,13 @@ std::optional<Obstacle> find_obstacle(const std::string& folder, uid_t uid) {
   return find_obstacle_below(folder);
 }
 
-// Where PHP has workers of its own, the web server only reads.
+// Where PHP has workers of its own, the web server only reads. nginx never runs the application
+// itself, so its user counts only if the application may run as that user, too.
 std::set<uid_t> users_of_the_site() {
   std::set<uid_t> php, others;
   for (const WebWorker& worker : find_web_workers())
     (worker.program == "php-fpm" ? php : others).insert(worker.uid);
+  std::erase_if(others, [](uid_t uid) { return !runs_more_than_nginx(uid); });
   return php.empty() ? others : php;
 }
 
@@ -206,7 +208,8 @@ Diagnostic check_site_user(const std::string& path, const std::string& user) {
   if (::stat(folder.c_str(), &root) != 0) return ask_for_the_user("cannot see " + folder);
   const std::set<uid_t> users = users_of_the_site();
   if (users.empty() && root.st_uid != 0) return check_user(folder, root.st_uid);
-  if (users.empty()) return ask_for_the_user(folder + " belongs to root, and no web server runs");
+  if (users.empty())
+    return ask_for_the_user(folder + " belongs to root, and the site's user could not be found");
   if (users.size() == 1 && (root.st_uid == 0 || users.contains(root.st_uid)))
     return check_user(folder, *users.begin());
   // There are several sites, or an application server. Giving the folder to the wrong one is

@@ -16,4 +16,7 @@ struct WebWorker {
 // program nginx. Finds none unless this process is root's. Only for Linux.
 std::vector<WebWorker> find_web_workers();
 
+// True if the user runs any program other than nginx, also in a container. Needs root.
+bool runs_more_than_nginx(std::uint32_t uid);
+
 }  // namespace syncline

@@ -69,4 +69,16 @@ std::vector<WebWorker> find_web_workers() {
   return workers;
 }
 
+bool runs_more_than_nginx(std::uint32_t uid) {
+  std::error_code error;
+  for (std::filesystem::directory_iterator it("/proc", error), end; it != end;
+       it.increment(error)) {
+    const std::string process = it->path();
+    const bool has_ended = link_target(process + "/exe").empty();
+    if (!has_ended && status_number(process, "Uid:") == uid && web_program_of(process) != "nginx")
+      return true;
+  }
+  return false;
+}
+
 }  // namespace syncline
