@@ -35,6 +35,8 @@ syncline_embed(monitoring kDashboard integrate/dashboard.json)
 file(CONFIGURE OUTPUT monitoring.inc CONTENT "@monitoring@" @ONLY)
 syncline_embed(help kHelpTexts help.txt)
 file(CONFIGURE OUTPUT help_texts.inc CONTENT "@help@" @ONLY)
+syncline_embed(man_frame kManFrame syncline.1.in)
+file(CONFIGURE OUTPUT man_frame.inc CONTENT "@man_frame@" @ONLY)
 target_include_directories(syncline_cli PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
 target_include_directories(syncline_cli SYSTEM PRIVATE ${SYNCLINE_MUSTACHE} ${SYNCLINE_DTL})
 # dtl 1.20 has an error in a template that nobody uses. Since version 19, clang refuses that.

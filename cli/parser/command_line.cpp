@@ -11,6 +11,7 @@
 #include "cli/commands.h"
 #include "cli/exit_status.h"
 #include "cli/parser/complete.h"
+#include "cli/parser/man_page.h"
 #include "cli/parser/parser.h"
 #include "cli/parser/suggest.h"
 #include "cli/system.h"
@@ -91,6 +92,10 @@ int parse_and_run(int argc, char** argv, int usage_status) {
   declare_commands(parser);
   if (completing) {
     fmt::print("{}", complete_words(parser.app, {argv + 2, argv + argc}));
+    return kDone;
+  }
+  if (argc == 2 && argv[1] == std::string_view("__man")) {  // for the installation
+    fmt::print("{}", man_page(parser.app, kHelpTexts));
     return kDone;
   }
   const auto words = expand_short_forms({arguments.begin(), arguments.end()});

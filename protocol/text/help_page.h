@@ -22,13 +22,23 @@ inline std::string full_name(const CLI::App& command) {
   return (above ? full_name(*above) + ' ' : "") + command.get_name();
 }
 
-// Returns the lines of `texts` below the heading "[NAME]", or "" if there is no such heading.
-inline std::string text_of(const std::string& name, std::string_view texts) {
+// What is written about one command. Both parts are views of the texts that they were found in.
+struct Text {
+  std::string_view summary;  // the first paragraphs and the examples
+  std::string_view details;  // only for the man page
+};
+
+// Returns the lines of `texts` below the heading "[NAME]", or nothing if there is no such heading.
+inline Text text_of(const std::string& name, std::string_view texts) {
+  constexpr std::string_view kDetails = "\nDetails:\n";
   const std::string heading = "\n[" + name + "]\n";
   const std::size_t start = texts.find(heading);
-  if (start == std::string_view::npos) return "";
+  if (start == std::string_view::npos) return {};
   texts.remove_prefix(start + heading.size());
-  return std::string(texts.substr(0, texts.find("\n[")));
+  texts = texts.substr(0, texts.find("\n["));
+  const std::size_t details = texts.find(kDetails);
+  if (details == std::string_view::npos) return {texts, {}};
+  return {texts.substr(0, details), texts.substr(details + kDetails.size())};
 }
 
 // Returns the placeholder for an option's value. Unless the option or its check has named one, it
@@ -65,10 +75,13 @@ inline std::string row(const std::string& left, const std::string& text) {
   return out + line + '\n';
 }
 
-inline std::string row(const CLI::Option& option) {
+inline std::string description(const CLI::Option& option) {
   const std::string usual = option.get_default_str();
-  return row(label(option),
-             option.get_description() + (usual.empty() ? "" : " (default: " + usual + ")"));
+  return option.get_description() + (usual.empty() ? "" : " (default: " + usual + ")");
+}
+
+inline std::string row(const CLI::Option& option) {
+  return row(label(option), description(option));
 }
 
 inline std::string usage(const CLI::App& command) {
@@ -102,7 +115,7 @@ inline std::string page(const CLI::App& command, std::string_view texts) {
   }
   for (const CLI::App* above = command.get_parent(); above; above = above->get_parent())
     if (const CLI::Option* home = above->get_option_no_throw("--home")) options += row(*home);
-  const std::string text = text_of(full_name(command), texts);
+  const std::string text(text_of(full_name(command), texts).summary);
   return (text.empty() ? command.get_description() + '\n' : text) +
          section("Usage", usage(command)) + section("Commands", commands) +
          section("Arguments", arguments) + section("Options", options);

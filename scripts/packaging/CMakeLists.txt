@@ -8,7 +8,15 @@ install(FILES 60-syncline.conf DESTINATION lib/sysctl.d)
 # Profiles only name the ports, and open none. ufw reads only /etc, where `pack` puts a copy.
 install(FILES firewall/syncline.xml firewall/syncline-health.xml DESTINATION lib/firewalld/services)
 install(FILES firewall/syncline.ufw DESTINATION share/syncline/ufw RENAME syncline)
-install(FILES syncline.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
+# The program generates its own man page, so one for another processor needs an emulator.
+set(emulator ${CMAKE_CROSSCOMPILING_EMULATOR})
+if(SYNCLINE_TARGET AND NOT CMAKE_SYSTEM_PROCESSOR STREQUAL CMAKE_HOST_SYSTEM_PROCESSOR)
+  set(emulator qemu-${CMAKE_SYSTEM_PROCESSOR} -L /usr/${CMAKE_SYSTEM_PROCESSOR}-linux-gnu)
+endif()
+set(man_page ${CMAKE_CURRENT_BINARY_DIR}/syncline.1)
+install(CODE "execute_process(COMMAND ${emulator} \"$<TARGET_FILE:syncline>\" __man
+                              OUTPUT_FILE \"${man_page}\" COMMAND_ERROR_IS_FATAL ANY)")
+install(FILES ${man_page} DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
 install(FILES synclined.8 DESTINATION ${CMAKE_INSTALL_MANDIR}/man8)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/scripts/examples DESTINATION ${CMAKE_INSTALL_DOCDIR}/scripts)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/scripts/deploy DESTINATION ${CMAKE_INSTALL_DOCDIR}/scripts

@@ -1,12 +1,10 @@
-"""Shell completion and the man page both know every command of the parser."""
+"""Shell completion knows every command of the parser."""
 import functools
 import re
 import subprocess
 import unittest
 
 import e2e_case
-
-PACKAGING = e2e_case.ROOT / "scripts" / "packaging"
 
 
 def offers(*words):
@@ -31,16 +29,6 @@ class Completion(unittest.TestCase):
         self.assertEqual(["send-only", "send-receive"], offers("folder", "add", "--mode", "s"))
         self.assertEqual([], offers("init", ""))
         self.assertEqual(["bootstrap"], offers("b"))
-
-    def test_the_man_page_names_every_command_and_option(self):
-        page = re.sub(r"\\f.|\\", "", (PACKAGING / "syncline.1").read_text())
-        synopsis = page.split(".SH SYNOPSIS")[1].split(".SH")[0]
-        entries = [set(re.findall(r"[\w-]+", entry)) for entry in synopsis.split(".br")]
-        known = list(commands())
-        self.assertIn(("folder", "pause"), known)
-        self.assertEqual([], [words for words in known if not any(set(words) <= e for e in entries)])
-        options = {option for words in known for option in offers(*words, "--")}
-        self.assertEqual(set(), options - set(re.findall(r"--[\w-]+", page)))
 
     def test_help_names_every_command_and_begins_with_those_for_newcomers(self):
         def help_of(*words):

@@ -1,4 +1,4 @@
-"""Every command's --help explains it, and has examples that the program accepts."""
+"""Every command's --help explains it, with examples that work. The man page says the same."""
 import functools
 import re
 import subprocess
@@ -38,8 +38,33 @@ def pages():
     return {name: help_of(name) for name in sorted({*names, "synclined"})}
 
 
+def squeezed(text):
+    return " ".join(text.replace("`", "").split())
+
+
 class Help(e2e_case.ClusterTest):
     nodes = 0
+
+    def test_the_man_page_has_all_that_help_says_and_every_option(self):
+        needs.program("groff")
+        source = subprocess.check_output([e2e_case.BINARIES / "syncline", "__man"], text=True)
+        groff = ["groff", "-man", "-ww", "-Tascii", "-P-cbou", "-rLL=2000n", "-rHY=0"]
+        done = subprocess.run(groff, input=source, capture_output=True, text=True, check=True)
+        self.assertEqual("", done.stderr)
+        _, *parts = re.split(r"(?m)^   (syncline [a-z ]+)\n", done.stdout.split("\nOPTIONS\n")[0])
+        entries = dict(zip(parts[::2], map(squeezed, parts[1::2])))
+        self.assertCountEqual([name for name in pages() if name.startswith("syncline ")], entries)
+        for name, entry in entries.items():
+            with self.subTest(name):
+                self.assertIn(squeezed(pages()[name].split("\nUsage:")[0]), entry)
+                if shared := re.search(r"The options are those of (.*)\.$", entry):
+                    entry = entries[shared[1]]
+                above = entries.get(name.rpartition(" ")[0], "")
+                options = set(completion_test.offers(*name.split()[1:], "--"))
+                options -= {"--help", "--home", "--json", "--version"}
+                self.assertEqual(set(), options - set(re.findall(r"--[\w-]+", above + entry)))
+        self.assertIn("gets 3.5 seconds", entries["syncline drain"])
+        self.assertNotIn("gets 3.5 seconds", squeezed(pages()["syncline drain"]))
 
     def test_there_is_one_text_for_each_command(self):
         texts = "".join((e2e_case.ROOT / top / "help.txt").read_text() for top in ("cli", "node"))
