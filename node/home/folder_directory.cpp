@@ -80,7 +80,9 @@ DirectoryRecord updated_record(const DirectoryRecord& known, DirectoryRecord fou
   }
   if (!is_same || found.gid == known.seen_gid) found.gid = known.gid;
   if (!is_same || found.mode == known.seen_mode) found.mode = known.mode;
-  found.was_shared = found.uid == 0 && (found.was_shared || known.was_shared);
+  // The accepted directory may stay root's although the folder is not, if owners are not copied.
+  const bool is_roots = found.uid == 0 || found.seen_uid == 0;
+  found.was_shared = is_roots && (found.was_shared || known.was_shared);
   return found;
 }
 

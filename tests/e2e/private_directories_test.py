@@ -58,6 +58,26 @@ class PrivateDirectories(SiteTest):
         self.wait_reported(self.two, "app/backups")
         self.assertFalse((self.one.folder / "app/backups").exists())
 
+    def test_the_site_moves_one_into_roots_directory_that_has_replaced_the_folder(self):
+        """Without owners, the site owns the folder on web1, and so sets its mode on web2."""
+        self.begin(LAYOUT, "uploads")
+        self.two.command("config", "set", "owners", "off")
+        self.restart("mv uploads old; mkdir uploads; mkdir -m 700 storage/app/backups; "
+                     "echo secret >storage/app/backups/dump.sql")
+        self.wait_for_status("--restored")
+        self.two.command("folder", "resume", "--restored", "--yes")
+        self.two.wait_ready(self.deadline(30))
+        self.site("chmod 777 .", self.one.folder)
+        self.until(lambda: self.two.folder.stat().st_mode & 0o777 == 0o777, "the mode arrives")
+        self.site("mv storage/app uploads")
+        self.wait_reported(self.two, "app/backups")
+        self.site("chmod 755 .", self.one.folder)
+        self.until(lambda: self.two.folder.stat().st_mode & 0o777 == 0o755, "the mode arrives")
+        self.restart()
+        self.two.wait_ready(self.deadline(30))
+        self.assert_refused(self.two.cli("wait", self.two.folder), 1, "app/backups")
+        self.assertFalse((self.one.folder / "app/backups").exists())
+
     def test_doctors_advice_does_not_give_one_to_the_site(self):
         self.assert_a_moved_directory_stays_private(LAYOUT)
         self.root("mkdir uploads/a-checkout")
