@@ -62,7 +62,7 @@ constexpr ProblemTraits kProblemKinds[] = {
     {ProblemKind::folder_owner, "folder_owner", Severity::warning, false,
      "Make the site's user the owner of the folder."},
     {ProblemKind::unsafe_path, "unsafe_path", Severity::warning, false,
-     "Before the next restart, configure the folder's path without the symlink."},
+     "Before the next restart, configure a path without the symlink, and outside any release."},
     {ProblemKind::hook, "hook", Severity::warning, false,
      "Fix the hook's program. Its error output is in Syncline's log."},
     {ProblemKind::ignore_rules, "ignore_rules", Severity::warning, true,

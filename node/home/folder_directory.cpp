@@ -208,6 +208,24 @@ bool contains_private_directory(FileSystem& fs) {
   return false;
 }
 
+// The target of a symlink that a deploy switches must not be configured, because the uploads to the
+// next release would not be replicated. Only the usual names show for certain that it is one.
+std::string cure_for_symlink(const std::string& path, const std::string& location) {
+  constexpr const char* kMove =
+      "move the folder to a directory that all releases share, such as shared/uploads (see "
+      "folders.md in the manual)";
+  const auto has_name = [](const std::string& in, const std::string& name) {
+    return (in + '/').find('/' + name + '/') != in.npos;
+  };
+  if ((has_name(path, "current") && !has_name(location, "current")) ||
+      (has_name(location, "releases") && !has_name(path, "releases")))
+    return kMove;
+  return fmt::format(
+      "if a deploy switches that symlink, {}; otherwise change the folder's path to {} in "
+      "config.toml, or in SYNCLINE_FOLDER if that sets it, and restart Syncline",
+      kMove, printable(location));
+}
+
 // Windows has no owners to check, which is no error.
 Status without_owners(const Error& error) {
   return error.code == Error::Code::unsupported ? Status{} : tl::unexpected(error);
@@ -223,15 +241,11 @@ std::string unsafe_path_warning(const FileSystem& fs, const std::string& path) {
   const std::string location = location_behind_unsafe_path(fs);
   if (location.empty()) return "";
   // If the symlink is new, the site may have chosen its target, so that is not named.
-  const std::string cure = location == path
-                               ? "remove the symlink, and put the directory back"
-                               : fmt::format(
-                                     "change the folder's path to {} in config.toml, or in "
-                                     "SYNCLINE_FOLDER if that sets it, and restart Syncline",
-                                     printable(location));
+  const std::string cure = location == path ? "remove the symlink, and put the directory back"
+                                            : cure_for_symlink(path, location);
   return fmt::format(
       "{} now leads through another user's symlink, or one that another user can replace, so the "
-      "next start of Syncline will refuse it; {}",
+      "next start of Syncline will refuse it, and so will `folder resume` after a pause; {}",
       printable(path), cure);
 }
 

@@ -101,6 +101,14 @@ class RefusedLayouts(SiteTest):
         self.two.start()
         self.assert_syncs()
 
+    def test_no_single_release_is_advised_after_such_a_chown(self):
+        self.begin(f"mkdir -p app/releases/1; {SITES} app/releases/1/uploads; "
+                   "ln -s releases/1 app/current", "app/current/uploads")
+        self.root("chown -R www-data: app")
+        said = self.wait_for_status("the next start of Syncline will refuse it")
+        self.assertNotIn("releases/1", said)
+        self.assertIn("shared/uploads", said)
+
 
 class Events(SiteTest):
     def mount(self, options, directory):
