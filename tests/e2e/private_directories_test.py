@@ -78,6 +78,25 @@ class PrivateDirectories(SiteTest):
         self.assert_refused(self.two.cli("wait", self.two.folder), 1, "app/backups")
         self.assertFalse((self.one.folder / "app/backups").exists())
 
+    def test_another_server_removes_the_directories_above_one(self):
+        self.begin(LAYOUT, "uploads", "mkdir -p a/b; touch a/1 a/b/2")
+        self.root("mkdir -m 700 uploads/a/b/private")
+        self.wait_reported(self.two, "a/b/private")
+        timeout = ["--timeout", f"{self.deadline(30):.0f}s"]
+        self.site("rm -r a", self.one.folder)
+        self.one.command("wait", self.one.folder, *timeout)
+        self.assertEqual([], list(self.two.folder.glob("a/**/[12]")))
+        self.one.command("drain", *timeout)
+        self.one.command("resume")
+        self.say("a file in the place of such a directory is not confirmed")
+        self.until(lambda: ("stuck_path", "a") in self.reported(self.two), "web2 has given up")
+        self.site("echo x >a", self.one.folder)
+        self.assertEqual(1, self.one.cli("wait", "--strict", "a", *timeout).returncode)
+        self.assertEqual(3, self.one.cli("drain", "--timeout", "2s").returncode)
+        self.one.command("resume")
+        self.root("rmdir uploads/a/b/private")
+        self.assert_syncs()
+
     def test_doctors_advice_does_not_give_one_to_the_site(self):
         self.assert_a_moved_directory_stays_private(LAYOUT)
         self.root("mkdir uploads/a-checkout")

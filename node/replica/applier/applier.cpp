@@ -607,7 +607,9 @@ void Applier::on_unsupported(const Record& version, const std::string& why, bool
 void Applier::on_not_empty(const std::string& path) {
   const unsigned failures = retries.failures(path);
   if (failures >= kFailuresUntilScan) folder_.scan(path);
-  if (failures < kFailuresUntilStuck || !folder_.policy.has_only_held(path))
+  // A private directory is an obstacle that nobody has chosen, so the version stays pending.
+  if (failures < kFailuresUntilStuck || !folder_.policy.has_only_held(path) ||
+      !folder_.problems.private_directories_in(path).empty())
     return on_obstacle(
         path,
         "deleted on another server, but on this server it still holds files that are not synced");

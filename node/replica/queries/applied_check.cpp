@@ -1,5 +1,6 @@
 #include "node/replica/queries/applied_check.h"
 
+#include "node/replica/queries/private_obstacle.h"
 #include "protocol/subtree.h"
 #include "storage/index/codec.h"
 
@@ -31,6 +32,11 @@ bool AppliedCheck::blocks(const Tree& tree, const std::string& path) {
   // The version arrives once the directory is open, so its writer must not be told to give it up.
   if (!folder.problems.private_directory_at(path).empty()) {
     differences_.held = true;
+    return false;
+  }
+  // As with ignored files, a deleted directory that stays is no difference, but a missing file is.
+  if (removes_private_directory(folder.problems, path, entry)) {
+    differences_.held |= exists(entry);
     return false;
   }
   const bool is_unsupported = folder.problems.is_unsupported(path);
@@ -93,6 +99,12 @@ bool AppliedCheck::has_file_behind_mount(const FolderScope& folder) const {
   });
 }
 
+static bool awaits_change(Tree& tree, const std::string& directory, ChangeTicket upto) {
+  const FolderScope& folder = tree.folder();
+  return !removes_private_directory(folder.problems, directory, folder.get(directory)) &&
+         tree.changes().has_unapplied(directory, upto);
+}
+
 std::optional<AppliedCheck::Differences> AppliedCheck::advance(Tree& tree) {
   if (!tree.has_current_rules()) return std::nullopt;
   if (directory_.empty()) {
@@ -102,7 +114,7 @@ std::optional<AppliedCheck::Differences> AppliedCheck::advance(Tree& tree) {
     return Differences{.held = true};
   } else if (tree.folder().problems.is_unsupported(directory_)) {
     return Differences{.unsupported = true};
-  } else if (tree.changes().has_unapplied(directory_, upto_) || blocks(tree, directory_)) {
+  } else if (awaits_change(tree, directory_, upto_) || blocks(tree, directory_)) {
     return std::nullopt;
   }
   if (!has_passed_pending_paths(tree)) return std::nullopt;

@@ -1,5 +1,6 @@
 #include "node/replica/queries/probes.h"
 
+#include "node/replica/queries/private_obstacle.h"
 #include "protocol/rule.h"
 
 namespace syncline::core {
@@ -74,6 +75,7 @@ void Probes::inspect(Open& open) {
     open.unsupported = folder.problems.private_directory_at(probe.path).empty();
   } else {
     open.never = entry.held != Held::no || folder.policy.ignores(probe.path, Kind::file) ||
+                 removes_private_directory(folder.problems, probe.path, entry) ||
                  (folder.policy.send_only() && !folder.ledger.members.is_own(probe.dot));
   }
 }
