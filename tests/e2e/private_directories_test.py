@@ -97,6 +97,33 @@ class PrivateDirectories(SiteTest):
         self.root("rmdir uploads/a/b/private")
         self.assert_syncs()
 
+    def test_a_folder_of_roots_is_given_to_the_site_with_all_its_directories(self):
+        self.begin(LAYOUT, "uploads", "mkdir -m 750 $(seq 100)")
+
+        def owners():
+            return {path.owner() for path in (self.two.folder, *self.two.folder.glob("[0-9]*"))}
+        for _ in range(4):
+            self.root("chown root: .", self.one.folder)
+            self.until(lambda: self.two.folder.owner() == "root", "root has the folder")
+            for user in ("root", "www-data"):
+                self.root(f"chown -R {user}: .", self.one.folder)
+                self.until(lambda: owners() == {user}, lambda: f"{user} has all: {owners()}")
+
+    def test_only_the_top_of_a_folder_of_roots_is_given_to_the_site_at_first(self):
+        self.begin(LAYOUT, "uploads", "mkdir -m 750 closed; touch closed/a")
+        self.root("chown root: .", self.one.folder)
+        self.until(lambda: self.two.folder.owner() == "root", "root has the folder")
+        self.root("chown -R root: .", self.one.folder)
+        self.until(lambda: (self.two.folder / "closed").owner() == "root", "and its directory")
+        self.one.command("wait", "--strict", self.one.folder)
+        self.root("chown www-data: .", self.one.folder)
+        self.until(lambda: self.two.folder.owner() == "www-data", "the site has the folder")
+        self.root("chown -R www-data: .", self.one.folder)
+        self.wait_reported(self.two, "closed")
+        self.root("chown www-data: uploads/closed")
+        self.assert_syncs()
+        self.assertEqual("www-data", (self.two.folder / "closed/a").owner())
+
     def test_doctors_advice_does_not_give_one_to_the_site(self):
         self.assert_a_moved_directory_stays_private(LAYOUT)
         self.root("mkdir uploads/a-checkout")

@@ -485,6 +485,10 @@ void Applier::finish(Task& task, const ApplyResult& result) {
                                       ? 0
                                       : task.target.content.size);
     case Outcome::unsupported:
+      // Only a read reports the directory. None has, if the node has just changed the folder's
+      // root.
+      if (result.problem_kind == ProblemKind::private_directory && !folder_.problems.is_stuck(path))
+        folder_.table.mark(path);
       on_unsupported(task.target, result.problem, result.name_taken);
       break;
     case Outcome::failed:

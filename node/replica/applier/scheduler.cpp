@@ -83,6 +83,24 @@ static std::string refusal_of(const FolderScope& folder, const PathEntry& entry)
   return why.empty() || same_data(disk_state(entry).content, live.content) ? "" : why;
 }
 
+// True if a chown or chmod of the folder's root has to wait for those of other paths. Once the root
+// admits the site, the node refuses to change root's private directories. So it must keep the order
+// of `chown -R`, which changes the root last.
+static bool awaits_other_attributes(const FolderScope& folder, const PathEntry& entry) {
+  constexpr std::size_t kPathsToCheck = 256;
+  if (entry.live->path != kRootPath || !entry.live->revision) return false;
+  const auto root = disk_state(entry).local;
+  if (!root || root->uid != 0 || (root->mode & (root->gid == 0 ? 002 : 022)) != 0) return false;
+  const auto changes_attributes = [&](const std::string& path) {
+    const PathEntry other = folder.get(path);
+    return path != kRootPath && other.pending() && other.live->revision &&
+           same_data(disk_state(other).content, other.live->content) &&
+           !folder.problems.is_stuck(path);
+  };
+  return std::ranges::any_of(folder.index.pending(folder.id, "", kPathsToCheck),
+                             changes_attributes);
+}
+
 PathReason Scheduler::try_to_begin(const PathEntry& entry, Payload payload) {
   const Record& live = *entry.live;
   const std::string& path = live.path;
@@ -121,7 +139,7 @@ PathReason Scheduler::try_to_begin(const PathEntry& entry, Payload payload) {
   }
   if (exists(entry) && awaits_directory(path)) return PathReason::directory;
   if (!exists(entry) && defers_deletion(entry)) return PathReason::deleted_last;
-  if (yields_to_uploads(entry)) {
+  if (yields_to_uploads(entry) || awaits_other_attributes(folder_, entry)) {
     applier_.backlog.request_pass();
     return PathReason::queued;
   }
