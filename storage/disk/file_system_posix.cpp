@@ -22,6 +22,7 @@
 #include "storage/disk/file_posix.h"
 #include "storage/disk/file_system.h"
 #include "storage/disk/privileges.h"
+#include "storage/disk/quota_project_posix.h"
 #include "storage/disk/resolver_posix.h"
 #include "storage/disk/root_access.h"
 #include "storage/posix/foreign_mount.h"
@@ -378,10 +379,18 @@ Status PosixFileSystem::rename(std::string_view from, std::string_view to, unsig
   if (!source) return tl::unexpected(source.error());
   auto target = place(to);
   if (!target) return tl::unexpected(target.error());
-  if (::syscall(SYS_renameat2, source->fd(), source->c_name(), target->fd(), target->c_name(),
-                flags) == 0)
-    return {};
-  const int error = errno;
+  const auto try_rename = [&] {
+    const long done = ::syscall(SYS_renameat2, source->fd(), source->c_name(), target->fd(),
+                                target->c_name(), flags);
+    return done == 0 ? 0 : errno;
+  };
+  int error = try_rename();
+  // The site can give its files any quota project, which must not keep them out of the history.
+  // Only staging/ has to pass a project on, to the files that are built there.
+  if (error == EXDEV && posix::is_private_path(to) && !to.starts_with(".syncline/staging/") &&
+      posix::stop_enforcing_project(target->fd()))
+    error = try_rename();
+  if (error == 0) return {};
   if (flags == RENAME_NOREPLACE && (error == EINVAL || error == ENOSYS))
     return rename_new_by_link(*source, *target, to);
   return os_error(error, verb, posix::is_private_path(to) ? from : to);

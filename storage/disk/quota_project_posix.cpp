@@ -35,6 +35,16 @@ std::optional<std::uint32_t> enforced_project(int directory) {
   return extended.fsx_projid;
 }
 
+bool stop_enforcing_project(int directory) {
+  const Fd opened(::openat(directory, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  fsxattr extended{};
+  if (::ioctl(opened.get(), FS_IOC_FSGETXATTR, &extended) != 0 ||
+      (extended.fsx_xflags & FS_XFLAG_PROJINHERIT) == 0)
+    return false;
+  extended.fsx_xflags &= ~std::uint32_t{FS_XFLAG_PROJINHERIT};
+  return ::ioctl(opened.get(), FS_IOC_FSSETXATTR, &extended) == 0;
+}
+
 bool follow_project(int folder, int store) {
   constexpr int kFlags = O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC;
   const auto project = enforced_project(folder);

@@ -14,4 +14,8 @@ std::optional<std::uint32_t> enforced_project(int directory);
 // enforces, so that they can be renamed into the folder. Returns false if that fails.
 bool follow_project(int folder, int store);
 
+// Lets `directory`, which may be opened with O_PATH, take entries of any project from now on.
+// Returns false if it enforces no project, or if that cannot be changed.
+bool stop_enforcing_project(int directory);
+
 }  // namespace syncline::posix

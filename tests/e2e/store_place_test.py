@@ -47,6 +47,12 @@ class StorePlace(SiteTest):
         self.begin_on("xfs", f"chattr -R +P -p 7 {SITE}")
         self.assert_history_works_in("disk/.syncline/work2-site-uploads")
 
+    def test_the_site_leaves_the_quota_project_of_the_history_directory(self):
+        self.begin_on("xfs", "chattr -R +P -p 5 disk")
+        self.site(f"chattr -R -p 7 {FOLDER}")
+        self.restart()
+        self.assert_history_works_in("disk/.syncline/work2-site-uploads")
+
     def test_a_subvolume_in_the_folders_place_needs_the_administrator(self):
         self.begin_on("btrfs")
         self.assert_history_works_in("disk/.syncline/work2-site-uploads")
