@@ -8,6 +8,7 @@
 #include "protocol/limits.h"
 #include "protocol/text/native_path.h"
 #include "protocol/text/text.h"
+#include "storage/disk/store_place.h"
 #include "storage/folder/names.h"
 
 namespace syncline {
@@ -146,6 +147,12 @@ Result<std::string> usable_folder(const std::string& path, const std::string& ho
     if (is_inside(canonical, other) || is_inside(other, canonical))
       return refuse(fmt::format("it and \"{}\" ({}) must not be inside each other", f.name,
                                 printable(f.settings.path)));
+    const std::string store = shared_store(lasting_path(path), f.settings.path, real_path(home));
+    if (!store.empty())
+      return refuse(fmt::format(
+          "it and \"{}\" ({}) would share the history directory {}, and erase each other's old "
+          "versions; give the new folder's directory another name, and try again",
+          f.name, printable(f.settings.path), printable(store)));
   }
   for (fs::path above = canonical; above.has_relative_path();) {
     above = above.parent_path();

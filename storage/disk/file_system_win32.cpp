@@ -7,6 +7,7 @@
 #include "storage/disk/file_win32.h"
 #include "storage/disk/junction_check_win32.h"
 #include "storage/disk/root_access.h"
+#include "storage/disk/store_place.h"
 #include "storage/win32/security_win32.h"
 
 namespace syncline::win32 {
@@ -302,6 +303,9 @@ std::string path_to_open_root(const FileSystem& fs) {
 std::string location_behind_unsafe_path(const FileSystem&) { return {}; }
 
 void set_shared_with_site(FileSystem&, bool) {}
+
+// The store is always inside its folder.
+std::string shared_store(const std::string&, const std::string&, const std::string&) { return {}; }
 
 Result<RootDirectory> describe_root(const FileSystem&) {
   return fail(Error::Code::unsupported, "Syncline does not read owners on Windows");

@@ -17,6 +17,7 @@
 
 #include "protocol/text/text.h"
 #include "storage/disk/quota_project_posix.h"
+#include "storage/disk/store_place.h"
 #include "storage/posix/foreign_mount.h"
 #include "storage/posix/trusted_path.h"
 
@@ -177,15 +178,38 @@ std::vector<StoreSite> sites_for(int root, const PathEnd& walk, const std::strin
   return sites;
 }
 
+bool has_store(const StoreSite& site) {
+  return is_store(site.parent.get(), site.outer) &&
+         open_subdirectory(open_subdirectory(site.parent.get(), site.outer).get(), site.inner)
+             .valid();
+}
+
+// Where Store::open() looks for a folder's store, and where it would find or make it now.
+struct StorePaths {
+  std::vector<std::string> searched;
+  std::string chosen;  // "" for the folder itself
+};
+
+StorePaths store_paths(const std::string& root_path, const std::string& in_home) {
+  const auto walk = walk_trusted_path(root_path);
+  const auto root = walk.and_then(open_walked_directory);
+  if (!root) return {};
+  const std::vector<StoreSite> sites = sites_for(root->get(), *walk, root_path, in_home);
+  const auto takes_store = [](const StoreSite& site) {
+    return site.is_suitable && (is_store(site.parent.get(), site.outer) ||
+                                ::faccessat(site.parent.get(), ".", W_OK, 0) == 0);
+  };
+  auto chosen = std::ranges::find_if(sites, has_store);
+  if (chosen == sites.end()) chosen = std::ranges::find_if(sites, takes_store);
+  StorePaths paths{{}, chosen == sites.end() ? "" : chosen->store_path()};
+  for (const StoreSite& site : sites) paths.searched.push_back(site.store_path());
+  return paths;
+}
+
 // The site can encrypt its folder, or put a Btrfs subvolume at a path that it may change. If the
 // node then made a new store, or took one that the site has prepared, that would lie within the
 // site's reach.
 Status check_not_cut_off(const std::vector<StoreSite>& sites, int root, const PathEnd& walk) {
-  const auto has_store = [](const StoreSite& site) {
-    return is_store(site.parent.get(), site.outer) &&
-           open_subdirectory(open_subdirectory(site.parent.get(), site.outer).get(), site.inner)
-               .valid();
-  };
   const auto is_in_use = [&](const StoreSite& site) {
     return can_rename_between(root, site.parent.get()) && has_store(site);
   };
@@ -339,3 +363,12 @@ Status Store::fix(int root) const {
 }
 
 }  // namespace syncline::posix
+
+std::string syncline::shared_store(const std::string& one, const std::string& other,
+                                   const std::string& home) {
+  // In the state directory, each folder has a name of its own.
+  const posix::StorePaths a = posix::store_paths(one, home + "/work/one");
+  const posix::StorePaths b = posix::store_paths(other, home + "/work/other");
+  if (std::ranges::count(a.searched, b.chosen) > 0) return b.chosen;
+  return std::ranges::count(b.searched, a.chosen) > 0 ? a.chosen : "";
+}

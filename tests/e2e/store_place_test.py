@@ -53,6 +53,22 @@ class StorePlace(SiteTest):
         self.restart()
         self.assert_history_works_in("disk/.syncline/work2-site-uploads")
 
+    def test_two_folders_never_get_the_same_history_directory(self):
+        self.mount_new_disk("xfs", "disk")
+        layout = "mkdir -p disk/a-b/c disk/a/b-d disk/a-b-c; install -d -o www-data disk/a/b-c"
+        self.root(layout)
+        self.begin(layout, "disk/a/b-c")
+        self.two.command("folder", "pause")
+        self.assert_refused(self.two.cli("folder", "add", self.top / "disk/a-b/c"), 1,
+                            "disk/.syncline/work2-a-b-c", "another name")
+        self.root("mv disk/a-b/c disk/a-b/e")
+        for path in ("disk/a-b/e", "disk/a/b-d", "disk/a-b-c"):
+            self.two.command("folder", "add", self.top / path)
+
+    def test_such_names_do_no_harm_on_the_disk_of_the_state_directory(self):
+        self.begin("mkdir -p a-b/c; install -d -o www-data a/b-c", "a/b-c")
+        self.two.command("folder", "add", self.top / "a-b/c")
+
     def test_a_subvolume_in_the_folders_place_needs_the_administrator(self):
         self.begin_on("btrfs")
         self.assert_history_works_in("disk/.syncline/work2-site-uploads")
