@@ -100,7 +100,8 @@ class Application(http.server.BaseHTTPRequestHandler):
     def listing(self):
         names = sorted(name for name in os.listdir(self.folder) if NAME.fullmatch(name))
         rows = "".join(f'<li><a href="/upload/{urllib.parse.quote(n)}">{html.escape(n)}</a>' for n in names)
-        return f"<!doctype html><title>{self.name}</title><h1>{len(names)} uploads, seen by {self.name}</h1><ul>{rows}".encode()
+        return (f"<!doctype html><title>{self.name}</title><h1>{len(names)} uploads, "
+                f"seen by {self.name}</h1><ul>{rows}").encode()
 
     def log_message(self, *_):
         pass

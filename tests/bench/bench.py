@@ -193,7 +193,8 @@ def arguments_of():
     rows, peers = {row.name for row in ROWS}, set(CONTESTANTS)
     for given, known, what in ((arguments.only, rows, "row"), (arguments.peers, peers, "contestant")):
         if unknown := {word for word in (given or "*").split(",") if not fnmatch.filter(known, word)}:
-            parser.error(f"no such {what}: {', '.join(sorted(unknown))}; there are {', '.join(sorted(known))}")
+            parser.error(f"no such {what}: {', '.join(sorted(unknown))}; "
+                         f"there are {', '.join(sorted(known))}")
     return arguments
 
 

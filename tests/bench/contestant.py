@@ -80,8 +80,7 @@ class Contestant:
         raise NotImplementedError
 
     def sync(self):
-        """Brings the changes over, for a contestant that does not watch. Returns when it is done.
-        """
+        """Brings the changes over, for a contestant that does not watch. Blocks until done."""
 
     # What it costs.
 

@@ -36,8 +36,10 @@ PermitRootLogin prohibit-password
 """
 
 _LSYNCD = """\
-settings {{ nodaemon = true, statusFile = "{directory}/status", pidfile = "{directory}/lsyncd.pid" }}
-sync {{ default.rsync, source = "{folder}/", target = "{target}", delay = 0, delete = true, rsync = {{ archive = true }} }}
+settings {{ nodaemon = true, statusFile = "{directory}/status", \
+pidfile = "{directory}/lsyncd.pid" }}
+sync {{ default.rsync, source = "{folder}/", target = "{target}", delay = 0, \
+delete = true, rsync = {{ archive = true }} }}
 """
 
 

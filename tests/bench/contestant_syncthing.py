@@ -11,7 +11,8 @@ _KEY = "benchmark"  # for an API that is only reachable locally
 
 _CONFIG = """\
 <configuration version="36">
-  <folder id="bench" label="bench" path="{folder}" type="sendreceive" rescanIntervalS="3600" fsWatcherEnabled="true"
+  <folder id="bench" label="bench" path="{folder}" type="sendreceive" rescanIntervalS="3600" \
+fsWatcherEnabled="true"
           fsWatcherDelayS="1">{members}</folder>
   {devices}
   <gui enabled="true" tls="false"><address>127.0.0.1:{gui}</address><apikey>{key}</apikey></gui>
@@ -40,7 +41,8 @@ class Syncthing(Contestant):
         self.homes = [folder.parent / "home" for folder in self.folders]
         ids = [self._identity(host, home) for host, home in zip(self.hosts, self.homes)]
         members = "".join(f'<device id="{i}"></device>' for i in ids)
-        devices = "".join(f'<device id="{i}" name="{i[:7]}"><address>tcp://{host.address}:{port}</address></device>'
+        devices = "".join(f'<device id="{i}" name="{i[:7]}"><address>tcp://{host.address}:{port}</address>'
+                          '</device>'
                           for i, host, port in zip(ids, self.hosts, self.ports))
         for n, host in enumerate(self.hosts):
             (self.homes[n] / "config.xml").write_text(_CONFIG.format(

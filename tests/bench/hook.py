@@ -15,8 +15,7 @@ _PATIENCE_S = 35
 
 
 class Hook:
-    """One kept connection to a node. It has no parser, so that it takes little CPU from the nodes.
-    """
+    """A persistent connection to a node. It has no parser, so as to leave the CPU to the nodes."""
 
     def __init__(self, node):
         with node.host.inside():

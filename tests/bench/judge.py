@@ -109,4 +109,5 @@ def check_equal(*paths):
     for path, other in zip(paths[1:], others):
         if other != first:
             wrong = sorted(name for name in first.keys() | other.keys() if first.get(name) != other.get(name))
-            raise Failed(f"{path} differs from {paths[0]} in {len(wrong)} files, the first: {pathlib.Path(wrong[0])}")
+            raise Failed(f"{path} differs from {paths[0]} in {len(wrong)} files, the first: "
+                         f"{pathlib.Path(wrong[0])}")

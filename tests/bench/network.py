@@ -71,8 +71,8 @@ class Namespaces:
     """Hosts with one interface each: a veth pair for two of them, a bridge in a namespace of its
     own for more.
 
-    `mbit`: the rate of each interface, both ways, or a tuple with one rate for each host; 0: as fast
-    as the machine.
+    `mbit`: the rate of each interface, both ways, or a tuple with one rate for each host; 0: as
+    fast as the machine.
     """
 
     kind = "namespaces"

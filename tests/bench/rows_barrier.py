@@ -24,7 +24,8 @@ class IdleBarrier(Row):
     AT_ONCE = 30  # visitors, spread evenly over the servers
 
     def title(self):
-        return f"a barrier with nothing pending on {self.servers} servers: one visitor, then {self.AT_ONCE} at once"
+        return (f"a barrier with nothing pending on {self.servers} servers: one visitor, "
+                f"then {self.AT_ONCE} at once")
 
     def measure(self, bench, contestant, run):
         nodes = contestant.cluster.nodes
@@ -99,7 +100,8 @@ class BesideVideo(Row):
     def title(self):
         files = self.files("any")
         what = "a video" if len(files) == 1 else f"{len(files):,} photos"
-        return f"a reader and a session beside {what} ({bytes_of(files) / MIB:,.0f} MiB), 3 servers with an ext4 disk each"
+        return (f"a reader and a session beside {what} ({bytes_of(files) / MIB:,.0f} MiB), "
+                "3 servers with an ext4 disk each")
 
     def measure(self, bench, contestant, run):
         nodes, end = contestant.cluster.nodes, time.monotonic() + self.MOST_S

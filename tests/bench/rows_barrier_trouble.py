@@ -68,7 +68,8 @@ class Fault(Row):
     victim, signal_number, what = 0, signal.SIGKILL, ""
 
     def title(self):
-        return f"a reader of one server's application, through nginx, for {self.sizes.barriers_s:.0f} s after {self.what}"
+        return ("a reader of one server's application, through nginx, "
+                f"for {self.sizes.barriers_s:.0f} s after {self.what}")
 
     def measure(self, bench, contestant, run):
         process = contestant.cluster.nodes[self.victim].process
@@ -101,7 +102,8 @@ class Flood(Row):
     CHECK_S = 2  # the printed balancers wait so long
 
     def title(self):
-        return f"honest 64 KiB uploads and health checks beside {self.REQUESTS:,} requests of one client that wait for its upload"
+        return (f"honest 64 KiB uploads and health checks beside {self.REQUESTS:,} requests of one "
+                "client that wait for its upload")
 
     def measure(self, bench, contestant, run):
         _, most_files = resource.getrlimit(resource.RLIMIT_NOFILE)

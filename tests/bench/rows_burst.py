@@ -33,7 +33,8 @@ class Burst(Row):
         return max(1, self.sizes.small_files // 2)
 
     def title(self):
-        return f"a photo of 3 MiB and a video of 40 MB while tar unpacks {self.count():,} files, 3 servers"
+        return (f"a photo of 3 MiB and a video of 40 MB while tar unpacks {self.count():,} files, "
+                "3 servers")
 
     def measure(self, bench, contestant, run):
         figures = {"misses_failed": 0}

@@ -115,7 +115,7 @@ class Deploy(Row):
         return figures
 
     def _unpack(self, contestant, stock, name, uploaders):
-        """Returns the seconds until the timed folders have all files. The uploads go on that long."""
+        """Returns the seconds until the timed folders have all files. Uploads go on that long."""
         expected, started = judge.listing(stock), time.perf_counter()
         for uploader in uploaders:
             uploader.start()
@@ -181,7 +181,7 @@ class DistantDeploy(Deploy):
 
 
 class SlowImport(Deploy):
-    """Photos and their thumbnails, which keep the line between two data centres busy for about 40 s."""
+    """Photos and thumbnails that keep the line between two data centres busy for about 40 s."""
 
     mbit = 10
     name, stage = "import-10", "two-centres-10"

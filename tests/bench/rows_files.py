@@ -176,8 +176,7 @@ def arrival(contestant, name, act, patience):
 
 
 class Change(Row):
-    """The large file changes; rsync and Unison compare both sides, we know what the other side has.
-    """
+    """The large file changes. rsync and Unison compare both sides; we know the other side."""
 
     contestants = File.contestants
     goals = (Goal("time <= 0.5 x rsync", ratio_at_most("s", "rsync", 0.5)),

@@ -29,7 +29,8 @@ class Limits(Row):
 
     def title(self):
         mib = self.sizes.big_bytes // MIB
-        return f"cp -a of the small files and of {mib:,} MiB, memory, a bare TCP stream between the hosts"
+        return (f"cp -a of the small files and of {mib:,} MiB, memory, "
+                "a bare TCP stream between the hosts")
 
     def measure(self, bench, contestant, run):
         figures = {}

@@ -39,7 +39,8 @@ class CatchUp(Row):
     goals = (Goal("<= 100 ms from the link on", at_most("s", 0.1)), Goal("wire <= 100 KiB", at_most("wire", 100 * KIB)))
 
     def title(self):
-        return f"{MISSED} changes of 16 bytes missed while the plug was out, among {self.sizes.million:,} files"
+        return (f"{MISSED} changes of 16 bytes missed while the plug was out, "
+                f"among {self.sizes.million:,} files")
 
     def measure(self, bench, contestant, run):
         network, node = contestant.network, contestant.cluster.nodes[0]
@@ -100,7 +101,8 @@ class Idle(Row):
              Goal("RSS <= 150 MiB", at_most("rss", 150 * MIB)))
 
     def title(self):
-        return f"nothing happens, {self.sizes.million:,} files, {self.sizes.idle_peers} peers; figures of one node"
+        return (f"nothing happens, {self.sizes.million:,} files, {self.sizes.idle_peers} peers; "
+                "figures of one node")
 
     def measure(self, bench, contestant, run):
         contestant.settle(60)
@@ -119,7 +121,7 @@ def is_at_rest(node):
 
 
 def longest_upload(contestant, directory, is_over, timeout, at_least_uploads=10):
-    """Uploads five times a second, and returns how long the slowest one took to the second server."""
+    """Uploads five times a second, and returns the longest time to reach the second server."""
     seconds = []
     while len(seconds) < at_least_uploads or not is_over():
         name = f"{directory}/upload-{time.time_ns()}"

@@ -179,7 +179,8 @@ class VisitedAlbum(MovedAlbum):
     ENOUGH_SAMPLES, MOST_ALBUMS, MOST_S = 100, 6, 30
 
     def title(self):
-        return f"readiness, 64 KiB uploads and fetch on miss while {self.what()} reach {self.servers} servers"
+        return (f"readiness, 64 KiB uploads and fetch on miss while {self.what()} reach "
+                f"{self.servers} servers")
 
     def measure(self, bench, contestant, run):
         visitors = Visitors(contestant.cluster.nodes, self.sizes.row_s)
@@ -216,7 +217,8 @@ class Chown(SiteRow):
     UPLOADS_UNDER_WAY, CALM_S = 10, 0.5
 
     def title(self):
-        return f"64 KiB uploads during chown -R of {self.sizes.small_files:,} photos on {self.writers} of 3 servers"
+        return (f"64 KiB uploads during chown -R of {self.sizes.small_files:,} photos on "
+                f"{self.writers} of 3 servers")
 
     def measure(self, bench, contestant, run):
         files = [model_site.File(f"{run}/{number // 500}/{number}.jpg", self.PHOTO_BYTES)

@@ -18,7 +18,8 @@ class PackageTree(Row):
     goals = (Goal("wire <= 0.5 x rsync -z", ratio_at_most("wire", "rsync -z", 0.5)),)
 
     def title(self):
-        return f"npm {PACKAGE} {OLD} becomes {NEW}, unpacked, written by rsync in place of the application"
+        return (f"npm {PACKAGE} {OLD} becomes {NEW}, unpacked, "
+                "written by rsync in place of the application")
 
     def measure(self, bench, contestant, run):
         old, new = (bench.inputs.package(PACKAGE, version)[0] for version in (OLD, NEW))

@@ -28,8 +28,7 @@ class Stages:
     """
 
     def __init__(self, binaries, inputs, sizes, scratch, namespaces):
-        """`binaries` has the directory of the programs for each contestant that is a build of ours.
-        """
+        """`binaries` has the programs' directory for each contestant that is a build of ours."""
         self.binaries = binaries
         self.inputs = inputs
         self.sizes = sizes

@@ -71,7 +71,7 @@ class Addresses(e2e_case.ClusterTest):
         self.assert_syncs()
 
     def give_two_networks(self, private):
-        """The public address comes first on each interface. `private` is a pattern for the other."""
+        """The public address comes first on each interface. `private` matches the other one."""
         for number, host in enumerate(self.network.hosts, 1):
             self.move(host, f"198.51.100.{number}")
             self.ip(host, "addr add 172.17.0.1/16 dev eth0")  # the same everywhere, as with Docker

@@ -80,7 +80,8 @@ class Soak:
                 size //= 2
         with open(log, "a") as file:
             file.write(f"fails with {len(operations)} operations:\n" + "".join(f"{operation}\n" for operation in operations))
-        print(f"fails with {len(operations)} operations: {operations if len(operations) < 20 else 'see the log'}", flush=True)
+        print(f"fails with {len(operations)} operations: "
+              f"{operations if len(operations) < 20 else 'see the log'}", flush=True)
 
 
 def _deadline(seconds):

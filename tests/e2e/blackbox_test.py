@@ -24,7 +24,8 @@ class Blackbox(e2e_case.ClusterTest):
         self.say(f"{operations} operations, equal: {files} files, {conflicts} conflicts")
 
     def test_what_is_durable_survives_kill_9(self):
-        self.say(f"{durable(self.farm, self.seed, 3, self.deadline)} files were acknowledged as durable, all are there")
+        self.say(f"{durable(self.farm, self.seed, 3, self.deadline)} files were acknowledged as "
+                 "durable, all are there")
 
     def test_bulk_operations_end_as_on_one_server(self):
         self.say(", ".join(bulk(self.farm, self.seed, 1, 60, self.deadline)))

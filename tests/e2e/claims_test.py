@@ -179,7 +179,9 @@ def wait_over_http(row):
 
 
 def wait_for_everything_on_web2(row):
-    """A receive-only writer tells nobody of its upload, and a server needs no folder that it lacks."""
+    """A receive-only writer does not publish its upload, and a server needs no folder that it does
+    not have.
+    """
     if "web2" in row.unreachable or row.obstacle in (writer_only_receives, lacks_folder, removed_folder):
         return set()
     return {"web2"} if row.reader.cli("wait", "--strict", *row.timeout(ONE)).returncode == 0 else set()

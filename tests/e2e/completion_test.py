@@ -35,7 +35,8 @@ class Completion(unittest.TestCase):
             return subprocess.check_output([e2e_case.BINARIES / "syncline", *words, "--help"], text=True)
 
         text = help_of()
-        first = "init invite join import lb status ui explain doctor conflicts deleted restore rewind".split()
+        first = ("init invite join import lb status ui explain doctor conflicts deleted "
+                 "restore rewind").split()
         self.assertEqual(first, re.findall(r"(?m)^  (\w+) ", text)[:len(first)])
         named = set(re.findall(r"(?m)(?:^  |[:,]\s)(\w+)", text))
         self.assertEqual({"reject"}, set(offers("")) - named)

@@ -146,7 +146,8 @@ class Conflicts(e2e_case.ClusterTest):
             self.assertNotIn(".synclineignore", second.cli("status").stdout)
             self.edit_apart(log, f"first {count}", f"third {count}")
             self.wait_conflicts(1 + min(count, 3))
-        advice = e2e_case.wait_until(lambda: re.search(r"on [^:]*web2[^:]*: .*add the line `(.*?)` .* as the site's user, and run `syncline (.*?)`", second.cli("status").stdout),
+        advice = e2e_case.wait_until(lambda: re.search(r"on [^:]*web2[^:]*: .*add the line `(.*?)` .* as the site's user, "
+                                                       r"and run `syncline (.*?)`", second.cli("status").stdout),
                                      lambda: "status names the log: " + second.cli("status").stdout, self.deadline(20))
         (second.folder / ".synclineignore").write_text(advice[1] + "\n")
         self.assertEqual("dropped 3 conflicts\n", second.command(*shlex.split(advice[2])))

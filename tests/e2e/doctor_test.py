@@ -14,7 +14,8 @@ from watching import WatchingTest, http_token
 SYNCLINE = e2e_case.BINARIES / "syncline"
 # Hides the web servers of this machine and of other tests.
 OWN_MACHINE = ["unshare", "--mount", "--pid", "--kill-child", "--mount-proc"]
-NO_WEB_SERVER = "for d in nginx apache2 httpd caddy php; do test ! -d /etc/$d || mount -t tmpfs none /etc/$d; done"
+NO_WEB_SERVER = ("for d in nginx apache2 httpd caddy php; do test ! -d /etc/$d || "
+                 "mount -t tmpfs none /etc/$d; done")
 
 
 class DoctorTest(WatchingTest):
@@ -41,7 +42,8 @@ class Cluster(DoctorTest):
 
     def test_links_and_clocks(self):
         first, second = self.farm.nodes
-        self.until_match(r"(?s)ok +service +web1 is ready\nok +UDP +web2 at \S+ answers.*ok +clock +agrees with web2\n",
+        self.until_match(r"(?s)ok +service +web1 is ready\n"
+                         r"ok +UDP +web2 at \S+ answers.*ok +clock +agrees with web2\n",
                          lambda: first.cli("doctor").stdout)
         second.stop()
         second.variables = {"LD_PRELOAD": str(self.farm.binaries / "shifted-clock.so"),
@@ -295,7 +297,8 @@ class Machine(DoctorTest):
             (tools / name).write_text(f"#!/bin/sh\n{script}\n")
             (tools / name).chmod(0o755)
         as_service = (f"PATH={tools}:$PATH; mount -t tmpfs none /run; mkdir -p /run/systemd/system;"
-                      f"mount -t tmpfs none /var/lib; mkdir /var/lib/syncline; mount --bind {node.home} /var/lib/syncline;"
+                      "mount -t tmpfs none /var/lib; mkdir /var/lib/syncline; "
+                      f"mount --bind {node.home} /var/lib/syncline;"
                       f"exec {SYNCLINE} doctor --report --home /var/lib/syncline")
         done = self.shell(node, as_service)
         self.assertEqual(0, done.returncode, done.stderr)

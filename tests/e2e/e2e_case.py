@@ -47,8 +47,8 @@ def directory(many_files):
 
 
 def own_folders(test):
-    """Marks a test or a class whose folders are not the site's. It is about owners itself, or runs a
-    node in a user namespace, which has no second user.
+    """Marks a test or a class whose folders are not the site's. It is about owners itself, or runs
+    a node in a user namespace, which has no second user.
     """
     test.has_own_folders = True
     return test
@@ -113,7 +113,8 @@ class ClusterTest(unittest.TestCase):
             if wanted != got:
                 lines.append(f"{path}: has {known.get(got, got)}, expected {known.get(wanted, wanted)}")
         conflicts = [conflict["path"] for conflict in node.conflicts()]
-        self.fail(f"{node.name}: {len(lines)} of {len(expected)} files are not what was written last: {'; '.join(lines[:8])}"
+        self.fail(f"{node.name}: {len(lines)} of {len(expected)} files are not what was written last: "
+                  f"{'; '.join(lines[:8])}"
                   f"\n{len(conflicts)} conflicts: {conflicts[:8]}")
 
     def answer_who_is_right(self, node, who):

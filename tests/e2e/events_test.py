@@ -135,7 +135,8 @@ class Hook(WatchingTest):
 
     def test_a_failure_is_repeated_across_kill9_and_a_hang_is_given_up(self):
         first, second = self.farm.nodes
-        place = self.install('test "$SYNCLINE_PATH" = hang && sleep 600\ntest -e fail && echo CDN is away >&2 && exit 7\n'
+        place = self.install('test "$SYNCLINE_PATH" = hang && sleep 600\n'
+                             'test -e fail && echo CDN is away >&2 && exit 7\n'
                              'echo "$SYNCLINE_PATH" >> log', timeout_seconds=int(self.deadline(1)))
         self.upload(first, "a")
         self.until((place / "log").exists, "the hook has run")

@@ -126,13 +126,15 @@ class Explain(e2e_case.ClusterTest):
         passwd = self.farm.directory / "passwd"
         with open("/etc/passwd") as lines:
             passwd.write_text("".join(line for line in lines if not line.startswith("www-data:")))
-        script = (f"mount --bind {passwd} /etc/passwd; cd {two.folder}; mount -t tmpfs -o size=1m none {two.folder}; "
+        script = (f"mount --bind {passwd} /etc/passwd; cd {two.folder}; "
+                  f"mount -t tmpfs -o size=1m none {two.folder}; "
                   f'cp -a . {two.folder}; exec "$@"')
         self.restart(two, ["unshare", "--mount", "sh", "-ec", script, "sh"])
         self.restart(one, ["setpriv", "--bounding-set=-dac_override,-dac_read_search"])
 
         def move_in(name, mode):
-            subprocess.run(f"echo x > ../{name}; chown www-data ../{name}; chmod {mode} ../{name}; mv ../{name} .",
+            subprocess.run(f"echo x > ../{name}; chown www-data ../{name}; chmod {mode} ../{name}; "
+                           f"mv ../{name} .",
                            shell=True, cwd=one.folder, check=True)
         move_in("owned", 644)
         self.assertIn("www-data", self.expect("owned", web1="synced", web2="unknown_owner")["web2"]["text"])

@@ -1,4 +1,4 @@
-"""GET /v1/fetch: an upload that any member has taken is there for a reader of any other, at once."""
+"""GET /v1/fetch: an upload to any member can be read on any other member at once."""
 import contextlib
 import hashlib
 import http.client
@@ -91,7 +91,8 @@ class FetchOnMiss(e2e_case.ClusterTest):
                 wrong.append((path, body and len(body), len(data)))
         self.assertEqual([], wrong)
         fetched = self.counted("fetched")
-        self.say(f"400 uploads read elsewhere at once: {fetched} fetched, {self.counted('served')} there already, "
+        self.say(f"400 uploads read elsewhere at once: {fetched} fetched, "
+                 f"{self.counted('served')} there already, "
                  f"{self.unavailable} put off, slowest {slowest * 1000:.0f} ms")
         self.assertGreater(fetched, 0)
         self.assertEqual(0, self.counted("missed"))
@@ -110,7 +111,8 @@ class FetchOnMiss(e2e_case.ClusterTest):
         began = time.monotonic()
         body = self.get(second, "video.mp4")
         self.assertEqual(expected.hexdigest(), hashlib.blake2b(body).hexdigest())
-        self.say(f"{LARGE // MIB} MiB fetched by the request in {time.monotonic() - began:.1f} s, {self.unavailable} times put off")
+        self.say(f"{LARGE // MIB} MiB fetched by the request in {time.monotonic() - began:.1f} s, "
+                 f"{self.unavailable} times put off")
         memory = [line for line in open(f"/proc/{second.process.pid}/status") if line.startswith("VmRSS")]
         self.say(f"the reader's node after it: {memory[0].split()[1]} kB")
 

@@ -32,7 +32,8 @@ class Folders(e2e_case.ClusterTest):
     def wait_same(self, nodes, expected):
         def same():
             return all(tree.contents(self.media(node)) == expected for node in nodes)
-        e2e_case.wait_until(same, lambda: f"{[len(tree.contents(self.media(n))) for n in nodes]} files of {len(expected)}", self.deadline(30))
+        e2e_case.wait_until(same, lambda: f"{[len(tree.contents(self.media(n))) for n in nodes]} files of "
+                                          f"{len(expected)}", self.deadline(30))
 
     def test_add_use_remove(self):
         first, second, third = self.farm.nodes
@@ -69,7 +70,8 @@ class Folders(e2e_case.ClusterTest):
         second.start()
         second.wait_ready(self.deadline(30))
         self.wait_same([first, second], expected)
-        self.say("removed, its files stay and nothing of it is synced; added again, what was deleted meanwhile is deleted here")
+        self.say("removed, its files stay and nothing of it is synced; "
+                 "added again, what was deleted meanwhile is deleted here")
         self.assertEqual("media", second.json("folder", "remove", "media")["name"])
         self.assertEqual({name: "ok", "media": "elsewhere"}, self.states(second))
         self.assertEqual(expected, tree.contents(self.media(second)))
@@ -148,7 +150,8 @@ class Folders(e2e_case.ClusterTest):
         self.assertIn("media is paused", asked.stdout)
         self.assertEqual("paused", first.status()["state"])
         left = terminal.confirmed(self, first, "cluster", "leave")
-        self.assertRegex(left, r"may exist only on this server: .*media is paused.*\nleft the cluster; the other files")
+        self.assertRegex(left, r"may exist only on this server: .*media is paused.*\nleft the cluster; "
+                               r"the other files")
 
     def test_refusals(self):
         first = self.farm.nodes[0]

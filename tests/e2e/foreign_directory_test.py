@@ -14,7 +14,9 @@ ROOTS_FOLDER = f"{WORDPRESS}; chown root {UPLOADS}; chmod 2775 {UPLOADS}"
 
 class Decoys(SiteTest):
     def make_decoy(self, path, options):
-        """The decoy has a secret, and a cache in which the site can show the files that the node knows."""
+        """The decoy has a secret, and a cache in which the site can show the files that the
+        node knows.
+        """
         self.root(f"install -d {options} {path}; install -d -o www-data {path}/cache; "
                   f"mkdir -m 700 {path}/private; echo secret >{path}/private/key")
         self.site(f"ln {CONTENT}/real/cache/* {path}/cache")
@@ -41,7 +43,8 @@ class TheWalk(Decoys):
     def test_a_symlink_of_roots_that_the_site_has_moved_into_place(self):
         """The decoy is a backup, so it has the right owner and the marker."""
         self.take_the_folder_away()
-        self.root(f"mkdir -m 700 backups; cp -a {CONTENT}/real backups/copy; ln -s {self.top}/backups/copy {UPLOADS}")
+        self.root(f"mkdir -m 700 backups; cp -a {CONTENT}/real backups/copy; "
+                  f"ln -s {self.top}/backups/copy {UPLOADS}")
         self.assertNotIn("backups", self.assert_never_adopted("backups", "another user's symlink"))
 
     def test_the_running_node_notices_a_symlink_to_its_own_folder(self):
@@ -61,10 +64,13 @@ class TheWalk(Decoys):
         needs.that(os.path.exists("/dev/fuse"), "FUSE")
         self.lay_out(f"{WORDPRESS}; mkdir decoy private", UPLOADS)
         mount = subprocess.list2cmdline([*AS_SITE, "bindfs", "-u", "root", "-g", "root", "-o", "nonempty", "private/fake", CONTENT])
-        script = ("mount -t tmpfs none private; mknod -m 666 private/fuse c 10 229; mount --bind private/fuse /dev/fuse; "
+        script = ("mount -t tmpfs none private; mknod -m 666 private/fuse c 10 229; "
+                  "mount --bind private/fuse /dev/fuse; "
                   "echo user_allow_other >private/conf; mount --bind private/conf /etc/fuse.conf; "
-                  f"install -d -o www-data private/fake; ln -s {self.top}/decoy private/fake/uploads; {mount}; "
-                  f"{self.farm.binaries}/syncline init {self.two.folder} --home home 2>&1 || true; umount {CONTENT}")
+                  f"install -d -o www-data private/fake; ln -s {self.top}/decoy private/fake/uploads; "
+                  f"{mount}; "
+                  f"{self.farm.binaries}/syncline init {self.two.folder} --home home 2>&1 || true; "
+                  f"umount {CONTENT}")
         self.assertIn("FUSE file system that another user has mounted", self.root(script, prefix=["unshare", "--mount"]))
         self.assertEqual([], list((self.top / "decoy").iterdir()))
 

@@ -177,7 +177,8 @@ class Modes(e2e_case.ClusterTest):
         changed = {("one", True), ("two", True), ("new", True), ("new/file", True)}
         self.wait_held(b, changed)
         self.assertIn("receive-only", b.command("status"))
-        self.wait_told(a, "! on web2: receive-only, and paths that were changed on this server differ from the other servers: 4")
+        self.wait_told(a, "! on web2: receive-only, and paths that were changed on this server differ from the "
+                          "other servers: 4")
         self.assertEqual(changed, {(h["path"], h["changed_here"]) for h in b.json("folder", "list")[0]["held"]})
         (a.folder / "three").write_text("theirs")
         a.command("wait", "three")

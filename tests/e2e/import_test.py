@@ -18,7 +18,8 @@ FILES = ("wp-config.php", "media/m.mp4", "up/a.jpg", "up/.htaccess", "up/b.tmp",
          "up/2026/cache/e", "up/2026/up/cache/f", "up/my dir/g.jpg", "up/tmp/h")
 SSH = '#!/bin/sh\nshift\nexec sh -c "$*"\n'  # ignores the host
 
-# {a} and {b} are the document roots of the two servers. Each item: the lines of the module, the job.
+# {a} and {b} are the document roots of the two servers.
+# Each item: the lines of the module, the job.
 PAIRS = {
     "slashes": ("", "rsync -az --delete {a}/up/ web2:{b}/up/"),
     "no slash at the source": ("", "rsync -a {a}/up web2:{b}/"),
@@ -34,8 +35,10 @@ WORDS_AND_RULES = {
     "flock -c": ("", 'flock -n {lock} -c "nice -n 5 rsync -a --exclude \'my dir\' web1:{a}/up/ {b}/up/"'),
     "continued lines": ("", "rsync -a \\\n  --exclude cache \\\n  --exclude=my\\ dir {a}/up/ web2:{b}/up/  # hourly"),
     "the first rule decides": ("", "rsync -a --include=keep.tmp --exclude=*.tmp -f '- /cache/' {a}/up/ web2:{b}/up/"),
-    "only pictures": ("", "rsync -a --exclude=a.jpg --exclude='!' --include='*/' --include='*.jpg' --exclude='*' {a}/up/ web2:{b}/up/"),
-    "rules from above": ("", "rsync -a --exclude=/up/tmp --exclude=/a.jpg --exclude=up/cache --exclude='*.tmp' {a}/up web2:{b}"),
+    "only pictures": ("", "rsync -a --exclude=a.jpg --exclude='!' --include='*/' --include='*.jpg' --exclude='*' "
+                          "{a}/up/ web2:{b}/up/"),
+    "rules from above": ("", "rsync -a --exclude=/up/tmp --exclude=/a.jpg --exclude=up/cache --exclude='*.tmp' "
+                             "{a}/up web2:{b}"),
     "a list": ("", "rsync -a --exclude-from={list} {a}/up/ web2:{b}/up/"),
     "the order of a module's rules": ("path = {a}/up\nexclude = *.tmp /cache/\ninclude = keep.tmp",
                                       "rsync -a --port={port} 127.0.0.1::www/ {b}/up/"),

@@ -95,7 +95,8 @@ class Kill9(e2e_case.ClusterTest):
         self.farm.wait_linked(self.deadline(30))
 
         expected = {path: digest for a in applications for path, digest in a.expected.items()}
-        self.say(f"{KILLS} kills, {sum(a.operations for a in applications)} operations, {len(expected)} files in the end")
+        self.say(f"{KILLS} kills, {sum(a.operations for a in applications)} operations, "
+                 f"{len(expected)} files in the end")
         self.wait_equal(60)
         known = {digest: what for a in applications for digest, what in a.known.items()}
         for node in self.farm.nodes:

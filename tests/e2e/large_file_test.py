@@ -66,7 +66,8 @@ class LargeFile(e2e_case.ClusterTest):
         (first.folder / name).write_bytes(b"!" + data)
         self.wait_same(name)
         cost = sum(first.wire_bytes()) - before
-        self.say(f"one byte inserted at the head of {SIZE / MIB:.0f} MiB: {cost} bytes on the wire, both ways")
+        self.say(f"one byte inserted at the head of {SIZE / MIB:.0f} MiB: {cost} bytes on the wire, "
+                 "both ways")
         self.assertLess(cost, 64 * 1024)
 
 

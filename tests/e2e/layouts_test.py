@@ -51,14 +51,17 @@ class Layouts(SiteTest):
 
     def test_roots_folder_in_a_users_home(self):
         self.begin(f"{SITES} users users/uploads", "users/uploads")
-        self.root("chown root: users/uploads; mkdir -m 700 users/uploads/private; echo x >users/uploads/private/a")
+        self.root("chown root: users/uploads; mkdir -m 700 users/uploads/private; "
+                  "echo x >users/uploads/private/a")
         self.until((self.one.folder / "private/a").exists, "a private directory is synced in root's own folder")
         self.restart("rm -r users/uploads/.syncline")
         self.assert_syncs(self.root)
 
     def test_a_node_without_root_follows_its_own_links(self):
-        self.root(f"chown www-data: . uploads; cp {self.farm.binaries}/syncline {self.farm.binaries}/synclined .")
-        self.site(f"mkdir disk; ln -s disk link; ./syncline init link --home home {' '.join(self.two._addresses())}")
+        self.root("chown www-data: . uploads; "
+                  f"cp {self.farm.binaries}/syncline {self.farm.binaries}/synclined .")
+        self.site("mkdir disk; ln -s disk link; "
+                  f"./syncline init link --home home {' '.join(self.two._addresses())}")
 
     def test_a_relative_path_without_root_keeps_the_symlink(self):
         self.root(f"chown www-data: .; cp {self.farm.binaries}/syncline {self.farm.binaries}/synclined .")

@@ -171,7 +171,8 @@ class LbCheck(e2e_case.ClusterTest):
                             "web3's web server knows that its node is gone", self.deadline(15))
         done = self.check(url, "--timeout", "500ms")
         self.assertEqual(1, done.returncode, done.stdout + done.stderr)
-        self.assertRegex(done.stdout, r"(?m)^problem +missing health check: web3 is not ready \(502\), and the load balancer sent it \d+ req")
+        self.assertRegex(done.stdout, r"(?m)^problem +missing health check: web3 is not ready \(502\), "
+                                      r"and the load balancer sent it \d+ req")
         self.assertRegex(done.stdout, r"(?m)^problem +stale reads: web3 was still missing \d+ of 12 uploads after 500 ms$")
 
     def test_its_own_drain_makes_no_upload_seem_missing(self):

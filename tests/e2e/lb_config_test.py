@@ -242,7 +242,8 @@ class Printed(e2e_case.ClusterTest):
         for kind in self.ports:
             for method in ("GET", "POST"):
                 e2e_case.wait_until(lambda: self.takers(kind, method, 24) == wanted,
-                                    lambda: f"{kind} leaves out {why}; {method} went to {self.takers(kind, method, 24)}",
+                                    lambda: f"{kind} leaves out {why}; "
+                                            f"{method} went to {self.takers(kind, method, 24)}",
                                     self.deadline(15))
         self.say(f"every balancer leaves out {why}")
 

@@ -228,7 +228,8 @@ class ExistingFarm(e2e_case.ClusterTest):
         first = self.farm.nodes[0]
         for number, (outer, rule) in enumerate((("", "satisfy any;"), ("", "auth_request /login;"),
                                                 ("auth_request /login;", ""))):
-            site = {"file": "site.conf", "text": f"{outer} server {{ listen {free_port()}; {rule} include snippets/syncline-route.conf; }}"}
+            site = {"file": "site.conf", "text": f"{outer} server {{ listen {free_port()}; "
+                                                 f"{rule} include snippets/syncline-route.conf; }}"}
             balancer = WebServer("nginx", self.farm.directory / f"closed{number}", [*parts_of(self.printed(first, "nginx")), site])
             self.assertIn("is duplicate", balancer.check()[1], "our sub-request would open this site")
 
@@ -240,7 +241,8 @@ class ExistingFarm(e2e_case.ClusterTest):
         page, port = RenamingPage(first.folder / "2026"), self.places["web1"]
         self.addCleanup(page.server_close)
         self.addCleanup(page.shutdown)
-        location = f"location ~ ^/(upload|login)$ {{ proxy_pass http://127.0.0.1:{page.server_port}; }} location"
+        location = ("location ~ ^/(upload|login)$ "
+                    f"{{ proxy_pass http://127.0.0.1:{page.server_port}; }} location")
         self.start_app_server(first, "nginx", lambda text: text.replace("location", location))
         alone = ["--except=web2", "--except=web3"]
         done = first.cli(*self.check_of(port, "--upload-path=/upload", "--timeout=1ms", *alone))
@@ -253,7 +255,8 @@ class ExistingFarm(e2e_case.ClusterTest):
         done = first.cli(*self.check_of(port, "--upload-path=/login", "--timeout=1ms"))
         self.assertRegex(done.stdout, r"(?m)^problem +an upload \(POST\) got status 303, but the file did not appear")
         done = first.cli("lb", "check", f"http://127.0.0.1:{port}/wrong/", f"--header=Host: {SITE}", "--timeout=1ms", *alone)
-        self.assertRegex(done.stdout, r"(?m)^unclear +reading uploads: cannot tell, because \S+/wrong/ does not serve the test files in \S+ \(status 404\)")
+        self.assertRegex(done.stdout, r"(?m)^unclear +reading uploads: cannot tell, because \S+/wrong/ does not serve the "
+                                      r"test files in \S+ \(status 404\)")
         self.assertEqual(0, done.returncode, done.stdout)
 
 

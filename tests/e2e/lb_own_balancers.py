@@ -164,12 +164,14 @@ CADDY = """https://:PORT {
 
 CADDY_ALONE = f"https://:PORT {{\ntls HERE/site.pem HERE/site.pem\n{CADDY_PROXY}\n}}\n"
 CADDY_HOST = "header_up Host {upstream_hostport}\n"
-CADDY_TWO_SITES = "".join(f"https://{name}:PORT {{\ntls HERE/site.pem HERE/site.pem\n{CADDY_PROXY} {{\n{CADDY_HOST}}}\n}}\n"
+CADDY_TWO_SITES = "".join(f"https://{name}:PORT {{\ntls HERE/site.pem HERE/site.pem\n{CADDY_PROXY} {{\n"
+                          f"{CADDY_HOST}}}\n}}\n"
                           for name in ("", "127.0.0.1"))
 
 APACHE_LOGIN = """function log_in(r)
     local headers = {["X-User"] = r.headers_in["X-User"]}
-    local ok, status = require("socket.http").request{url = "http://127.0.0.11:LOGIN/", headers = headers}
+    local ok, status = require("socket.http").request{url = "http://127.0.0.11:LOGIN/", \
+headers = headers}
     return not ok and 500 or status == 200 and apache2.DECLINED or 403
 end
 """
@@ -262,7 +264,8 @@ def change_nginx_with_try_files(parts):
     changes = parts.pop("balancer")
     return nginx_with_root(changes, f"""
         location / {{ try_files $uri @app; location /uploads {{ try_files $uri @uploads; }} }}
-        location @app {{ proxy_pass http://site; {added(changes, "location / ", "location /uploads")} }}
+        location @app {{ proxy_pass http://site; \
+{added(changes, "location / ", "location /uploads")} }}
         """ + added(changes, "location /uploads").replace("location /uploads", "location @uploads"))
 
 

@@ -43,7 +43,7 @@ class Calendar:
                                                    ASAN_OPTIONS="verify_asan_link_order=0"))
 
     def leap(self, seconds, processes):
-        """Stops the processes meanwhile, so that a file time which one has read keeps its meaning."""
+        """Stops the processes meanwhile, so that file times they have read keep their meaning."""
         for process in processes:
             process.send_signal(signal.SIGSTOP)
         for process in processes:

@@ -1,4 +1,4 @@
-"""A command that will remove or replace files says how many before it acts, and keeps their bytes."""
+"""A command that removes or replaces files first says how many, and keeps their bytes."""
 import datetime
 import os
 import pathlib
@@ -18,7 +18,8 @@ class Losses(e2e_case.ClusterTest):
     def setUp(self):
         super().setUp()
         self.one, self.two = self.farm.nodes[:2]
-        self.shell("for y in 2024 2025 2026; do mkdir $F/$y; for n in $(seq 12); do echo $y $n >$F/$y/$n; done; done")
+        self.shell("for y in 2024 2025 2026; do mkdir $F/$y; for n in $(seq 12); "
+                   "do echo $y $n >$F/$y/$n; done; done")
         self.wait_equal()
         self.photos = tree.contents(self.one.folder)
 
@@ -174,7 +175,8 @@ class Commands(Losses):
     def test_no_command_follows_the_sites_symlink_that_a_check_of_the_path_misses(self):
         needs.root()
         self.one.command("folder", "pause")
-        self.shell("mkdir etc; echo secret >etc/shadow; ln -s etc sites; chown -h 33 sites; mv $F old; ln -s sites $F")
+        self.shell("mkdir etc; echo secret >etc/shadow; ln -s etc sites; chown -h 33 sites; mv $F old; "
+                   "ln -s sites $F")
         for command in (["refill"], ["resume", "--restored"]):
             self.assert_refused(self.one.cli("folder", *command), 1, "another user's symlink")
         self.assertEqual(["shadow"], os.listdir(self.one.folder))
@@ -251,7 +253,8 @@ class Commands(Losses):
     def test_a_drop_without_a_history_goes_on_when_it_is_confirmed(self):
         self.turn_history_off()
         third = self.farm.new_node()
-        self.shell(f"cd {third.folder}; mkdir 2024; echo older | tee 2024/1 >2024/2; touch -d 2001-01-01 2024/*")
+        self.shell(f"cd {third.folder}; mkdir 2024; echo older | tee 2024/1 >2024/2; "
+                   "touch -d 2001-01-01 2024/*")
         third.join(self.one.invite())
         third.start()
         self.until(lambda: len(self.one.conflicts()) == 2, "two conflicts")

@@ -164,7 +164,8 @@ class MixedUp(e2e_case.ClusterTest):
         (copy.folder / "photo").unlink()
         (copy.folder / "test").write_text("by a tester")
 
-        self.say("everything that could have remembered the refusal restarts, and the original stays down")
+        self.say("everything that could have remembered the refusal restarts, "
+                 "and the original stays down")
         for node in (second, copy, first):
             node.stop()
         port = self.farm.new_node().port

@@ -5,10 +5,14 @@ import shlex
 
 import e2e_case
 
-COMMON = """-v -q -c -a -r -R -b --backup-dir=hunter2/old --suffix=.bak -u -l -L --copy-unsafe-links --safe-links -H -p -o -g -D -t
--S -n -W -x -B 700 -e 'sshpass -p hunter2 ssh' --rsync-path='echo hunter2|sudo -S rsync' -C --existing --delete --delete-excluded
---delete-after --ignore-errors --max-delete=100 --partial --force --numeric-ids --timeout=60 --progress
---password-file=/etc/rsync.password --exclude=*.tmp -zAXkKhi --bwlimit=1000 --no-motd --frobnicate=hunter2""".replace("hunter2/old", "/old")
+COMMON = """-v -q -c -a -r -R -b --backup-dir=hunter2/old --suffix=.bak -u -l -L \
+--copy-unsafe-links --safe-links -H -p -o -g -D -t
+-S -n -W -x -B 700 -e 'sshpass -p hunter2 ssh' --rsync-path='echo hunter2|sudo -S rsync' \
+-C --existing --delete --delete-excluded
+--delete-after --ignore-errors --max-delete=100 --partial --force --numeric-ids \
+--timeout=60 --progress
+--password-file=/etc/rsync.password --exclude=*.tmp -zAXkKhi --bwlimit=1000 --no-motd \
+--frobnicate=hunter2""".replace("hunter2/old", "/old")
 
 
 class Import(e2e_case.ClusterTest):
@@ -16,8 +20,10 @@ class Import(e2e_case.ClusterTest):
 
     def conf(self, folder):
         path = self.farm.directory / "rsyncd.conf"
-        path.write_text(f"uid = nobody\nhosts allow = 127.0.0.0/8 app3.example.org\n[uploads]\n  path = {folder}\n"
-                        "  auth users = joe\n  secrets file = /etc/rsyncd.secrets\n  read only = yes\njoe:hunter2\n")
+        path.write_text("uid = nobody\nhosts allow = 127.0.0.0/8 app3.example.org\n[uploads]\n"
+                        f"  path = {folder}\n"
+                        "  auth users = joe\n  secrets file = /etc/rsyncd.secrets\n"
+                        "  read only = yes\njoe:hunter2\n")
         return path
 
     def test_every_option_is_answered(self):

@@ -82,8 +82,7 @@ class OwnDirectories(Oracle):
 
 
 class ThreeNodes(Oracle):
-    """In each round every node runs programs in one site of its own. Then the sites change hands.
-    """
+    """In each round every node runs programs in a site of its own. Then the sites change hands."""
 
     links_can_be_cut = True
     sites = ("site1", "site2", "site3")

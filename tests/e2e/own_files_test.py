@@ -1,4 +1,4 @@
-"""The node's marker and store, under root's cron jobs, the site's walkers and the site's attacks."""
+"""The node's marker and store, under root's cron jobs and the site's walkers and attacks."""
 import pwd
 import shutil
 import subprocess
@@ -164,7 +164,7 @@ class OwnFiles(e2e_case.ClusterTest):
         self.assertEqual([], self.two.status()["problems"])
 
     def test_the_node_copies_nothing_that_the_site_has_planted(self):
-        """The site owns the top of the disk, and has put its own directories in the place of both stores."""
+        """The site owns the top of the disk, and has replaced both stores with its directories."""
         self.begin(mount="home")
         old = self.two.store()
         top, kept = old.parent.parent, next(old.glob("history/*/*")).relative_to(old)
@@ -188,10 +188,13 @@ class OwnFiles(e2e_case.ClusterTest):
         self.two.stop()
         store = self.two.store()
         swap = f"{store}/staging/swap-1-d-0-{'0' * 32}-{'0' * 32}-"
-        self.root(self.two, f"chown -R www-data {store.parent}; mkdir -p {swap}held/private; chmod 700 {swap}held/private; "
+        self.root(self.two, f"chown -R www-data {store.parent}; mkdir -p {swap}held/private; "
+                            f"chmod 700 {swap}held/private; "
                             f"echo secret >{swap}held/private/key")
-        self.site(self.two, f"mkdir -p held/private; for name in ..%2fx . .syncline%2ffolder a%2f%2fb roots%2flink; do "
-                            f"ln -s /root {swap}$name; echo x >{swap.replace('-1-', '-2-')}$name.txt; done; mkfifo {swap}fifo")
+        self.site(self.two, "mkdir -p held/private; "
+                            "for name in ..%2fx . .syncline%2ffolder a%2f%2fb roots%2flink; do "
+                            f"ln -s /root {swap}$name; echo x >{swap.replace('-1-', '-2-')}$name.txt; done; "
+                            f"mkfifo {swap}fifo")
         self.start()
         self.until((self.one.folder / "roots/link").is_symlink, "the one valid name is published")
         self.assertEqual(pwd.getpwnam("www-data").pw_uid, (self.one.folder / "roots/link").lstat().st_uid)
@@ -224,7 +227,7 @@ class OwnFiles(e2e_case.ClusterTest):
         self.assert_undisturbed()
 
     def remove_refused_marker(self, path):
-        """On another server the planted marker could become root's, and then pass for a backup's."""
+        """On another server the planted marker could become root's, and pass for a backup's."""
         self.until(lambda: f"{path}: it is a copy of the folder's marker" in self.one.cli("status").stdout, "the copy is named")
         self.assertFalse((self.one.folder / path).exists())
         self.site(self.two, f"rm {path}")
@@ -275,7 +278,8 @@ class OwnFiles(e2e_case.ClusterTest):
         self.start()
         self.assert_undisturbed()
         self.assertEqual(["folder"], [path.name for path in (self.two.folder / ".syncline").iterdir()])
-        self.site(self.two, "chown -R www-data: .; rsync -a ./ ../staging; touch ../staging/banner; rsync -aI ../staging/ .")
+        self.site(self.two, "chown -R www-data: .; rsync -a ./ ../staging; touch ../staging/banner; "
+                            "rsync -aI ../staging/ .")
         self.assert_undisturbed()
 
     def test_a_chown_to_root_while_the_node_is_down_is_no_restore(self):

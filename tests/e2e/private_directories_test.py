@@ -176,7 +176,8 @@ class PrivateDirectories(SiteTest):
     def test_root_fills_the_folder_with_cp_and_tar(self):
         """Both keep each directory private until it is full."""
         self.begin(LAYOUT, "uploads")
-        self.site("cd storage; for d in $(seq 20); do mkdir -p app/$d/deep; touch app/$d/deep/a app/$d/b; done")
+        self.site("cd storage; for d in $(seq 20); do mkdir -p app/$d/deep; "
+                  "touch app/$d/deep/a app/$d/b; done")
         self.root("cp -a storage/app uploads/copied; tar -C storage -cf - app | tar -C uploads -xf -")
         self.two.command("wait", self.two.folder, "--timeout", f"{self.deadline(30):.0f}s")
         self.assertEqual(tree.contents(self.two.folder), tree.contents(self.one.folder))

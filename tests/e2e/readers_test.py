@@ -29,7 +29,8 @@ def fault(path, data):
     if len(head) != 3 or head[0] != path:
         return f"head {head}"
     if hashlib.sha256(data[:-32]).digest() != data[-32:]:
-        return f"version {head[1]}: {len(data)} bytes, of which {head[2]} + 32 announced, and the digest differs"
+        return (f"version {head[1]}: {len(data)} bytes, of which {head[2]} + 32 announced, "
+                "and the digest differs")
     return None
 
 

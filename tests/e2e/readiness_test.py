@@ -160,7 +160,8 @@ class Health(e2e_case.ClusterTest):
         os.rename(node.folder, before)
         node.folder.mkdir()
         node.start()
-        self.run_in_namespace(node, f"mount -t tmpfs -o size=1m,nr_inodes=500 tmpfs {node.folder} && cp -a {before}/. {node.folder}")
+        self.run_in_namespace(node, f"mount -t tmpfs -o size=1m,nr_inodes=500 tmpfs {node.folder} && "
+                                    f"cp -a {before}/. {node.folder}")
         node.wait_ready(self.deadline(30))
 
     @e2e_case.own_folders
@@ -306,7 +307,8 @@ class Health(e2e_case.ClusterTest):
         second.stop()
         os.rename(second.home, before)
         second.home.mkdir(mode=0o700)
-        self.run_in_namespace(second, f"mount -t tmpfs -o size=16m,mode=700 tmpfs {second.home} && cp -a {before}/. {second.home}")
+        self.run_in_namespace(second, f"mount -t tmpfs -o size=16m,mode=700 tmpfs {second.home} && "
+                                      f"cp -a {before}/. {second.home}")
         second.wait_ready(self.deadline(30))
         ballast = pathlib.Path(f"/proc/{second.process.pid}/root{second.home}/ballast")
 

@@ -36,7 +36,8 @@ class Picture(WatchingTest):
         self.until_match("tea,3.20", lambda: browser.text("ins"))
         browser.value("document.activeElement.blur()")
         # The charts of a farm that is a minute old are empty, and the version would soon be stale.
-        browser.value("for (const e of [document.querySelector('#charts').parentElement, document.querySelector('#about')])"
+        browser.value("for (const e of [document.querySelector('#charts').parentElement, "
+                      "document.querySelector('#about')])"
                       "  e.style.display = 'none'")
         height = browser.value("document.querySelector('#conflicts').getBoundingClientRect().bottom") + 16
         shot = browser.call("Page.captureScreenshot", clip={"x": 0, "y": 0, "width": WIDTH, "height": height, "scale": 1})

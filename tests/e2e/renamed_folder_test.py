@@ -10,8 +10,7 @@ ROUNDS = 6
 
 
 class Uploader(threading.Thread):
-    """Uploads into whatever folders there are, under names and with contents that nobody else uses.
-    """
+    """Uploads files with unique names and contents into whatever folders there are."""
 
     def __init__(self, node, seconds_between):
         super().__init__(name=node.name)

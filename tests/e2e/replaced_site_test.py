@@ -49,7 +49,8 @@ class ReplacedSite(e2e_case.ClusterTest):
         (self.one.folder / "session").write_text("ends during the deploy")
         self.wait_equal()
         # The pause lets the node see the deletion while its folder is away.
-        self.deploy("mv site old; rm old/uploads/session; sleep 0.1; mv releases/2 site; mv old/uploads site")
+        self.deploy("mv site old; rm old/uploads/session; sleep 0.1; mv releases/2 site; "
+                    "mv old/uploads site")
         self.assert_syncs_the_new_directory()
         self.assertNotIn("has stopped", self.two.log.read_text())
 
@@ -78,7 +79,8 @@ class ReleaseDirectories(e2e_case.ClusterTest):
     def setUp(self):
         super().setUp()
         self.node = self.farm.new_node()
-        self.shell("mkdir -p releases/1/uploads releases/2/uploads shared/uploads; ln -s releases/1 current")
+        self.shell("mkdir -p releases/1/uploads releases/2/uploads shared/uploads; "
+                   "ln -s releases/1 current")
 
     def shell(self, script):
         define = f'syncline() {{ {self.farm.binaries}/syncline "$@" --home {self.node.home}; }}; '

@@ -13,8 +13,7 @@ class RestoredFolder(e2e_case.ClusterTest):
     nodes = 2
 
     def work_on(self, node, files):
-        """Fewer than half of the paths change: the limit for mass deletions would stop the folder.
-        """
+        """Fewer than half of the paths change, or the mass-deletion limit would stop the folder."""
         for i in range(files // 3):
             (node.folder / f"a{i}").unlink()
             (node.folder / f"new{i}").write_text(f"upload {i}")
@@ -58,7 +57,7 @@ class RestoredFolder(e2e_case.ClusterTest):
             self.wait_equal()
 
     def test_by_rsync_after_a_single_upload(self):
-        """rsync skips a file with the size and the second of its backup. The marker is such a file."""
+        """rsync skips a file with the size and the second of its backup, such as the marker."""
         first, second = self.farm.nodes
         marker = next(path for path in (second.folder / ".syncline").iterdir() if path.is_file())
         (first.folder / "old").write_text("x")
@@ -151,7 +150,7 @@ class RestoredFolder(e2e_case.ClusterTest):
         self.assert_no_conflicts()
 
     def fill_and_copy(self):
-        """Returns a copy of each server's folder, and their contents. The site has gone on since."""
+        """Returns a copy of each server's folder, and the contents. The site has since changed."""
         first = self.farm.nodes[0]
         for name in ("prices", *(f"a{i}" for i in range(30))):
             (first.folder / name).write_text(name)

@@ -126,7 +126,8 @@ class Sessions(e2e_case.ClusterTest):
         self.leave_expired_sessions(first)
         second.stop()
         # Else one session_start() in 100 collects, and leaves nothing for session_gc() to count.
-        collect = f"session_id('{self.visitor}'); session_start(['gc_probability' => 0]); echo session_gc();"
+        collect = (f"session_id('{self.visitor}'); session_start(['gc_probability' => 0]); "
+                   "echo session_gc();")
         self.assertEqual(str(EXPIRED), self.php(first, collect))
         subprocess.run(["find", self.sessions(second), "-name", "sess_*", "-mmin", "+24", "-delete"], check=True)
         second.start()

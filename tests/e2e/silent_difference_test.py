@@ -15,7 +15,7 @@ FAN_MARK_ADD, FAN_ALLOW, AT_FDCWD = 1, 1, -100
 
 
 class HungVirusScanner:
-    """Blocks the nodes' worker threads when they open a marked path, until the `with` block ends."""
+    """Blocks the nodes' worker threads that open a marked path, until the `with` block ends."""
 
     def __init__(self, nodes):
         self.libc = ctypes.CDLL(None)

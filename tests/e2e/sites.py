@@ -1,4 +1,4 @@
-"""Two servers whose folder lies in a site's directories, for the tests of who may choose a folder."""
+"""Two servers whose folder lies in a site's directories, to test who may choose a folder."""
 import os
 import subprocess
 
@@ -55,7 +55,7 @@ class SiteTest(e2e_case.ClusterTest):
         return e2e_case.wait_until(condition, what, self.deadline(40))
 
     def wait_for_status(self, *words, node=None):
-        """Returns the output of `status` once it has all these words, however it wraps its lines."""
+        """Returns the output of `status` once it has all these words, however it is wrapped."""
         def said():
             return " ".join((node or self.two).cli("status").stdout.split())
         return self.until(lambda: all(word in (text := said()) for word in words) and said(),

@@ -114,7 +114,8 @@ class Status(WatchingTest):
         self.restart_days_ahead(29, [first])
         self.assertNotIn("evict", self.says(first, r"(?s).*web2 +down +\? +29d.*")[0])
         self.restart_days_ahead(31, [first])
-        self.says(first, r"(?s)web2 +down +\? +31d.*no connection to it for 31 days.* syncline cluster evict web2\n")
+        self.says(first, r"(?s)web2 +down +\? +31d.*no connection to it for 31 days.* "
+                         r"syncline cluster evict web2\n")
 
         self.restart_days_ahead(31, [second])
         self.farm.wait_linked(self.deadline(30))

@@ -82,7 +82,8 @@ class StorePlace(SiteTest):
 
     def test_a_history_directory_that_the_site_has_prepared_in_a_subvolume(self):
         self.begin_on("btrfs")
-        self.restart(f"chown www-data disk; mv {SITE} old; btrfs subvolume create {SITE}; cp -a old/. {SITE}; "
+        self.restart(f"chown www-data disk; mv {SITE} old; btrfs subvolume create {SITE}; "
+                     f"cp -a old/. {SITE}; "
                      f"install -d -o www-data {SITE}/.syncline {SITE}/.syncline/work1-uploads")
         self.wait_for_status("Btrfs subvolume")
 

@@ -60,7 +60,8 @@ class UnsetOwners(e2e_case.ClusterTest):
             self.restart(node, AS_NOBODY, "nobody")
         self.assertTrue(as_site("mkdir -p 2026/05; mkdir -m 777 open; cd 2026/05; touch $(seq 1100)", self.a.folder))
         self.wait_equal(30)
-        told = "! on web2: 2026: www-data cannot write to this directory and 1 more: Syncline cannot set owners"
+        told = ("! on web2: 2026: www-data cannot write to this directory and 1 more: "
+                "Syncline cannot set owners")
         self.wait_told(told)
         self.restart(self.b, AS_NOBODY, "nobody")
         self.wait_told(told)
@@ -75,7 +76,8 @@ class UnsetOwners(e2e_case.ClusterTest):
         with open("/etc/passwd") as lines:
             passwd.write_text("".join(line for line in lines if not line.startswith("www-data:")))
         self.restart(self.b, ["unshare", "--mount", "sh", "-ec", f'mount --bind {passwd} /etc/passwd; exec "$@"', "sh"])
-        subprocess.run("mkdir -p ../2026/05; echo a > ../2026/05/a.jpg; chown -R www-data: ../2026; mv ../2026 .",
+        subprocess.run("mkdir -p ../2026/05; echo a > ../2026/05/a.jpg; chown -R www-data: ../2026; "
+                       "mv ../2026 .",
                        shell=True, cwd=self.a.folder, check=True)
         self.wait_told("www-data cannot write to this directory and 1 more: that user does not exist")
         (self.a.folder / ".synclineignore").write_text("/2026/\n")

@@ -52,7 +52,7 @@ class WatchingTest(e2e_case.ClusterTest):
         self.farm.wait_linked(self.deadline(30))
 
     def restart_days_ahead(self, days, nodes):
-        """Stops these nodes, and starts them with wall clocks that are so far ahead of the real time."""
+        """Restarts these nodes with wall clocks that are so far ahead of the real time."""
         for node in nodes:
             if node.running():
                 node.stop()

@@ -211,7 +211,8 @@ class Page(WatchingTest):
         self.until_everywhere("2026/b.jpg", b"2026/b.jpg")
         self.shows("#deleted", r"\A2026/a.jpg[^/]*\Z")
 
-        self.browser.value(f"document.getElementById('rewind-time').value = '{time.strftime('%FT%T', time.localtime(then))}'")
+        self.browser.value("document.getElementById('rewind-time').value = "
+                           f"'{time.strftime('%FT%T', time.localtime(then))}'")
         self.browser.choose("Preview")
         self.shows("#preview", r"(?s)To restore\n1.*To revert\n1.*stay\n1.*a.jpg\sback.*terms.txt\sreverted")
         self.assertFalse((first.folder / "2026/a.jpg").exists())

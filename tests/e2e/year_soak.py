@@ -89,7 +89,8 @@ class Year(leaping_farm.LeapingFarmTest):
         for node in nodes:
             self.start(node)
         self.assert_healthy_after_return()
-        self.say(f"day {self.day}: {' and '.join(node.name for node in nodes)} back after {days} days and {hours} hours")
+        self.say(f"day {self.day}: {' and '.join(node.name for node in nodes)} back after {days} days "
+                 f"and {hours} hours")
 
     def replace(self, old):
         new = self.farm.new_node()

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
-"""Checks for includes that only newer versions of a library need, so that no build here misses them."""
+"""Checks for includes that only newer versions of a library need, so that no build here
+misses them.
+"""
 import sys
 
 from references import FILES, ROOT

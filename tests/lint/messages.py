@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Checks that cli/manual/messages.md has the program's table of problems, and that each message in its
-code blocks is a whole message of the program, with example values filled in.
+"""Checks that cli/manual/messages.md has the program's table of problems, and that each message in
+its code blocks is a whole message of the program, with example values filled in.
 """
 import pathlib
 import re

@@ -13,10 +13,10 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BY_NAME = re.compile(r"""
-    (?<![\w>])::(open|creat|fopen|opendir|mkdir|rmdir|unlink|rename|link|symlink|chmod|l?chown|truncate
-                 |chdir|realpath|setxattr)\(
-  | \b(?:fs|filesystem|std)::(create_director\w+|create_\w+link|remove_all|remove(?=\()|rename|copy_file
-                              |permissions|resize_file|\w*canonical|fopen|[io]?fstream)\b
+    (?<![\w>])::(open|creat|fopen|opendir|mkdir|rmdir|unlink|rename|link|symlink|chmod|l?chown
+                 |truncate|chdir|realpath|setxattr)\(
+  | \b(?:fs|filesystem|std)::(create_director\w+|create_\w+link|remove_all|remove(?=\()|rename
+                              |copy_file|permissions|resize_file|\w*canonical|fopen|[io]?fstream)\b
   | \b(uv_fs_(?!req_cleanup|close|statfs|t\b)\w+|real_path|open_path|open_watcher)\(
 """, re.VERBOSE)
 # These count in all of the product, including the code that implements the walk.
@@ -24,7 +24,8 @@ INDIRECT = {
     # The shell may have followed the site's symlink to the current directory.
     "cwd": r'\b(current_path|getcwd|uv_cwd|absolute|absolute_path)\(|\bAT_FDCWD\b|"PWD"',
     # As a name, the link in /proc says where the site has moved an entry to.
-    "proc": r"/proc/self/(fd|cwd)|\b(path_through|path_to_open_root|readlink|(fs|filesystem)::read_symlink)\(",
+    "proc": r"/proc/self/(fd|cwd)|\b(path_through|path_to_open_root|readlink"
+            r"|(fs|filesystem)::read_symlink)\(",
     # The site can give its directories other parents.
     "dot-dot": r'(?<![=!]= )"(\.\.|[^"]*/\.\.)(/[^"]*)?"',
     # A bind mount has the same device as its source.

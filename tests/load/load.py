@@ -55,7 +55,8 @@ class Run:
         self.site.close(keep=kind is not None and self.arguments.keep)
 
     def say(self, text):
-        print(f"{time.strftime('%H:%M:%S')}  {self.balancer}, {self.mode}, {self.disturbed_by}: {text}", file=sys.stderr, flush=True)
+        print(f"{time.strftime('%H:%M:%S')}  {self.balancer}, {self.mode}, "
+              f"{self.disturbed_by}: {text}", file=sys.stderr, flush=True)
 
     def fill(self, count):
         """Files from before, so that a newcomer has something to fetch."""
@@ -152,10 +153,12 @@ def parse():
     parser.add_argument("--balancer", choices=(*BALANCERS, "all"), default="all")
     parser.add_argument("--mode", choices=(*MODES, "all"), default="all")
     parser.add_argument("--with", dest="disturbed_by", choices=(*load_site.DISTURBANCES, "all"), default="none",
-                        help="from the first third of the time to its half: a server is killed and comes back with its disks, its node alone is, "
+                        help="from the first third of the time to its half: a server is killed and comes back with "
+                             "its disks, its node alone is, "
                              "a server is killed and comes back empty, its links are cut, one more joins")
     parser.add_argument("--beside", choices=(*PEERS, "all"), help="instead: nginx in front of what a site without Syncline has, rsync once a "
-                        "minute with every POST pinned to one server, or Syncthing, which notices changes after a second; nothing happens to a server")
+                        "minute with every POST pinned to one server, or Syncthing, "
+                        "which notices changes after a second; nothing happens to a server")
     parser.add_argument("--rate", type=float, default=100, help="uploads a second")
     parser.add_argument("--seconds", type=float, default=300)
     parser.add_argument("--bytes", type=int, default=65536)

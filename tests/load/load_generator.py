@@ -115,7 +115,8 @@ class Generator:
     async def _exchange(self, method, name, body):
         for again in (True, False):
             reader, writer, fresh = await self._connection(method)
-            head = (f"{method} /upload/{name} HTTP/1.1\r\nHost: site\r\nUser-Agent: visitor of {name}\r\n"
+            head = (f"{method} /upload/{name} HTTP/1.1\r\nHost: site\r\n"
+                    f"User-Agent: visitor of {name}\r\n"
                     f"Content-Length: {len(body)}\r\n\r\n")
             writer.write(head.encode() + body)
             try:

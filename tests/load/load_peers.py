@@ -21,7 +21,8 @@ from lb_farm import Application  # noqa: E402
 _CRON_SECONDS = 60
 _LIMITS = "client_max_body_size 0; proxy_http_version 1.1;"
 _WEB = """server {{ listen {address}:{port}; {limits}
-    location /upload/ {{ alias {folder}/; if ($request_method = POST) {{ proxy_pass http://127.0.0.1:{application}; }} }} }}
+    location /upload/ {{ alias {folder}/; \
+if ($request_method = POST) {{ proxy_pass http://127.0.0.1:{application}; }} }} }}
 """
 _BALANCER = """upstream all {{ {all} }}
 upstream one {{ {one} }}

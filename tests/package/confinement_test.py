@@ -98,7 +98,8 @@ class Confinement(containers.ServerTest):
         web2.run(f"test ! -e {DROP_INS}; systemctl restart synclined")
         for folder in folders:
             self.assert_syncs(folder)
-        self.assertEqual("", web2.run("find /app /home /usr/share/site /usr/local/www -path '*/.syncline/*' ! -name folder"))
+        self.assertEqual("", web2.run("find /app /home /usr/share/site /usr/local/www -path '*/.syncline/*' "
+                                      "! -name folder"))
 
     def test_the_history_is_out_of_the_way_of_backups_and_deploys(self):
         _, web2 = self.pair()
@@ -162,6 +163,7 @@ class Confinement(containers.ServerTest):
         web2.write(f"{DROP_INS}/farm.conf",
                    "[Unit]\nConditionPathExists=\n[Service]\nEnvironment=SYNCLINE_KEY_FILE=/etc/keys/farm "
                    f"SYNCLINE_DISCOVER={web1.address} SYNCLINE_FOLDER={FOLDER}\n")
-        web2.run(f"mkdir -p {FOLDER}; chmod -R go= /etc/keys; dpkg -i syncline_*.deb; systemctl start synclined")
+        web2.run(f"mkdir -p {FOLDER}; chmod -R go= /etc/keys; dpkg -i syncline_*.deb; "
+                 "systemctl start synclined")
         self.assert_syncs()
         self.assertEqual("700\n", web2.run("stat -c %a /var/lib/syncline"))

@@ -165,7 +165,8 @@ class Certificates(PackageTest):
             done = subprocess.run(
                 ["unshare", "--map-root-user", "--mount", "sh", "-ec",
                  f"mount -t tmpfs none /etc; install -D {certificate} {bundle}; "
-                 f"env -i {syncline} lb check https://127.0.0.1:{port}/uploads/ --home {self.directory}/none"],
+                 f"env -i {syncline} lb check https://127.0.0.1:{port}/uploads/ "
+                 f"--home {self.directory}/none"],
                 capture_output=True, text=True, timeout=PATIENCE)
             self.assertEqual(trusted, bool(requests), f"{bundle}: {done.stdout}{done.stderr}")
 

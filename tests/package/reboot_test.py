@@ -63,7 +63,8 @@ class Reboot(containers.ServerTest):
         web2.run("systemctl enable --now site")
         self.assert_the_site_outlasts_the_handover()
         web2.write("/etc/systemd/system/site.service.d/wait.conf",
-                   "[Service]\nExecStart=sh -c 'until systemctl is-active synclined; do sleep 0.1; done'\n")
+                   "[Service]\nExecStart=sh -c 'until systemctl is-active synclined; "
+                   "do sleep 0.1; done'\n")
         web2.boot()  # would never end if Syncline waited for the site
         self.assertNotIn("ordering cycle", web2.run("journalctl -b"))
         web2.run("syncline restart")

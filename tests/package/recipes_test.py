@@ -19,11 +19,13 @@ UPDATE = r"""<?php
 $_SERVER['HTTP_HOST'] = 'default';
 define('FS_METHOD', 'direct');
 require '/usr/share/wordpress/wp-load.php';
-foreach (['admin', 'class-wp-upgrader', 'class-pclzip'] as $part) require_once ABSPATH . "wp-admin/includes/$part.php";
+foreach (['admin', 'class-wp-upgrader', 'class-pclzip'] as $part)
+    require_once ABSPATH . "wp-admin/includes/$part.php";
 
 function package($name, $script) {
     system("mkdir -p /tmp/$name && cd /tmp/$name && $script");
-    (new PclZip("/tmp/$name.zip"))->create(glob("/tmp/$name/*"), PCLZIP_OPT_REMOVE_PATH, "/tmp/$name");
+    (new PclZip("/tmp/$name.zip"))
+        ->create(glob("/tmp/$name/*"), PCLZIP_OPT_REMOVE_PATH, "/tmp/$name");
     return "/tmp/$name.zip";
 }
 function check($result) {
@@ -31,16 +33,22 @@ function check($result) {
 }
 
 foreach ([1, 2] as $version) {
-    $zip = package("shop$version", "mkdir shop; printf '<?php\n// Plugin Name: Shop\n// Version: $version\n' >shop/shop.php");
-    check((new Plugin_Upgrader(new Automatic_Upgrader_Skin()))->install($zip, ['overwrite_package' => true]));
+    $zip = package("shop$version",
+        "mkdir shop; printf '<?php\n// Plugin Name: Shop\n// Version: $version\n' >shop/shop.php");
+    check((new Plugin_Upgrader(new Automatic_Upgrader_Skin()))
+        ->install($zip, ['overwrite_package' => true]));
 }
-$zip = package('core', 'mkdir -p wordpress/wp-content; cp -r /usr/share/wordpress/*.* /usr/share/wordpress/wp-admin '
+$zip = package('core',
+    'mkdir -p wordpress/wp-content; cp -r /usr/share/wordpress/*.* /usr/share/wordpress/wp-admin '
     . '/usr/share/wordpress/wp-includes wordpress; touch wordpress/readme.html; '
     . 'sed -i "s/^.wp_version = .*/\$wp_version = \'6.99\';/" wordpress/wp-includes/version.php');
-$offer = (object) ['response' => 'upgrade', 'current' => '6.99', 'version' => '6.99', 'locale' => 'en_US',
-    'packages' => (object) ['full' => $zip, 'partial' => '', 'no_content' => '', 'new_bundled' => '', 'rollback' => ''],
+$offer = (object) ['response' => 'upgrade', 'current' => '6.99', 'version' => '6.99',
+    'locale' => 'en_US',
+    'packages' => (object) ['full' => $zip, 'partial' => '', 'no_content' => '',
+        'new_bundled' => '', 'rollback' => ''],
     'partial_version' => '', 'new_bundled' => ''];
-check((new Core_Upgrader(new Automatic_Upgrader_Skin()))->upgrade($offer, ['pre_check_md5' => false]));
+check((new Core_Upgrader(new Automatic_Upgrader_Skin()))
+    ->upgrade($offer, ['pre_check_md5' => false]));
 echo "both updates are done\n";
 """
 
@@ -112,7 +120,8 @@ class Recipes(RecipeTest):
         said = web2.run("cd /usr/share; cp -aL wordpress own || true; rm -r wordpress; mv own wordpress; "
                         "chown -R www-data: wordpress; runuser -u www-data -- php /srv/update.php")
         self.assertIn("both updates are done", said)
-        web2.run("grep -q 6.99 /usr/share/wordpress/wp-includes/version.php; test -L /var/lib/wordpress/wp-content/uploads")
+        web2.run("grep -q 6.99 /usr/share/wordpress/wp-includes/version.php; "
+                 "test -L /var/lib/wordpress/wp-content/uploads")
         for server in self.web:
             server.wait_for("grep -q 'Version: 2' /var/lib/wordpress/wp-content/plugins/shop/shop.php")
 

@@ -131,7 +131,8 @@ class DokuWiki(RollingRestart, web_farm.WebFarmTest):
         for server in self.web:
             server.install()
             server.write("/etc/nginx/sites-enabled/dokuwiki", DOKUWIKI_SITE)
-            server.run("""printf 'editor:%s:Editor:editor@example.org:user\\n' $(printf secret | md5sum | cut -c-32) \\
+            server.run("""printf 'editor:%s:Editor:editor@example.org:user\\n' \
+$(printf secret | md5sum | cut -c-32) \\
                           >> /etc/dokuwiki/users.auth.php""")
         join = f"syncline join - {DOKUWIKI_DATA} --yes <<< {pages.TOKEN}"
         self.reader.follow([("web1", f"syncline init {DOKUWIKI_DATA}", []), ("web2", join, []), ("web3", join, []),

@@ -84,7 +84,7 @@ def hand_out(servers, directory="lb"):
 
 
 def new_backends(server):
-    """Returns HAProxy's backends after the changes that `syncline lb` has written on this server."""
+    """Returns HAProxy's backends with the changes that `syncline lb` wrote on this server."""
     return lb_changes.result(server.path("lb/balancer/haproxy-changes.txt").read_text(), "backend")
 
 
@@ -114,7 +114,8 @@ class WebFarmTest(containers.ServerTest):
                          + new_backends(self.web[0]))
         # The browser knows the site by its address.
         for server in self.web:
-            server.run(f"sed -i --follow-symlinks 's/server_name {HOST}/& 10.23.0.*/' /etc/nginx/sites-enabled/*; "
+            server.run(f"sed -i --follow-symlinks 's/server_name {HOST}/& 10.23.0.*/' "
+                       "/etc/nginx/sites-enabled/*; "
                        "systemctl reload nginx")
             server.wait_for("syncline ready")
         switch_balancer(self.reader, self.balancer)

@@ -48,11 +48,15 @@ def _chart(title, label, series):
     x = _Axis([a for a, _ in every], _LEFT, _WIDTH - _RIGHT)
     y = _Axis([b for _, b in every], _HEIGHT - _BOTTOM, _TOP)
     for value in y.ticks():
-        parts.append(f'<line x1="{_LEFT}" x2="{_WIDTH - _RIGHT}" y1="{y.at(value):.1f}" y2="{y.at(value):.1f}" stroke="#ddd"/>'
-                     f'<text x="{_LEFT - 6}" y="{y.at(value) + 4:.1f}" text-anchor="end">{_short(value)}</text>')
+        parts.append(f'<line x1="{_LEFT}" x2="{_WIDTH - _RIGHT}" y1="{y.at(value):.1f}" '
+                     f'y2="{y.at(value):.1f}" stroke="#ddd"/>'
+                     f'<text x="{_LEFT - 6}" y="{y.at(value) + 4:.1f}" '
+                     f'text-anchor="end">{_short(value)}</text>')
     for value in x.ticks():
-        parts.append(f'<line x1="{x.at(value):.1f}" x2="{x.at(value):.1f}" y1="{_TOP}" y2="{_HEIGHT - _BOTTOM}" stroke="#eee"/>'
-                     f'<text x="{x.at(value):.1f}" y="{_HEIGHT - _BOTTOM + 16}" text-anchor="middle">{_short(value)}</text>')
+        parts.append(f'<line x1="{x.at(value):.1f}" x2="{x.at(value):.1f}" y1="{_TOP}" '
+                     f'y2="{_HEIGHT - _BOTTOM}" stroke="#eee"/>'
+                     f'<text x="{x.at(value):.1f}" y="{_HEIGHT - _BOTTOM + 16}" '
+                     f'text-anchor="middle">{_short(value)}</text>')
     parts.append(f'<text x="{_WIDTH - _RIGHT}" y="{_HEIGHT - 8}" text-anchor="end">{escape(label)}</text>')
     parts += [_series(x, y, name, points, _COLOURS[row % len(_COLOURS)], row) for row, (name, points) in enumerate(series.items())]
     return "".join(parts)
@@ -61,8 +65,10 @@ def _chart(title, label, series):
 def picture(charts):
     """charts: of each its title, the label of its x axis, and {name: [(x, y), ...]}."""
     rows = (len(charts) + 1) // 2
-    parts = [f'<svg xmlns="http://www.w3.org/2000/svg" width="{2 * _WIDTH}" height="{rows * _HEIGHT}" font-family="sans-serif" '
+    parts = [f'<svg xmlns="http://www.w3.org/2000/svg" width="{2 * _WIDTH}" height="{rows * _HEIGHT}" '
+             'font-family="sans-serif" '
              'font-size="12">', '<rect width="100%" height="100%" fill="white"/>']
     for place, (title, label, series) in enumerate(charts):
-        parts.append(f'<g transform="translate({place % 2 * _WIDTH},{place // 2 * _HEIGHT})">{_chart(title, label, series)}</g>')
+        parts.append(f'<g transform="translate({place % 2 * _WIDTH},{place // 2 * _HEIGHT})">'
+                     f'{_chart(title, label, series)}</g>')
     return "\n".join(parts + ["</svg>", ""])

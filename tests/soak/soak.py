@@ -7,12 +7,13 @@ commands. Needs root.
 
 It also says that no upload in chunks came out short, that no form was refused, and that no request
 missed its visitor's last upload or session step. Only the visitors of a server that is killed or
-cut off are excused. What they upload meanwhile may be missed until that server is back, but no cache
-may keep that answer. Requests that overlap must meet on one server, unless a server comes or goes.
+cut off are excused. What they upload meanwhile may be missed until that server is back, but no
+cache may keep that answer. Requests that overlap must meet on one server, unless a server comes or
+goes.
 
-By default, the web servers have no line of Syncline's. A visitor whom a reboot moves is then excused
-as well, and the upload that only an unreachable server has gets a plain 404. --optional-steps adds
-the barrier and fetch on miss, and excuses neither.
+By default, the web servers have no line of Syncline's. A visitor whom a reboot moves is then
+excused as well, and the upload that only an unreachable server has gets a plain 404.
+--optional-steps adds the barrier and fetch on miss, and excuses neither.
 
 Each disk is 60 % full at the start. The folder is so small a part of that, that what the month
 replaces fits the history's default quota. With a larger --folder-percent, expect an alarm. If the
@@ -114,8 +115,9 @@ def summarise(farm, visitors, watch):
         status = json.loads(server.http("/v1/status")[1])
         folder = status["folders"][0]
         print(f"{server.name}: barriers since its start: {status.get('barriers', 'none')}")
-        print(f"{server.name}: {folder['files']:,} files, {folder['conflicts']:,} conflicts, history of "
-              f"{folder['history']['versions']:,} versions and {100 * folder['history']['bytes'] / farm.disk_bytes:.1f} % of the disk")
+        print(f"{server.name}: {folder['files']:,} files, {folder['conflicts']:,} conflicts, "
+              f"history of {folder['history']['versions']:,} versions and "
+              f"{100 * folder['history']['bytes'] / farm.disk_bytes:.1f} % of the disk")
 
 
 def soak(arguments, diary):

@@ -31,22 +31,26 @@ ROOTS_JOBS = (
     f"chown -R {SITE_USER}: .",
     "chmod -R u=rwX,g=rwX,o=rX .",
     f'mkdir -p "$SCRATCH/empty" && rsync -r --delete {_SPARED} "$SCRATCH/empty/" .',
-    f'git init -q --bare "$SCRATCH/git" && git --git-dir="$SCRATCH/git" --work-tree=. clean -qfdx {_SPARED}',
+    'git init -q --bare "$SCRATCH/git" && git --git-dir="$SCRATCH/git" --work-tree=. '
+    f'clean -qfdx {_SPARED}',
     "printf '%s\\n' \"e $PWD - - - 2s\" " + " ".join(f'"x $PWD/{name}"' for name in _TOP_NAMES) + " | systemd-tmpfiles --clean -",
 )
 SITES_JOBS = (
     "tar -cf - . | wc -c",
     "du -s .",
-    "php -n -r 'foreach (new RecursiveIteratorIterator(new RecursiveDirectoryIterator(\".\")) as $file);'",
+    "php -n -r 'foreach (new RecursiveIteratorIterator("
+    "new RecursiveDirectoryIterator(\".\")) as $file);'",
 )
 # Debian's cron job, and the one that php.ini suggests, which takes Syncline's marker first.
 SESSION_CLEANERS = (
-    "find . -ignore_readdir_race -depth -mindepth 1 -name 'sess_*' -type f ! -newerct '1 second ago' -delete",
+    "find . -ignore_readdir_race -depth -mindepth 1 -name 'sess_*' -type f "
+    "! -newerct '1 second ago' -delete",
     "find . -type f ! -newerct '1 second ago' | sort | xargs -r rm",
 )
 # What any job says of a folder in which sessions and cached pages come and go.
 _CHURN = re.compile(r"No such file|changed as we read it|removed before we read it|File shrank|Directory not empty"
-                    r"|file has vanished|some files vanished|Exiting with failure status|^Stack trace|^#\d|^  thrown in|^$")
+                    r"|file has vanished|some files vanished|Exiting with failure status"
+                    r"|^Stack trace|^#\d|^  thrown in|^$")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -169,7 +173,8 @@ class Month:
         self._rewrite(self.site.assets("second"), lambda file: model_site.write(last.folder, [file]))
         for server in self.farm.nodes:
             rules = shlex.quote(RULES + "*.log\n")
-            _job(server, f"printf %s {rules} | install -m 644 -o {SITE_USER} -g {SITE_USER} /dev/stdin .synclineignore")
+            _job(server, f"printf %s {rules} | install -m 644 -o {SITE_USER} -g {SITE_USER} /dev/stdin "
+                         ".synclineignore")
         _job(last, f"rm -rf {CACHE}", AS_SITE_USER)
 
     def replace_site(self):
@@ -346,7 +351,9 @@ class Month:
         self.reboot(server, f"{NETWORK}.{100 + server.number}")
 
     def replace(self):
-        """The only event that needs commands: `cluster evict`, `invite`, `join`, `folder add` and `lb`."""
+        """The only event that needs commands: `cluster evict`, `invite`, `join`, `folder add`
+        and `lb`.
+        """
         lost = self.farm.nodes[0]
         with self.visitors.outage.during(), self.visitors.accidents[lost.name].during():
             self._replace(lost)
@@ -379,8 +386,7 @@ class Month:
     # The end, when the visitors have gone.
 
     def check_history(self):
-        """The optimiser's originals have outlived the cron jobs, the reboots and the lost server.
-        """
+        """The optimiser's originals have outlived the cron jobs, reboots and the lost server."""
         server, album = self.farm.nodes[0], self.site.album()
         directory = os.path.dirname(album[0].path)
         server.command("restore", directory, "--at", self._before_optimiser, "--as", "./restored", timeout=self.farm.patience)
@@ -401,7 +407,8 @@ class Month:
         self.farm.wait_equal(self.farm.patience)
         for server in self.farm.nodes:
             foreign = {file.path for file in self.catalogue.newest() if (server.folder / file.path).owner() != SITE_USER}
-            assert not foreign, f"{len(foreign)} files on {server.name} are not {SITE_USER}'s, such as {min(foreign)}"
+            assert not foreign, (f"{len(foreign)} files on {server.name} are not {SITE_USER}'s, "
+                                 f"such as {min(foreign)}")
 
     def _rewrite(self, files, write):
         for file in files:

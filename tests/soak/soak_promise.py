@@ -51,7 +51,8 @@ def look_again(visitors, file, visitor, began):
     answer = visitors.request("second request", f"/?size={file.path}", lambda status, _: status == 200, headers=visitor)
     if answer and answer.content != b"%d" % file.size:
         visitors.judge("stale view", visitors.may_be_stale(visitor, began),
-                       f"{answer.server} says {answer.content[:40]} of {file.path}, which has {file.size} bytes")
+                       f"{answer.server} says {answer.content[:40]} of {file.path}, "
+                       f"which has {file.size} bytes")
 
 
 def append_chunks(visitors, source):
@@ -114,7 +115,8 @@ def _count_in_a_row(visitors, visitor):
             return
         if answer.content != b"%d" % step:
             visitors.judge("lost session step", visitors.may_be_stale(visitor, began),
-                           f"step {step} of {visitor['User-Agent']} counts {answer.content[:40]} on {answer.server}")
+                           f"step {step} of {visitor['User-Agent']} counts {answer.content[:40]} on "
+                           f"{answer.server}")
             return
 
 

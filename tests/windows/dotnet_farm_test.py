@@ -13,7 +13,8 @@ PAGE = "cli/manual/aspnet-core.md"
 HOSTS = "10.0.0.1 web1\n10.0.0.2 web2\n10.0.0.10 balancer www.example.com\n"
 SERVICES = 'builder.Services.AddAuthentication("Cookies").AddCookie();'
 PAGES = """
-app.MapPost("/login", () => Results.SignIn(new(new System.Security.Claims.ClaimsIdentity("password"))));
+app.MapPost("/login", () => \
+Results.SignIn(new(new System.Security.Claims.ClaimsIdentity("password"))));
 app.MapPost("/upload/{name}", async (HttpContext context, string name) => {
     if (!context.User.Identity.IsAuthenticated) return "nobody is logged in";
     using var file = File.Create("/srv/uploads/" + name);
@@ -23,7 +24,8 @@ app.MapPost("/upload/{name}", async (HttpContext context, string name) => {
 """
 START = """#!/bin/sh
 export ASPNETCORE_URLS=http://0.0.0.0:5000 DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1
-exec setpriv --reuid=www-data --regid=www-data --clear-groups /run/dotnet/dotnet /var/www/site/site.dll
+exec setpriv --reuid=www-data --regid=www-data --clear-groups \
+/run/dotnet/dotnet /var/www/site/site.dll
 """
 OLD_CADDYFILE = "www.example.com {\nreverse_proxy 10.0.0.1:5000\n}\n"
 OWN_CERTIFICATES = "{\nlocal_certs\nskip_install_trust\n}\n"
@@ -68,7 +70,8 @@ class TwoFoldersBehindCaddy(e2e_case.ClusterTest):
                         "--disable-build-servers"], cwd=source, check=True, timeout=300)
         framework = pathlib.Path(shutil.which("dotnet")).resolve().parent
         for server in (self.web1, self.web2):
-            server.run(f"cp -r {source}/out /var/www/site; mkdir /run/dotnet; mount --bind {framework} /run/dotnet")
+            server.run(f"cp -r {source}/out /var/www/site; mkdir /run/dotnet; "
+                       f"mount --bind {framework} /run/dotnet")
             server.write("/var/www/site/start", START)
 
     def start_the_old_balancer(self):
@@ -79,7 +82,8 @@ class TwoFoldersBehindCaddy(e2e_case.ClusterTest):
             server.run("cat >> /etc/ssl/certs/ca-certificates.crt", authority)
 
     def test_a_login_and_its_uploads_outlive_their_server(self):
-        self.web1.run("install -d -o www-data /srv/uploads; for i in $(seq 50); do echo $i > /srv/uploads/$i.jpg; done")
+        self.web1.run("install -d -o www-data /srv/uploads; for i in $(seq 50); "
+                      "do echo $i > /srv/uploads/$i.jpg; done")
         self.start_the_old_balancer()
         self.follow(manual.steps("README.md", "The first five minutes"))
         self.deploy_the_application()

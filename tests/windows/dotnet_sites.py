@@ -24,7 +24,8 @@ _PROXY = {"http_proxy": "http://127.0.0.1:9", "no_proxy": ""}
 _CORE_PROGRAM = """
 var app = WebApplication.CreateBuilder(args).Build();
 app.UseSyncline();
-app.Map("/uploads/private", denied => denied.Run(context => Results.StatusCode(403).ExecuteAsync(context)));
+app.Map("/uploads/private", denied => \
+denied.Run(context => Results.StatusCode(403).ExecuteAsync(context)));
 app.UseStaticFiles();
 app.Map("/app.ashx", async (HttpRequest request, string name) => {
     var path = Path.Combine(app.Environment.WebRootPath, "uploads", name);

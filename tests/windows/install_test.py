@@ -20,11 +20,11 @@ log file = rsyncd.log
 path = /cygdrive/c/inetpub/my site/uploads
 read only = true
 """
-CLIENT_BATCH = r"""@ECHO OFF
+CLIENT_BATCH = (r"""@ECHO OFF
 SET CWRSYNCHOME=%PROGRAMFILES%\cwRsync
 SET TARGET=/cygdrive/c/inetpub/my site/uploads
-"%CWRSYNCHOME%\bin\rsync.exe" -avz --delete-after --exclude-from=/cygdrive/c/rules.txt app1::uploads/ "%TARGET%/"
-"""
+"%CWRSYNCHOME%\bin\rsync.exe" -avz --delete-after --exclude-from=/cygdrive/c/rules.txt """
+                'app1::uploads/ "%TARGET%/"\n')
 FOLDER = "inetpub/my site/uploads"
 
 
@@ -83,7 +83,8 @@ class Install(unittest.TestCase):
             wine.wait_until((target.drive_c / FOLDER / name).exists, f"{name} has arrived")
 
     def generate_lines(self):
-        command = "syncline lb haproxy --backend app --server app1=10.0.0.1 --server app2=10.0.0.2 --output-dir new\\lb"
+        command = ("syncline lb haproxy --backend app --server app1=10.0.0.1 --server app2=10.0.0.2 "
+                   "--output-dir new\\lb")
         for _ in range(2):
             self.typed(self.app1, command)
         lines = self.app1.drive_c / "new/lb/balancer/haproxy-changes.txt"

@@ -88,7 +88,8 @@ class Node:
         """The standard output of a command that must succeed."""
         done = self.cli(*arguments, **options)
         if done.returncode != 0:
-            raise CommandFailed(f"{self.name}: syncline {' '.join(map(str, arguments))}: exit status {done.returncode}: "
+            raise CommandFailed(f"{self.name}: syncline {' '.join(map(str, arguments))}: "
+                                f"exit status {done.returncode}: "
                                 f"{done.stderr.strip()}")
         return done.stdout
 

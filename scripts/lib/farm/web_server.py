@@ -17,14 +17,19 @@ from .host import die_with_parent
 from .ports import free_port
 
 APACHE_MODULES = pathlib.Path("/usr/lib/apache2/modules")
-_APACHE_WANTED = """mpm_event authz_core authz_host unixd alias rewrite headers mime proxy proxy_http proxy_balancer slotmem_shm
+_APACHE_WANTED = """mpm_event authz_core authz_host unixd alias rewrite headers mime \
+proxy proxy_http proxy_balancer slotmem_shm
 lbmethod_byrequests watchdog proxy_hcheck lua proxy_fcgi""".split()
 _SPARE_PORTS = ("7480", "7481")  # on loopback, of Apache and Caddy
 _CADDY_STARTED = b"serving initial configuration"  # logged when all of its sockets are open
-_NGINX_FRAME = """{user}daemon off; worker_processes 1; pid {directory}/nginx.pid; error_log {directory}/error.log warn;
+_NGINX_FRAME = """{user}daemon off; worker_processes 1; pid {directory}/nginx.pid; \
+error_log {directory}/error.log warn;
 events {{ worker_connections 4096; }}
-http {{ log_format servers '$msec $request_method $uri $status $upstream_addr'; access_log {directory}/access.log servers; client_body_temp_path {directory}/body; proxy_temp_path {directory}/proxy;
-fastcgi_temp_path {directory}/fastcgi; uwsgi_temp_path {directory}/uwsgi; scgi_temp_path {directory}/scgi;
+http {{ log_format servers '$msec $request_method $uri $status $upstream_addr'; \
+access_log {directory}/access.log servers; client_body_temp_path {directory}/body; \
+proxy_temp_path {directory}/proxy;
+fastcgi_temp_path {directory}/fastcgi; uwsgi_temp_path {directory}/uwsgi; \
+scgi_temp_path {directory}/scgi;
 {includes}
 }}
 """
@@ -87,7 +92,8 @@ class WebServer:
         (text,) = self.files.values()
         # Only root may change user, and the change would cancel die_with_parent.
         text = text.replace("    user haproxy\n    group haproxy\n", "")
-        places = f"log stdout format raw local0\n    stats socket {self.directory / 's'} level admin expose-fd listeners"
+        places = ("log stdout format raw local0\n"
+                  f"    stats socket {self.directory / 's'} level admin expose-fd listeners")
         config = self._write("haproxy.cfg", text.replace("log /dev/log local0", places))
         self.command, self.checking = [program("haproxy"), "-db", "-f", config], [program("haproxy"), "-c", "-f", config]
 
