@@ -6,8 +6,9 @@ add_compile_options(-Wno-unused-result)
 add_subdirectory(memory_disk)
 
 # These depend on deadlines in real time: their own, or those of the links and the HTTP server.
-string(JOIN : alone FailureDetection.* *RateTest.* TransportTest.ACallerFarAway* TransportTest.AKilledPeer*
-            TransportTest.ABurstOfSmall* HttpBarrierTest.* *.a_connection_goes_on_after_a_long_answer*)
+string(JOIN : alone FailureDetection.* *RateTest.* TransportTest.ADistantPeerConnects*
+            TransportTest.AKilledPeer* TransportTest.ABurstOfSmall* HttpBarrierTest.*
+            *.AConnectionGoesOnAfterALongAnswer*)
 
 # tests/unit mirrors the folders of the product. Each layer has one test program.
 foreach(layer protocol storage node cli)

@@ -285,7 +285,7 @@ Count crash_everywhere(Machine& m, std::uint64_t seed) {
   return count;
 }
 
-TEST(FolderCrash, EveryCrashLeavesOldOrNewAndAnIndexThatClaimsNoMore) {
+TEST(FolderCrash, EveryCrashLeavesOldOrNewFilesAndATruthfulIndex) {
   std::size_t states = 0, torn = 0;
   for (const Scenario& scenario : kScenarios) {
     Machine m;
@@ -302,7 +302,7 @@ TEST(FolderCrash, EveryCrashLeavesOldOrNewAndAnIndexThatClaimsNoMore) {
   EXPECT_GE(states, kStatesAtLeast);
 }
 
-TEST(FolderCrash, TheMarkerIsWholeOrNotThere) {
+TEST(FolderCrash, MarkerCreationIsAtomic) {
   std::size_t states = 0;
   std::int64_t now = 1'700'000'000'000'000'000;
   const Folder::Identity identity{{}, 1};
@@ -324,7 +324,7 @@ TEST(FolderCrash, TheMarkerIsWholeOrNotThere) {
 
 // ---- tests of the tester
 
-TEST(FolderCrash, WhatIsKeptOfEverythingIsTheDiskItself) {
+TEST(FolderCrash, ReplayingAllOperationsReproducesTheDisk) {
   for (const Scenario& scenario : kScenarios) {
     Machine m;
     scenario.run(m);
@@ -342,7 +342,7 @@ TEST(FolderCrash, WhatIsKeptOfEverythingIsTheDiskItself) {
   }
 }
 
-TEST(FolderCrash, ASyncThatIsMissingIsFound) {
+TEST(FolderCrash, CheckerDetectsAMissingSync) {
   Machine m;
   old_file(m);
   m.recorder().forget_syncs(true);
@@ -352,7 +352,7 @@ TEST(FolderCrash, ASyncThatIsMissingIsFound) {
   EXPECT_GT(crash_everywhere(m, 1).faulty, 0u);
 }
 
-TEST(FolderCrash, AnIndexThatIsDurableBeforeTheFilesIsFound) {
+TEST(FolderCrash, CheckerDetectsAnIndexSyncedBeforeTheFiles) {
   Machine m;
   old_file(m);
   m.apply_file("new", bytes_of('n'));

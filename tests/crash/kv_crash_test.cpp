@@ -202,7 +202,7 @@ std::string made(const std::string& directory) {
   return directory;
 }
 
-TEST(KvCrash, EveryCrashGivesWholeBatchesAndAllThatWereDurable) {
+TEST(KvCrash, EveryCrashKeepsBatchesAtomicAndLosesNoDurableBatch) {
   std::size_t states = 0;
   for (const auto run_scenario : {groups, closed_and_opened, only_the_log}) {
     TempDirectory temp;
@@ -231,7 +231,7 @@ std::vector<Image> some_crashes() {
 }
 
 // Crashes again after a recovery, which reuses batch numbers and the names of log files.
-TEST(KvCrash, ASecondCrashIsNoWorse) {
+TEST(KvCrash, ACrashAfterARecoveryIsAlsoSafe) {
   std::size_t states = 0;
   for (const Image& image : some_crashes()) {
     TempDirectory temp;
@@ -260,7 +260,7 @@ TEST(KvCrash, ASecondCrashIsNoWorse) {
 
 // ---- tests of the tester
 
-TEST(KvCrash, WhatIsKeptOfEverythingIsTheDirectoryItself) {
+TEST(KvCrash, ReplayingAllOperationsReproducesTheDirectory) {
   TempDirectory temp;
   Store run(made(temp / "index"));
   groups(run);
@@ -282,7 +282,7 @@ TEST(KvCrash, WhatIsKeptOfEverythingIsTheDirectoryItself) {
   EXPECT_EQ(names, "");
 }
 
-TEST(KvCrash, ASyncThatIsMissingIsFound) {
+TEST(KvCrash, CheckerDetectsAMissingSync) {
   TempDirectory temp;
   Store run(made(temp / "index"));
   run.recorder().forget_file_syncs(true);

@@ -24,14 +24,14 @@ CatchUp catch_up_of(std::size_t nodes, std::size_t records, std::size_t missed) 
 
 class ScaleTest : public testing::TestWithParam<std::size_t> {};
 
-TEST_P(ScaleTest, IdleBytesOfAPeerDependOnNothing) {
+TEST_P(ScaleTest, IdleTrafficPerPeerIsSmallAndIndependentOfTreeSize) {
   const Idle small = idle_of(GetParam(), kTree), large = idle_of(GetParam(), kLargeTree);
   EXPECT_GT(small.messages_peer_minute, 1);
   EXPECT_LT(small.bytes_peer_minute, 150);
   EXPECT_NEAR(small.bytes_peer_minute, large.bytes_peer_minute, small.bytes_peer_minute / 50);
 }
 
-TEST_P(ScaleTest, CatchingUpCostsWhatWasMissed) {
+TEST_P(ScaleTest, CatchUpCostDependsOnlyOnTheMissedChanges) {
   const CatchUp nothing = catch_up_of(GetParam(), kTree, 0),
                 some = catch_up_of(GetParam(), kTree, 100),
                 more = catch_up_of(GetParam(), kTree, 400),
@@ -52,7 +52,7 @@ TEST_P(ScaleTest, CatchingUpCostsWhatWasMissed) {
               1, 0.1);
 }
 
-TEST_P(ScaleTest, AChangeIsToldToEveryNodeOnceAndToAFewAgain) {
+TEST_P(ScaleTest, AChangeIsSentToEachNodeOnceWithFewOtherMessages) {
   const Spread spread = measure_spread(*make_cluster(GetParam(), kTree));
   const auto nodes = static_cast<double>(GetParam());
   EXPECT_EQ(spread.rounds, 1);
@@ -62,7 +62,7 @@ TEST_P(ScaleTest, AChangeIsToldToEveryNodeOnceAndToAFewAgain) {
             nodes * (3 + std::log2(nodes)));
 }
 
-TEST_P(ScaleTest, WhatADeadWriterToldAFewReachesAll) {
+TEST_P(ScaleTest, APartlySentChangeReachesAllNodesAfterItsWriterDies) {
   if (GetParam() == 3) GTEST_SKIP() << "there is no half of two to be told";
   const Death death = measure_death(*make_cluster(GetParam(), kTree));
   EXPECT_TRUE(death.level);
@@ -85,7 +85,7 @@ TEST(OldFarmTest, AReplacementCostsTheSameAtAnyAgeAndAJoinGrowsLinearly) {
   EXPECT_LT(old.bytes, 2 * kTimes * kYoung * 1000);  // for each newcomer and former server
 }
 
-TEST(ScaleDeterminismTest, TheSameAgain) {
+TEST(ScaleDeterminismTest, RepeatedRunsGiveTheSameMeasurements) {
   const CatchUp one = catch_up_of(5, kTree, 50), other = catch_up_of(5, kTree, 50);
   EXPECT_EQ(one.ms, other.ms);
   EXPECT_EQ(one.in_all.all().messages, other.in_all.all().messages);

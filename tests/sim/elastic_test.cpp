@@ -24,7 +24,7 @@ class ElasticTest : public testing::Test {
   ElasticFarm farm_{schedule_, false};
 };
 
-TEST_F(ElasticTest, ThePersistentOneServesWithin15SecondsOfTenKills) {
+TEST_F(ElasticTest, ThePersistentServerServesWithin15SecondsOfTenKills) {
   ElasticServer& archive = farm_.found(false);
   for (int i = 0; i < 10; ++i) farm_.add();
   ASSERT_TRUE(all_become_ready());
@@ -40,7 +40,7 @@ TEST_F(ElasticTest, ThePersistentOneServesWithin15SecondsOfTenKills) {
 }
 
 // The name goes on listing the servers of a machine that is lost.
-TEST_F(ElasticTest, TwoOfSixTakeUploadsWithin15SecondsOfTheLossOfTheOthers) {
+TEST_F(ElasticTest, TwoOfSixServersTakeUploadsWithin15SecondsOfLosingTheOthers) {
   farm_.found(false);
   for (int i = 0; i < 3; ++i) farm_.add();
   ElasticServer &first = *farm_.add(), &second = *farm_.add();
@@ -67,7 +67,7 @@ TEST_F(ElasticTest, TwoOfSixTakeUploadsWithin15SecondsOfTheLossOfTheOthers) {
   expect_no_violation(farm_.judge());
 }
 
-TEST_F(ElasticTest, ACrashLoopMakesNobodyUnready) {
+TEST_F(ElasticTest, ACrashLoopMakesNoOtherServerUnready) {
   farm_.found(false);
   farm_.add();
   ASSERT_TRUE(all_become_ready());
@@ -81,7 +81,7 @@ TEST_F(ElasticTest, ACrashLoopMakesNobodyUnready) {
   expect_no_violation(farm_.judge());
 }
 
-TEST_F(ElasticTest, AllButOneLeaveWhileThatOneFills) {
+TEST_F(ElasticTest, AnUploadSurvivesIfAllServersLeaveDuringANewServersInitialSync) {
   ElasticServer& first = farm_.found(true);
   farm_.add();
   farm_.add();
@@ -123,18 +123,18 @@ TEST_F(ElasticTest, ALoserWhoseWriterIsAbsentStaysListed) {
 
 constexpr std::uint64_t kIntruderSeeds = 20;
 
-TEST(Intruders, EndOutsideAndCostNoMember) {
+TEST(Intruders, AreExpelledAndNoHonestMemberIsLost) {
   for (std::uint64_t seed = 1; seed <= kIntruderSeeds; ++seed) {
     SCOPED_TRACE("scripts/sim --intruders --trace --seed " + std::to_string(seed));
     expect_no_violation(simulate_intruders(make_elastic_schedule(seed)));
   }
 }
 
-TEST(Intruders, EvictNobodyThroughAMemberWhoseLinkHadJustDied) {
+TEST(Intruders, CannotEvictThroughAMemberThatJustLostItsConnection) {
   expect_no_violation(simulate_intruders(make_elastic_schedule(69)));
 }
 
-TEST(Intruders, StayOutIfTheRevocationWasTypedOnAMisledServer) {
+TEST(Intruders, StayOutIfTheKeyWasRevokedOnAMisledServer) {
   expect_no_violation(simulate_intruders(make_elastic_schedule(6067)));
   const RuleWatch watch("misled_checkpoint_still_ends");
   const Outcome without = simulate_intruders(make_elastic_schedule(6067));
@@ -156,7 +156,7 @@ TEST(ExpectedFailure, AnUnawareServerMakesAnIntrudersEvictionFinal) { expect_a_l
 
 TEST(ExpectedFailure, AnUnawareServerBelievesThatItIsEvicted) { expect_a_lost_member(20882); }
 
-TEST(Intruders, StayWithoutTheRule) {
+TEST(Intruders, AreDetectedAsMembersIfTheCheckpointRuleIsOff) {
   const RuleWatch watch("checkpoint_names_who_stays");
   for (std::uint64_t seed = 1; seed <= kIntruderSeeds; ++seed) {
     const Outcome outcome = simulate_intruders(make_elastic_schedule(seed));

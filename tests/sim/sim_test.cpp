@@ -48,14 +48,14 @@ TEST_P(SeedTest, Requests) { expect_all_hold(GetParam(), make_requests_schedule,
 TEST_P(SeedTest, Held) { expect_all_hold(GetParam(), make_held_schedule, "--held "); }
 
 // The next test begins with the same seeds, but runs only in .ci/run.
-TEST(BarrierSeedTest, TheFirstSeedsHold) {
+TEST(BarrierSeedTest, InvariantsHoldForTheFirstSeeds) {
   for (std::uint64_t seed = 1; seed <= 30; ++seed) {
     const Schedule schedule = make_barrier_schedule(seed);
     ASSERT_TRUE(simulate(schedule).violations.empty()) << report(schedule);
   }
 }
 
-TEST(BarrierSeedTest, ARequestSeesWhatWasWrittenBeforeIt) {
+TEST(BarrierSeedTest, ARequestSeesAllEarlierWrites) {
   Stats all;
   for (std::uint64_t seed = 1; seed <= 300; ++seed) {
     const Schedule schedule = make_barrier_schedule(seed);
@@ -74,7 +74,7 @@ TEST(BarrierSeedTest, ARequestSeesWhatWasWrittenBeforeIt) {
   EXPECT_GT(all.chunks, 2 * all.refused_chunks);
 }
 
-TEST(RollbackSeedTest, AnOldCopyIsNeverNews) {
+TEST(RollbackSeedTest, ARestoredOldCopyIsNeverPublishedAsNew) {
   Stats all;
   for (std::uint64_t seed = 1; seed <= 200; ++seed) {
     const Schedule schedule = make_rollback_schedule(seed);
@@ -93,7 +93,7 @@ TEST(UpkeepSeedTest, RoutineWorkCausesNoAlarmAndNoConflict) {
   expect_all_hold(1, make_upkeep_schedule, "--upkeep ");
 }
 
-TEST(AbsenceSeedTest, NoSafeguardActsAndNoSessionReturns) {
+TEST(AbsenceSeedTest, NoSafeguardActsAndNoEndedSessionReturns) {
   std::uint64_t ended_sessions = 0;
   for (std::uint64_t seed = 1; seed <= 100; ++seed) {
     const Schedule schedule = make_absence_schedule(seed);
@@ -164,7 +164,7 @@ TEST(WayBackTest, ARewindOnFullDisksFinishes) { expect_exact_rewind(20122); }
 TEST(WayBackTest, ADryRunCountsTheFilesThatWerePendingBefore) { expect_exact_rewind(10364); }
 TEST(WayBackTest, NoFileWaitsForTheSpaceOfItsOwnStagingFile) { expect_exact_rewind(11079); }
 TEST(WayBackTest, ASecondAttemptLeavesNoStagingFile) { expect_exact_rewind(32212); }
-TEST(WayBackTest, WhatStandsInForABackdatedFileIsNew) { expect_exact_rewind(10248); }
+TEST(WayBackTest, AReplacementForABackdatedFileCountsAsNew) { expect_exact_rewind(10248); }
 
 // Disks that are going bad.
 TEST_P(SeedTest, BadDisks) { expect_all_hold(GetParam(), make_bad_disk_schedule, "--bad-disks "); }
@@ -251,7 +251,7 @@ TEST(DeterminismTest, TheSameSeedGivesTheSameTrace) {
   EXPECT_NE(simulate(make_schedule(1)).trace_hash, simulate(make_schedule(2)).trace_hash);
 }
 
-TEST(ScheduleTest, TextReadsBackAsItWas) {
+TEST(ScheduleTest, RoundTripsThroughText) {
   for (std::uint64_t seed = 1; seed <= 200; ++seed) {
     for (const Schedule& schedule :
          {make_schedule(seed), make_held_schedule(seed), make_bad_disk_schedule(seed),
@@ -302,7 +302,7 @@ TEST(CheckerTest, ALoserExpiresOnlyAWeekAfterItsFileWasRemoved) {
 }
 
 // The checker recognises most actions by their messages, and must not go blind if one is reworded.
-TEST(CheckerTest, SeesEachSafeguardActOnItsEvent) {
+TEST(CheckerTest, DetectsEachSafeguardWhenItActs) {
   const std::string snapshot =
       "0 n0 put a 1\n0 n0 agree\n0 n0 snapshot\n0 n0 put a 2\n0 n0 agree\n";
   std::ifstream unproven(SIM_REGRESS "/rollback_without_a_proof.txt");
@@ -333,7 +333,7 @@ TEST(CheckerTest, SeesEachSafeguardActOnItsEvent) {
   }
 }
 
-TEST(CheckerTest, ASafeguardMayDeleteOnlyWhatAUserHasDeleted) {
+TEST(CheckerTest, ASafeguardMayDeleteOnlyFilesThatAUserHasDeleted) {
   const Schedule schedule;
   World world(schedule, false);
   const auto objects = [&](FolderId folder, const char* path) {
@@ -363,7 +363,7 @@ std::vector<std::filesystem::path> texts(const char* directory) {
 // Golden scenarios, and schedules that once failed.
 class ScenarioTest : public testing::TestWithParam<std::filesystem::path> {};
 
-TEST_P(ScenarioTest, EndsAsItSays) {
+TEST_P(ScenarioTest, MeetsItsExpectations) {
   std::ifstream in(GetParam());
   auto schedule = parse_schedule(std::string(std::istreambuf_iterator<char>(in), {}));
   ASSERT_TRUE(schedule) << schedule.error().message;
@@ -411,7 +411,7 @@ void expect_failure(const std::string& name, std::string_view checker, bool is_c
   for (const Violation& v : outcome.violations) EXPECT_EQ(v.checker, checker) << v.text;
 }
 
-TEST(ExpectedFailure, AChangeThatNobodyHadHeardOfLosesToAForgottenVersion) {
+TEST(ExpectedFailure, AnUnpublishedChangeLosesToAForgottenVersion) {
   for (const char* name :
        {"power_loss_removal_of_a_forgotten_version", "power_loss_edit_of_a_version_that_had_lost",
         "power_loss_write_while_a_version_was_read", "windows_edit_after_forgotten_apply"}) {
@@ -429,7 +429,7 @@ TEST(ExpectedFailure, ASessionReturnsIfItEndsAfterAnInterruptedApply) {
                  "sessions end only by logging out, and for good");
 }
 
-TEST(ExpectedFailure, AnUploadThatCrossesASplitOfTwoComesOutShort) {
+TEST(ExpectedFailure, AnUploadAcrossAPartitionOfTwoServersIsTruncated) {
   expect_failure("barrier_upload_crosses_a_split", "no short file");
 }
 
@@ -441,11 +441,11 @@ TEST(ExpectedFailure, AnEmptyFileOfAFirstScanLosesWithoutAConflict) {
   expect_failure("first_scan_finds_an_empty_rival", "no lost write");
 }
 
-TEST(ExpectedFailure, ASymlinkThatIsMadeAgainAfterARestoreIsNoChange) {
+TEST(ExpectedFailure, ASymlinkRecreatedAfterARestoreIsNotSeenAsAChange) {
   expect_failure("rollback_symlink_is_made_again", "no lost write");
 }
 
-TEST(ExpectedFailure, ARestoredHomeHidesAPowerLoss) {
+TEST(ExpectedFailure, ARestoredStateDirectoryHidesAPowerLoss) {
   expect_failure("rollback_of_the_home_hides_a_power_loss", "no torn file wins");
 }
 
@@ -453,7 +453,7 @@ TEST(ExpectedFailure, ABarrierMissesARemovalIfAnOpenFileTakesTheName) {
   expect_failure("barrier_open_file_takes_a_name", "barrier");
 }
 
-TEST(ExpectedFailure, RotInARetiredFilePassesForAWriteAfterAKill) {
+TEST(ExpectedFailure, RotInARetiredFileIsMistakenForAWriteAfterAKill) {
   expect_failure("rot_in_a_retired_file", "rot is not published");
 }
 
@@ -465,7 +465,7 @@ TEST(ExpectedFailure, WindowsKeepsATornFileThatASymlinkHasReplaced) {
   expect_failure("windows_torn_file_under_a_symlink", "no torn file wins");
 }
 
-TEST(ExpectedFailure, ARevertedMachineClaimsTooMuchUntilItsForkIsMended) {
+TEST(ExpectedFailure, ARevertedMachineClaimsTooMuchUntilItsForkIsRepaired) {
   expect_failure("rollback_claims_an_overwritten_dot", "vector truthfulness");
 }
 

@@ -98,7 +98,7 @@ TEST_F(WindowsDisk, ForbiddenNamesReachNoOtherFile) {
   }
 }
 
-TEST_F(WindowsDisk, AnOpenFileIsInNoApplicationsWay) {
+TEST_F(WindowsDisk, AFileThatTheNodeHasOpenBlocksNoApplication) {
   const auto file = fs->open(kFile).value();
   const std::function<void()> steps[] = {
       [] {},
@@ -118,7 +118,7 @@ TEST_F(WindowsDisk, AnOpenFileIsInNoApplicationsWay) {
 // Opens the file with every access and every share mode, while the node works on it without a
 // pause. With oplocks no open may fail. Without them, only one that conflicts with what the work
 // needs.
-TEST_F(WindowsDisk, NoOpenIsRefusedThatCanBeServed) {
+TEST_F(WindowsDisk, AnApplicationsOpenFailsOnlyIfItConflicts) {
   enum Work { scan, send, observe };
   for (const Work work : {scan, send, observe}) {
     std::atomic<unsigned> rounds = 0;
@@ -199,7 +199,7 @@ TEST_F(WindowsDisk, ALockedFileIsBusyAndStays) {
   EXPECT_EQ(read(kFile), "old");
 }
 
-TEST_F(WindowsDisk, ErrorsAreThoseOfTheContract) {
+TEST_F(WindowsDisk, ErrorCodesMatchTheFileSystemInterface) {
   EXPECT_EQ(code_of(fs->remove_directory("Dir")), Code::exists);
   EXPECT_EQ(code_of(fs->remove_directory(kFile)), Code::not_found);
   EXPECT_EQ(code_of(fs->stat("Dir/A.jpg/below")), Code::not_found);

@@ -15,7 +15,7 @@ std::string parsed(const char* text) {
   return time ? iso8601(*time) : "refused";
 }
 
-TEST(ParseTime, TakesRfc3339AndDurations) {
+TEST(ParseTime, AcceptsRfc3339AndDurations) {
   EXPECT_EQ(parsed("2026-05-04T10:42:00Z"), "2026-05-04T10:42:00.000Z");
   EXPECT_EQ(parsed("2026-05-04t10:42:01.5z"), "2026-05-04T10:42:01.500Z");
   EXPECT_EQ(parsed("2026-05-04 00:42:00.123456+02:00"), "2026-05-03T22:42:00.123Z");
@@ -23,7 +23,7 @@ TEST(ParseTime, TakesRfc3339AndDurations) {
   EXPECT_EQ(parsed("10m ago"), "2026-05-04T11:50:00.000Z");
 }
 
-TEST(ParseTime, TakesTheUsualWords) {
+TEST(ParseTime, AcceptsWordsSuchAsYesterdayAndAgo) {
   EXPECT_EQ(parsed("now"), "2026-05-04T12:00:00.000Z");
   EXPECT_EQ(parsed("yesterday"), "2026-05-03T12:00:00.000Z");
   EXPECT_EQ(parsed("5 minutes ago"), "2026-05-04T11:55:00.000Z");
@@ -38,7 +38,7 @@ TEST(ParseTime, TakesTheUsualWords) {
     EXPECT_NE(parsed(text), "refused");
 }
 
-TEST(ParseDuration, TakesUnitsWordsFractionsAndSums) {
+TEST(ParseDuration, AcceptsUnitsWordsFractionsAndSums) {
   const std::pair<const char*, std::uint64_t> cases[] = {
       {"500ms", 500},          {"7", 7000},
       {"0.1s", 100},           {"1 min", 60'000},
@@ -75,14 +75,14 @@ class LocalTimes : public testing::Test {
   std::optional<std::string> zone_before_;
 };
 
-TEST_F(LocalTimes, ReplaceTheTimesOfAMessageAndOfItsCommandButNotThoseOfAName) {
+TEST_F(LocalTimes, AreUsedInMessagesAndCommandsButNotInFileNames) {
   const std::string utc = "2026-05-04T12:00:00.120Z", names = " a" + utc + " " + utc + ".sql";
   EXPECT_EQ(with_local_times(utc + ": run `rewind --to " + utc + "`." + names),
             "2026-05-04 14:00:00: run `rewind --to 2026-05-04T14:00:00.120+02:00`." + names);
   EXPECT_EQ(parsed("2026-05-04 14:00:00"), "2026-05-04T12:00:00.000Z");
 }
 
-TEST_F(LocalTimes, AnExactTimeCanBePastedEvenInTheHourThatRepeats) {
+TEST_F(LocalTimes, AnExactTimeRoundTripsEvenWhenDaylightSavingTimeEnds) {
   expect_round_trip("2026-10-25T00:30:00.001Z", "2026-10-25T02:30:00.001+02:00");
   expect_round_trip("2026-10-25T01:30:00.001Z", "2026-10-25T02:30:00.001+01:00");
   set_zone("NST3:30");
@@ -91,7 +91,7 @@ TEST_F(LocalTimes, AnExactTimeCanBePastedEvenInTheHourThatRepeats) {
   expect_round_trip("2026-01-01T01:00:00.999Z", "2026-01-01T01:00:00.999Z");
 }
 
-TEST(ParseTime, RefusesEverythingElse) {
+TEST(ParseTime, RefusesMalformedTimes) {
   for (const char* text :
        {"", "10", "todays", "yesterday 25:00", " ago", "25:00", "10:4", "10:42+2", "10:42Z02:00",
         "2026-02-30T10:42Z", "2026-13-04", "99999d ago", "10:42:00.000x"})

@@ -37,7 +37,7 @@ Record version(char who, std::uint64_t seq, std::uint64_t hlc, Kind kind = Kind:
   return r;
 }
 
-TEST(Path, CanonicalOnly) {
+TEST(Path, OnlyCanonicalPathsAreAccepted) {
   for (const char* good : {"a", "a/b", "a b", "\xff\xfe", "a/.hidden", "...", ".", "a\nb"})
     EXPECT_TRUE(is_canonical_path(good)) << good;
   for (const char* bad : {"", "/a", "a/", "a//b", "..", "a/../b", "a/.", "./a", "a/.."})
@@ -57,7 +57,7 @@ TEST(Merge, ConcurrentEditsKeepTheLoserAsAConflict) {
   EXPECT_EQ(merge(b, a), (Merged{false, true}));
 }
 
-TEST(Merge, SameBytesAreNoConflictWhateverTheMtime) {
+TEST(Merge, SameBytesAreNoConflictEvenWithDifferentMtimes) {
   Record a = version('a', 1, 10), b = version('b', 1, 20);
   b.content.mtime_ns = 5;
   EXPECT_FALSE(merge(a, b).loser_unseen);
@@ -65,7 +65,7 @@ TEST(Merge, SameBytesAreNoConflictWhateverTheMtime) {
   EXPECT_TRUE(merge(a, b).loser_unseen);
 }
 
-TEST(Merge, DeleteAgainstEditObeysTheSameOrder) {
+TEST(Merge, ADeletionAndAnEditAreOrderedLikeTwoEdits) {
   const Record edit = version('a', 1, 10), tombstone = version('b', 1, 20, Kind::deleted);
   EXPECT_EQ(merge(edit, tombstone), (Merged{true, true}));  // the edit's bytes are kept
   const Record later_edit = version('a', 2, 30);
@@ -73,7 +73,7 @@ TEST(Merge, DeleteAgainstEditObeysTheSameOrder) {
             (Merged{true, false}));  // a tombstone has nothing to keep
 }
 
-TEST(Merge, DirectoriesAreNeverWorthAConflict) {
+TEST(Merge, ALosingDirectoryIsNoConflict) {
   const Record dir = version('a', 1, 10, Kind::directory), file = version('b', 1, 20);
   EXPECT_EQ(merge(dir, file), (Merged{true, false}));
 }
@@ -96,7 +96,7 @@ TEST(Codec, VarintHasOneEncodingPerValue) {
   }
 }
 
-TEST(Codec, RefusesWhatTheDataModelForbids) {
+TEST(Codec, RefusesInvalidRecords) {
   const auto refused = [](const Record& r) {
     Writer w;
     write(w, r);
@@ -137,7 +137,7 @@ TEST(ContentHash, IsKeyedBlake3) {
   EXPECT_EQ(hasher.digest(), key.hash(content));
 }
 
-TEST(ContentHash, PiecesGiveTheHashOfTheWholeAndTheKeyMatters) {
+TEST(ContentHash, IncrementalHashingMatchesAndDependsOnTheKey) {
   Key32 k1, k2;
   k2.bytes[0] = 1;
   const HashKey a(k1), b(k2);

@@ -27,7 +27,7 @@ Record signed_and_sent(const Record& record) {
   return received;
 }
 
-TEST(FormerDirectory, TravelsBesideTheLargestMetadata) {
+TEST(FormerDirectory, IsSentBesideTheLargestMetadata) {
   for (const std::size_t own : {std::size_t{0}, std::size_t{9}, limits::metadata_bytes}) {
     Record record{.folder = 1, .path = "a", .dot = {{}, 1}};
     if (own > 0) record.content = {.kind = Kind::file, .metadata = Bytes(own, 'f')};
@@ -39,7 +39,7 @@ TEST(FormerDirectory, TravelsBesideTheLargestMetadata) {
   }
 }
 
-TEST(FormerDirectory, IsClosedIfItsAclDoesNotFit) {
+TEST(FormerDirectory, BecomesPrivateIfItsAclDoesNotFit) {
   Record record{.content = {.kind = Kind::file, .metadata = "f"}};
   remember_directory(record, directory_with(limits::metadata_bytes));
   EXPECT_EQ(last_directory(record), (Content{.kind = Kind::directory, .mode = 0700}));
@@ -53,7 +53,7 @@ TEST(FormerDirectory, ReplacesAnEarlierOneAndKeepsUnknownFields) {
   EXPECT_TRUE(record.extensions.ends_with("\7\3new"));
 }
 
-TEST(FormerDirectory, GarbageIsNone) {
+TEST(FormerDirectory, MalformedExtensionsGiveNoDirectory) {
   for (const char* extensions : {"", "\3", "\3\11short", "\3\1\2", "\3\4\3\1t\2", "\1\77\3"})
     EXPECT_FALSE(last_directory({.extensions = extensions})) << extensions;
 }

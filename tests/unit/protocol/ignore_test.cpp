@@ -24,7 +24,7 @@ struct Case {
 
 class IgnoreCases : public ::testing::TestWithParam<Case> {};
 
-TEST_P(IgnoreCases, are_as_the_manual_page_says) {
+TEST_P(IgnoreCases, MatchTheManual) {
   const Case& c = GetParam();
   EXPECT_EQ(ignores(c.rules, c.path, c.directory), c.ignored)
       << "rules:\n"
@@ -85,7 +85,7 @@ constexpr Case kCases[] = {
 };
 INSTANTIATE_TEST_SUITE_P(Manual, IgnoreCases, ::testing::ValuesIn(kCases));
 
-TEST(Ignore, a_malformed_rule_is_one_line_and_the_rest_holds) {
+TEST(Ignore, AMalformedRuleIsOneLineAndTheRestHolds) {
   const IgnoreRules rules =
       IgnoreRules::parse("*.tmp\n[a\n\na//b\n+ \n/\nx*\\\n[[:smile:]]\n*.bak\n");
   EXPECT_EQ(rules.size(), 2u);
@@ -99,11 +99,11 @@ TEST(Ignore, a_malformed_rule_is_one_line_and_the_rest_holds) {
   EXPECT_THAT(rules.problems()[5].text, HasSubstr("line 8"));
 }
 
-TEST(Ignore, a_byte_order_mark_is_no_part_of_the_first_rule) {
+TEST(Ignore, AByteOrderMarkIsNoPartOfTheFirstRule) {
   EXPECT_TRUE(IgnoreRules::parse("\xef\xbb\xbf- web.config\r\n").ignores("web.config", false));
 }
 
-TEST(Ignore, is_bounded_in_count_and_length) {
+TEST(Ignore, IsBoundedInCountAndLength) {
   std::string text = std::string(limits::ignore_pattern_bytes, 'a') + "\n" +
                      std::string(limits::ignore_pattern_bytes + 1, 'b') + "\n";
   for (std::size_t i = 0; i < limits::ignore_rules + 10; ++i)
@@ -117,7 +117,7 @@ TEST(Ignore, is_bounded_in_count_and_length) {
   EXPECT_FALSE(rules.ignores("f" + std::to_string(limits::ignore_rules - 2), false));
 }
 
-TEST(Ignore, what_is_left_out_besides_is_so_by_its_very_name_and_before_all_rules) {
+TEST(Ignore, ExtraExclusionsMatchLiterallyAndPrecedeAllRules) {
   const std::vector<std::string> paths{"a/disk", "w[x]*?\\", "back\\slash"};
   const IgnoreRules rules = IgnoreRules::parse("+ *\n").without(paths);
   for (const std::string& path : paths) {
@@ -130,7 +130,7 @@ TEST(Ignore, what_is_left_out_besides_is_so_by_its_very_name_and_before_all_rule
 }
 
 // A matcher that backtracks needs minutes for the first of these rules.
-TEST(Ignore, the_deepest_path_is_matched_in_one_pass) {
+TEST(Ignore, TheDeepestPathIsMatchedInOnePass) {
   std::string path;
   while (path.size() < 4000) path += "a/";
   const std::clock_t start = std::clock();
@@ -142,7 +142,7 @@ TEST(Ignore, the_deepest_path_is_matched_in_one_pass) {
 }
 
 // Each rule had an automaton of its own. These rules then stalled every node for 8 s.
-TEST(Ignore, many_long_rules_cost_no_more_than_a_few) {
+TEST(Ignore, ManyLongRulesCostNoMoreThanAFew) {
   std::string rule, text, path;
   for (int i = 0; i < 195; ++i) rule += "a/**/";
   for (int i = 0; i < 250; ++i) text += rule + "*b" + std::to_string(i) + "\n";
@@ -154,7 +154,7 @@ TEST(Ignore, many_long_rules_cost_no_more_than_a_few) {
   EXPECT_FALSE(rules.ignores(path + "b6", false));
 }
 
-TEST(Ignore, plain_paths_and_names_need_no_capacity_and_keep_their_order) {
+TEST(Ignore, PlainPathsAndNamesNeedNoCapacityAndKeepTheirOrder) {
   std::string text = "+ /2026/a-long-name-of-a-picture-7.jpg\n+ *-8.jpg\n+ keep/\nkeep\n";
   for (int i = 0; i < 900; ++i)
     text += "/2026/a-long-name-of-a-picture-" + std::to_string(i) + ".jpg\n";
@@ -168,7 +168,7 @@ TEST(Ignore, plain_paths_and_names_need_no_capacity_and_keep_their_order) {
 }
 
 // Many stars must not take many times as long.
-TEST(Ignore, stars_do_not_explode) {
+TEST(Ignore, ManyWildcardsDoNotTakeExponentialTime) {
   std::string pattern, path(2000, 'a');
   for (int i = 0; i < 100; ++i) pattern += "a*";
   EXPECT_FALSE(ignores((pattern + "b").c_str(), path.c_str()));

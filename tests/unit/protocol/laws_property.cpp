@@ -94,7 +94,7 @@ RC_GTEST_PROP(VersionVectorLaws, MergeIsALeastUpperBound, ()) {
   if (c.covers(a) && c.covers(b)) RC_ASSERT(c.covers(ab));
 }
 
-RC_GTEST_PROP(HlcLaws, TickIsAboveAllThatWasSeenAndNeverBehindTheWall, ()) {
+RC_GTEST_PROP(HlcLaws, ATickExceedsAllSeenTimesAndIsNotBehindTheWallClock, ()) {
   HlcClock clock;
   Hlc last;
   for (int i = 0; i < 30; ++i) {
@@ -158,7 +158,7 @@ RC_GTEST_PROP(MergeLaws, BothSidesJudgeAConflictAlike, ()) {
   RC_ASSERT(merge(v[0], v[0]) == Merged{});
 }
 
-RC_GTEST_PROP(MergeLaws, WhatTheWinnersWriterHadSeenIsNeverAConflict, ()) {
+RC_GTEST_PROP(MergeLaws, AVersionThatTheWinnersWriterHadSeenIsNeverAConflict, ()) {
   const auto v = *versions();
   RC_PRE(v.size() >= 2);
   Record later = v[1];
@@ -192,7 +192,7 @@ TEST(CodecLaws, RefusesAnOriginAfterItsRevision) {
   }
 }
 
-RC_GTEST_PROP(CodecLaws, ReadsWhatItWrites, ()) {
+RC_GTEST_PROP(CodecLaws, RecordsAndConflictsRoundTrip, ()) {
   const Record r = *record();
   Conflict c{.loser = r,
              .winner = *dot(),
@@ -264,7 +264,7 @@ RC_GTEST_PROP(LongVectorLaws, AgreeWithTheirDefinitionsForEachActor, ()) {
   RC_ASSERT(a == greater);
 }
 
-RC_GTEST_PROP(MessageLaws, DecodesWhatItEncodes, ()) {
+RC_GTEST_PROP(MessageLaws, EveryMessageRoundTrips, ()) {
   const Message m = example();
   const auto back = decode(encode(m));
   RC_ASSERT(back.has_value());

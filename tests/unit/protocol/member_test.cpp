@@ -35,7 +35,7 @@ Member some_member(const Keys& keys = Keys(1)) {
   return m;
 }
 
-TEST(Member, survives_the_record_and_verifies) {
+TEST(Member, RoundTripsAndVerifies) {
   const Member m = some_member();
   ASSERT_TRUE(check(m));
   const auto back = decode_member(encode_member(m));
@@ -45,7 +45,7 @@ TEST(Member, survives_the_record_and_verifies) {
   EXPECT_EQ(member_path(m.node), "members/" + to_hex(m.node));
 }
 
-TEST(Member, a_signature_is_good_for_one_key_one_cluster_one_node) {
+TEST(Member, ASignatureIsValidForOneKeyClusterAndNode) {
   EXPECT_FALSE(verify(some_member(), cluster(2)));
   Member m = some_member();
   m.link_key = some_member(Keys(3)).link_key;
@@ -60,7 +60,7 @@ TEST(Member, a_signature_is_good_for_one_key_one_cluster_one_node) {
   EXPECT_FALSE(verify(m, cluster(1)));
 }
 
-TEST(Member, bad_values_are_refused) {
+TEST(Member, BadValuesAreRefused) {
   for (const auto& spoil :
        {+[](Member& m) { m.name = ""; }, +[](Member& m) { m.name = "a b"; },
         +[](Member& m) { m.name = "-a"; },
@@ -82,7 +82,7 @@ TEST(Member, bad_values_are_refused) {
   EXPECT_TRUE(check(largest));
 }
 
-TEST(Member, every_cut_and_every_extra_byte_is_malformed) {
+TEST(Member, TruncationsAndExtraBytesAreMalformed) {
   const Bytes good = encode_member(some_member());
   for (std::size_t size = 0; size < good.size(); ++size)
     EXPECT_FALSE(decode_member(BytesView(good).substr(0, size))) << size;
@@ -97,7 +97,7 @@ TEST(Member, every_cut_and_every_extra_byte_is_malformed) {
   }
 }
 
-TEST(ClusterFolder, survives_the_wire_and_nothing_else_does) {
+TEST(ClusterFolder, RoundTripsAndRefusesMalformedBytes) {
   const ClusterFolder media{folder_id_of("media"), "media"};
   EXPECT_EQ(folder_id_of("media"), media.id) << "everybody comes to the same";
   EXPECT_NE(folder_id_of("Media"), media.id);
@@ -112,7 +112,7 @@ TEST(ClusterFolder, survives_the_wire_and_nothing_else_does) {
   EXPECT_FALSE(decode_folder(encode_folder({folder_id_of("a/b"), "a/b"})));
 }
 
-TEST(Departure, survives_the_wire_and_nothing_else_does) {
+TEST(Departure, RoundTripsAndRefusesMalformedBytes) {
   for (const MemberState state : {MemberState::left, MemberState::evicted}) {
     Departure d{some_member().node, state, {}};
     d.by.bytes.fill(7);
@@ -130,7 +130,7 @@ TEST(Departure, survives_the_wire_and_nothing_else_does) {
   }
 }
 
-TEST(Member, an_http_address_is_told_in_a_form_of_its_own_and_old_records_stay_good) {
+TEST(Member, AnHttpAddressUsesANewEncodingAndOldRecordsStayValid) {
   Member m = some_member();
   const Bytes old = encode_member(m);
   EXPECT_EQ(old.front(), 1) << "what an older node reads must not change";
@@ -151,7 +151,7 @@ TEST(Member, an_http_address_is_told_in_a_form_of_its_own_and_old_records_stay_g
   }
 }
 
-TEST(Actor, survives_the_record_and_verifies) {
+TEST(Actor, RoundTripsAndVerifies) {
   Actor a;
   a.actor.bytes.fill(9);
   a.node = Keys(1).node;
@@ -170,7 +170,7 @@ TEST(Actor, survives_the_record_and_verifies) {
   EXPECT_FALSE(decode_actor(encode_actor(a)));
 }
 
-TEST(JoinMessages, survive_the_wire_and_refuse_every_cut) {
+TEST(JoinMessages, RoundTripAndRefuseEveryTruncation) {
   const JoinRequest request{kProtocolVersion, some_member()};
   const Bytes asked = encode_join_request(request);
   EXPECT_EQ(*decode_join_request(asked), request);
@@ -190,7 +190,7 @@ TEST(JoinMessages, survive_the_wire_and_refuse_every_cut) {
     EXPECT_FALSE(decode_join_reply(BytesView(answered).substr(0, size)));
 }
 
-TEST(Member, every_value_takes_the_fields_of_a_later_release) {
+TEST(Member, EveryValueTakesTheFieldsOfALaterRelease) {
   Member member = some_member();
   member.extensions = "\1\3new";
   EXPECT_EQ(decode_member(encode_member(member)).value(), member);
@@ -205,13 +205,13 @@ TEST(Member, every_value_takes_the_fields_of_a_later_release) {
   EXPECT_EQ(decode_join_reply(encode_join_reply(reply) + block).value(), reply);
 }
 
-TEST(JoinMessages, a_refusal_is_its_reason_and_nothing_else) {
+TEST(JoinMessages, ARefusalRoundTripsWithOnlyItsReason) {
   JoinReply refusal;
   refusal.refusal = "the token is used up";
   EXPECT_EQ(*decode_join_reply(encode_join_reply(refusal)), refusal);
 }
 
-TEST(JoinMessages, a_request_of_another_version_tells_its_version) {
+TEST(JoinMessages, TheVersionOfAnIncompatibleRequestIsStillDecoded) {
   JoinRequest request{kProtocolVersion + 1, some_member()};
   const Bytes bytes = encode_join_request(request).substr(0, 4) + "whatever that version sends";
   const auto back = decode_join_request(bytes);
@@ -219,7 +219,7 @@ TEST(JoinMessages, a_request_of_another_version_tells_its_version) {
   EXPECT_EQ(back->version, kProtocolVersion + 1);
 }
 
-TEST(JoinMessages, the_longest_answer_fits_a_message) {
+TEST(JoinMessages, TheLongestAnswerFitsAMessage) {
   JoinReply reply;
   reply.you = some_member();
   while (check(reply.you) && reply.you.addresses.size() < limits::addresses)

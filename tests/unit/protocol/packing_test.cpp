@@ -35,7 +35,7 @@ Bytes head(std::uint64_t size) {
 
 Bytes packed_of(Bytes message) { return join(pack({std::move(message)})); }
 
-TEST(PackingTest, TextShrinksAndComesBack) {
+TEST(PackingTest, TextShrinksAndRoundTrips) {
   for (const std::size_t size :
        {std::size_t{600}, std::size_t{8192}, std::size_t{300'000}, limits::message_bytes}) {
     const Bytes text = prose(size), packed = packed_of(text);
@@ -45,7 +45,7 @@ TEST(PackingTest, TextShrinksAndComesBack) {
   }
 }
 
-TEST(PackingTest, WhatDoesNotShrinkStaysAsItIs) {
+TEST(PackingTest, IncompressibleDataStaysUnchanged) {
   for (const std::size_t size :
        {std::size_t{0}, std::size_t{100}, std::size_t{600}, std::size_t{300'000}}) {
     const Bytes bytes = "\x06" + noise(size);
@@ -53,7 +53,7 @@ TEST(PackingTest, WhatDoesNotShrinkStaysAsItIs) {
   }
 }
 
-TEST(PackingTest, AMessageReadsTheSameEitherWay) {
+TEST(PackingTest, APackedMessageDecodesToTheOriginal) {
   const Message message = Piece{7, 200'000, prose(200'000)};
   const Bytes packed = packed_of(encode(message));
   ASSERT_TRUE(is_packed(packed));

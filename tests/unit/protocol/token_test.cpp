@@ -22,7 +22,7 @@ Token some_token() {
   return t;
 }
 
-TEST(Token, survives_the_paste) {
+TEST(Token, RoundTripsDespiteSurroundingWhitespace) {
   const std::string text = token_text(some_token());
   EXPECT_EQ(text.substr(0, 9), "syncline-");
   EXPECT_EQ(
@@ -33,7 +33,7 @@ TEST(Token, survives_the_paste) {
   EXPECT_EQ(*back, some_token());
 }
 
-TEST(Token, a_permanent_key_carries_the_secrets_and_members_do_not_learn_its_seed) {
+TEST(Token, APermanentKeyCarriesTheSecretsAndMembersDoNotLearnItsSeed) {
   const Token key = new_cluster_key("uploads");
   EXPECT_EQ(parse_token(token_text(key)).value(), key);
   const Bytes known = encode_key(key_of(key));
@@ -42,7 +42,7 @@ TEST(Token, a_permanent_key_carries_the_secrets_and_members_do_not_learn_its_see
   EXPECT_EQ(known.find(admitter_of(key.seed).view().substr(0, 32)), Bytes::npos);
 }
 
-TEST(Token, every_cut_and_every_wrong_character_is_named_as_damage) {
+TEST(Token, EveryTruncationAndWrongCharacterIsReportedAsDamage) {
   const std::string text = token_text(some_token());
   for (std::size_t size = 9; size < text.size(); ++size) {
     const auto cut = parse_token(text.substr(0, size));
@@ -59,14 +59,14 @@ TEST(Token, every_cut_and_every_wrong_character_is_named_as_damage) {
   }
 }
 
-TEST(Token, something_else_is_named_as_such) {
+TEST(Token, OtherTextIsReportedAsNotAToken) {
   for (const char* text : {"", "hello", "Syncline-abc", "https://example.org"})
     EXPECT_THAT(parse_token(text).error().message, HasSubstr("this is not a join token"));
   EXPECT_THAT(parse_token("syncline-" + std::string(limits::token_bytes + 1, 'A')).error().message,
               HasSubstr("too long"));
 }
 
-TEST(Token, the_longest_one_fits_its_bound) {
+TEST(Token, TheLongestTokenFitsTheLimit) {
   Token t = some_token();
   const std::string host = std::string(63, 'a') + "." + std::string(63, 'b') + "." +
                            std::string(63, 'c') + "." + std::string(61, 'd');

@@ -109,7 +109,7 @@ TEST(ProtocolPage, TwoEdits) { run_example("Two edits at the same time"); }
 TEST(ProtocolPage, DeletionAndEdit) { run_example("A deletion overtakes an edit"); }
 TEST(ProtocolPage, ChmodAndEdit) { run_example("A chmod of an outdated file"); }
 
-TEST(ProtocolPage, BytesOfANeed) {
+TEST(ProtocolPage, TheExampleOfANeedMatchesItsEncoding) {
   std::string shown, encoded;
   bool is_code = false;
   for (const std::string& line : lines_below("## Messages")) {

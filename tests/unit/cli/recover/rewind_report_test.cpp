@@ -5,7 +5,7 @@
 namespace syncline {
 namespace {
 
-TEST(RenderRewind, PromisesSpaceOnlyWhereItIsFreeAlready) {
+TEST(RenderRewind, ReportsEnoughSpaceOnlyIfTheSpaceIsAlreadyFree) {
   const auto text_for = [](std::uint64_t free_bytes, std::uint64_t replaced_bytes) {
     RewindReply reply;
     reply.space = {{"web1", 100, free_bytes, replaced_bytes}};

@@ -43,7 +43,7 @@ class StatusTest : public ::testing::Test {
   StatusReply status_;
 };
 
-TEST_F(StatusTest, a_scan_has_an_estimate_once_its_total_is_known) {
+TEST_F(StatusTest, AScanHasAnEstimateOnceItsTotalIsKnown) {
   EXPECT_THAT(render_status(status_, false), Not(HasSubstr(" read at ")));
   ScanStatus& scan = status_.folders.front().scan;
   scan = {.read_bytes = 100 << 20, .rate_bytes_s = 10 << 20};
@@ -52,7 +52,7 @@ TEST_F(StatusTest, a_scan_has_an_estimate_once_its_total_is_known) {
   EXPECT_EQ(render_scan(scan), "100 MiB of 895 MiB read at 10 MiB/s, about 1m 20s left");
 }
 
-TEST_F(StatusTest, the_backlog_is_unknown_while_any_server_is_stalled) {
+TEST_F(StatusTest, TheBacklogIsUnknownWhileAnyServerIsStalled) {
   const ProblemStatus stall{"media", "a.jpg", "stalled", {}, ProblemKind::stalled};
   peer().behind.emplace();
   EXPECT_THAT(summary_of(status_), HasSubstr("nothing behind"));
@@ -63,7 +63,7 @@ TEST_F(StatusTest, the_backlog_is_unknown_while_any_server_is_stalled) {
   EXPECT_THAT(summary_of(status_), HasSubstr("? behind"));
 }
 
-TEST_F(StatusTest, a_problem_of_two_servers_is_printed_once) {
+TEST_F(StatusTest, AProblemOfTwoServersIsPrintedOnce) {
   const ProblemStatus full{"media", "a.jpg", "no space", {}, ProblemKind::disk_full};
   add_own(full);
   add_to_peer(full);
@@ -71,7 +71,7 @@ TEST_F(StatusTest, a_problem_of_two_servers_is_printed_once) {
               EndsWith("\n\n! on web1, web2: media: a.jpg: no space\n"));
 }
 
-TEST_F(StatusTest, the_reason_of_a_stopped_folder_is_printed_once) {
+TEST_F(StatusTest, TheReasonOfAStoppedFolderIsPrintedOnce) {
   status_.state = NodeState::stopped;
   status_.reason = "stopped: no marker";
   status_.folders[0].state = FolderState::stopped;
@@ -82,13 +82,13 @@ TEST_F(StatusTest, the_reason_of_a_stopped_folder_is_printed_once) {
   EXPECT_EQ(text.find("no marker"), text.rfind("no marker")) << text;
 }
 
-TEST_F(StatusTest, a_column_appears_when_it_is_not_zero) {
+TEST_F(StatusTest, AColumnAppearsOnlyIfItHasANonZeroValue) {
   EXPECT_THAT(render_status(status_, false), Not(HasSubstr("pending")));
   status_.folders[1].pending = 3;
   EXPECT_THAT(render_status(status_, false), HasSubstr("size  pending  path\n"));
 }
 
-TEST_F(StatusTest, only_a_recent_conflict_is_a_warning) {
+TEST_F(StatusTest, OnlyARecentConflictIsAWarning) {
   status_.totals.conflicts = 2;
   status_.totals.old_conflicts = 1;
   EXPECT_EQ(verdict(), kCheckWarning);
@@ -97,7 +97,7 @@ TEST_F(StatusTest, only_a_recent_conflict_is_a_warning) {
   EXPECT_THAT(judge_status(status_).line, EndsWith(", 2 conflicts\n"));
 }
 
-TEST_F(StatusTest, only_this_servers_own_trouble_is_critical) {
+TEST_F(StatusTest, OnlyProblemsOfTheLocalServerAreCritical) {
   EXPECT_EQ(verdict(), kCheckOk);
   status_.totals.conflicts = 1;
   EXPECT_EQ(verdict(), kCheckWarning);
@@ -111,7 +111,7 @@ TEST_F(StatusTest, only_this_servers_own_trouble_is_critical) {
   EXPECT_EQ(judge_status(only_folder(status_, "uploads")).exit_status, kCheckOk);
 }
 
-TEST_F(StatusTest, a_check_that_may_not_ask_is_unknown) {
+TEST_F(StatusTest, MissingPermissionIsUnknownAndATimeoutIsCritical) {
   EXPECT_EQ(judge_status(no_permission("use sudo")).exit_status, kCheckUnknown);
   EXPECT_EQ(judge_status(fail(Error::Code::timed_out, "silent")).exit_status, kCheckCritical);
 }

@@ -109,7 +109,7 @@ class FolderRunnerTest : public ::testing::Test {
   alignas(FolderRunner) unsigned char place_[sizeof(FolderRunner)];
 };
 
-TEST_F(FolderRunnerTest, a_read_may_outlive_it) {
+TEST_F(FolderRunnerTest, AReadMayOutliveTheRunner) {
   std::promise<void> go, done;
   executor_.run("a", Priority::ordinary, [&] { go.get_future().wait(); });
   runner_->read({1, Priority::ordinary, {{{.path = "a"}, {}}}});
@@ -119,14 +119,14 @@ TEST_F(FolderRunnerTest, a_read_may_outlive_it) {
   done.get_future().wait();
 }
 
-TEST_F(FolderRunnerTest, no_alarm_outlives_it) {
+TEST_F(FolderRunnerTest, NoTimerOutlivesTheRunner) {
   destroy();
   loop_.alarm([this] { loop_.stop(); })
       .set(Clock::now() + std::chrono::milliseconds(1200));  // longer than its shortest period
   loop_.run();
 }
 
-TEST_F(FolderRunnerTest, a_paused_folder_is_closed_when_its_jobs_have_ended) {
+TEST_F(FolderRunnerTest, APausedFolderIsClosedWhenItsJobsHaveEnded) {
   auto job = runner_->open();
   ASSERT_TRUE(job);
   runner_->pause();
@@ -149,7 +149,7 @@ TEST_F(FolderRunnerTest, a_paused_folder_is_closed_when_its_jobs_have_ended) {
 }
 
 // The scan takes several slices. The folder counts as stopped until the last one.
-TEST_F(FolderRunnerTest, all_that_came_while_it_was_paused_is_told_after_the_pause) {
+TEST_F(FolderRunnerTest, ChangesDuringAPauseAreReportedAfterwards) {
   constexpr std::size_t kFiles = 5000;
   std::set<std::string> heard;
   bool stopped = false, over = false;
@@ -176,7 +176,7 @@ TEST_F(FolderRunnerTest, all_that_came_while_it_was_paused_is_told_after_the_pau
 }
 
 // Many events are taken up at intervals: the last of them, too, and what comes after.
-TEST_F(FolderRunnerTest, all_of_a_burst_is_told) {
+TEST_F(FolderRunnerTest, EveryFileOfABurstIsReported) {
   constexpr std::size_t kFiles = 3000;
   std::set<std::string> heard;
   std::promise<void> burst_over;
@@ -198,7 +198,7 @@ TEST_F(FolderRunnerTest, all_of_a_burst_is_told) {
 }
 
 // The index takes nothing: what was read would gather in memory.
-TEST_F(FolderRunnerTest, nothing_is_read_while_it_is_held_up) {
+TEST_F(FolderRunnerTest, NothingIsReadWhileTheIndexIsBlocked) {
   constexpr std::size_t kFiles = 1000;
   std::set<std::string> heard;
   Loop::Alarm& soon = loop_.alarm([&] {
@@ -227,7 +227,7 @@ struct EarlierMount : MemoryFileSystem {
   std::string mount_id() override { return "earlier"; }
 };
 
-TEST_F(FolderRunnerTest, one_that_cannot_be_synced_stays_closed_until_its_disk_is_mounted_again) {
+TEST_F(FolderRunnerTest, AfterAFailedSyncTheFolderStaysClosedUntilItIsRemounted) {
   std::vector<std::string> forgotten;
   std::size_t scans = 0;
   std::string reason;
@@ -270,7 +270,7 @@ TEST_F(FolderRunnerTest, one_that_cannot_be_synced_stays_closed_until_its_disk_i
 }
 
 // New files are read in batches. A file may change meanwhile, or be too large for a batch.
-TEST_F(FolderRunnerTest, the_last_write_of_a_new_file_is_told_last) {
+TEST_F(FolderRunnerTest, TheLastWriteOfANewFileIsReportedLast) {
   constexpr std::size_t kFiles = 2000, kLarge = 1 << 20;
   std::map<std::string, std::uint64_t> sizes;
   std::size_t complete = 0;
@@ -302,7 +302,7 @@ TEST_F(FolderRunnerTest, the_last_write_of_a_new_file_is_told_last) {
 }
 
 // Else the others would make it for the first files, before they know what there is.
-TEST_F(FolderRunnerTest, a_new_directory_is_told_before_what_is_in_it) {
+TEST_F(FolderRunnerTest, ANewDirectoryIsReportedBeforeItsContents) {
   constexpr std::size_t kDirectories = 300, kFiles = 40;
   namespace stdfs = std::filesystem;
   const std::string outside = path_ + "-outside";
@@ -351,7 +351,7 @@ class KnownTreeTest : public FolderRunnerTest {
   }
 };
 
-TEST_F(KnownTreeTest, what_is_written_during_the_scan_after_a_pause_is_told) {
+TEST_F(KnownTreeTest, WritesDuringTheScanAfterAPauseAreReported) {
   std::set<std::string> heard, written;
   bool stopped = false;
   told_ = [&](Event e) {
@@ -409,21 +409,21 @@ class MissingFilesTest : public FolderRunnerTest {
   }
 };
 
-TEST_F(MissingFilesTest, stop_the_folder_if_they_went_while_nobody_watched) {
+TEST_F(MissingFilesTest, StopTheFolderIfTheyVanishedWhileItWasNotWatched) {
   lose_files();
   EXPECT_EQ(scan(), 0u);
   EXPECT_TRUE(runner_->stopped().ends_with("--accept-deletions")) << runner_->stopped();
   destroy();
 }
 
-TEST_F(MissingFilesTest, are_deletions_in_a_disposable_folder) {
+TEST_F(MissingFilesTest, AreDeletionsInADisposableFolder) {
   is_disposable_ = true;
   lose_files();
   EXPECT_EQ(scan(), 200u);
   destroy();
 }
 
-TEST_F(MissingFilesTest, are_deletions_if_the_folder_was_watched) {
+TEST_F(MissingFilesTest, AreDeletionsIfTheFolderWasWatched) {
   ASSERT_EQ(scan(), 0u);
   lose_files();
   runner_->scan({.path = "", .is_awaited = true});
@@ -432,7 +432,7 @@ TEST_F(MissingFilesTest, are_deletions_if_the_folder_was_watched) {
 }
 
 // An application removed it between its apply and the watching of its directory: no event says so.
-TEST_F(FolderRunnerTest, what_is_known_below_a_directory_is_read_when_that_is_watched) {
+TEST_F(FolderRunnerTest, KnownPathsAreReadAgainWhenTheirDirectoryIsWatched) {
   bool missed = false;
   told_ = [&](Event e) {
     if (const auto* o = std::get_if<Observed>(&e); o && o->observation.path == "new/gone")
@@ -488,7 +488,7 @@ class RenameDuringAScanTest : public FolderRunnerTest {
   }
 };
 
-TEST_F(RenameDuringAScanTest, the_new_name_is_told_before_the_old_one_is_missed) {
+TEST_F(RenameDuringAScanTest, TheNewNameIsReportedBeforeTheOldName) {
   const auto paths = told_after([&] {
     runner_->scan({.path = "old"});
     std::filesystem::rename(path_ + "/old", path_ + "/new");
@@ -505,7 +505,7 @@ class LargeTreeTest : public FolderRunnerTest {
   }
 };
 
-TEST_F(LargeTreeTest, is_scanned_once_after_a_start) {
+TEST_F(LargeTreeTest, IsScannedOnceAfterAStart) {
   int scans = 0;
   told_ = [&](Event e) {
     if (const auto* o = std::get_if<Observed>(&e))
@@ -533,7 +533,7 @@ class CoveredRootTest : public FolderRunnerTest {
   std::string real_;
 };
 
-TEST_F(CoveredRootTest, is_noticed_without_anything_happening_in_it) {
+TEST_F(CoveredRootTest, AReplacedRootIsNoticedWithoutAnyEvent) {
   told_ = [&](Event e) {
     if (std::get_if<ScanFinished>(&e)) {
       std::filesystem::remove(path_);
@@ -547,7 +547,7 @@ TEST_F(CoveredRootTest, is_noticed_without_anything_happening_in_it) {
   destroy();
 }
 
-TEST(FolderRunner, a_file_that_nobody_has_closed_may_be_half_written_where_no_lease_tells) {
+TEST(FolderRunner, WithoutLeasesAnUnclosedFileMayBeHalfWritten) {
   std::int64_t now_ns = 1'700'000'000'000'000'000;
   MemoryFileSystem fs([&] { return now_ns; });
   fs.app_write("file", "half");
@@ -566,7 +566,7 @@ TEST(FolderRunner, a_file_that_nobody_has_closed_may_be_half_written_where_no_le
   EXPECT_FALSE(may_be_half_written(fs, {}, {}, folder->observe("file", {}))) << "at rest";
 }
 
-TEST_F(FolderRunnerTest, the_folder_can_be_made_durable_after_it) {
+TEST_F(FolderRunnerTest, TheFolderCanBeSyncedAfterTheRunnerIsDestroyed) {
   destroy();
   const auto folder = slot_->get();
   ASSERT_TRUE(folder);
@@ -604,7 +604,7 @@ class KeptBytesTest : public FolderRunnerTest {
   Hash128 hash_;
 };
 
-TEST_F(KeptBytesTest, go_when_the_tree_has_them) {
+TEST_F(KeptBytesTest, AreDroppedIfTheTreeHasTheSameContent) {
   EXPECT_FALSE(are_kept());
   destroy();
 }
@@ -613,7 +613,7 @@ class TornKeptBytesTest : public KeptBytesTest {
   bool torn() const override { return true; }
 };
 
-TEST_F(TornKeptBytesTest, stay_when_the_file_is_not_what_the_index_says) {
+TEST_F(TornKeptBytesTest, StayIfTheFileDiffersFromTheIndex) {
   EXPECT_TRUE(are_kept());
   destroy();
 }

@@ -68,7 +68,7 @@ class ReadRunnerTest : public ::testing::Test {
                       [this] { return !are_events_waiting_; }}};
 };
 
-TEST_F(ReadRunnerTest, ACloseIsAWriteOnlyAfterAWriteCallOrWithOtherBytes) {
+TEST_F(ReadRunnerTest, ACloseCountsAsAWriteOnlyAfterAWriteCallOrWithNewContent) {
   const ReadRequest closed{.path = "f", .force = true, .closed = true};
   EXPECT_FALSE(read(closed).observation.written) << "a touch";
   EXPECT_TRUE(
@@ -122,7 +122,7 @@ TEST_F(ReadRunnerTest, ARenamedFileIsReportedWithItsOldPathAndHashedIfItWasWritt
   EXPECT_EQ(read({.path = "g", .moved_from = "f"}).observation.vacated, "");
 }
 
-TEST_F(ReadRunnerTest, WithoutTheMarkerOnlyThePresentScanReportsAnAbsence) {
+TEST_F(ReadRunnerTest, WithoutTheMarkerOnlyTheCurrentScanReportsAnAbsence) {
   disk_->app_remove("f");
   EXPECT_FALSE(read({.path = "f"}).unverified);
   condition_.absences_unverified = true;
@@ -135,7 +135,7 @@ TEST_F(ReadRunnerTest, WithoutTheMarkerOnlyThePresentScanReportsAnAbsence) {
   EXPECT_EQ(unverified_, (std::vector{false, true, false})) << "only the watcher's report is news";
 }
 
-TEST_F(ReadRunnerTest, APeriodicScanCountsOnlyWhatTheWatcherHasMissed) {
+TEST_F(ReadRunnerTest, APeriodicScanCountsOnlyChangesThatTheWatcherMissed) {
   const std::int64_t now_ns = disk_->now_ns(), later_ns = now_ns + 1'000'000'000;
   const auto total_after_scan = [this](std::int64_t began_ns, bool is_reported, const char* moved) {
     runner_.missed.begin_scan(began_ns);

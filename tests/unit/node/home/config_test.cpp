@@ -15,7 +15,7 @@ constexpr const char* kLeast = "name = \"web1\"\n[folders.up]\npath = \"/srv/upl
 
 Result<Config> parse(const std::string& text) { return parse_config(text, "home/config.toml"); }
 
-TEST(Config, what_is_not_there_has_its_default) {
+TEST(Config, MissingSettingsHaveTheirDefaults) {
   const auto c = parse(kLeast);
   ASSERT_TRUE(c) << c.error().message;
   Config expected;
@@ -31,7 +31,7 @@ Result<Config> with_variables(std::map<std::string, std::string> variables) {
   return with_environment(*written, "up", [&](const char* name) { return variables[name]; });
 }
 
-TEST(Config, variables_replace_what_belongs_to_one_server) {
+TEST(Config, EnvironmentVariablesOverridePerServerSettings) {
   const auto c = with_variables({{"SYNCLINE_NAME", "7"},
                                  {"SYNCLINE_ADVERTISE", "a:1"},
                                  {"SYNCLINE_DISCOVER", "web.internal, [::1],b:9 "},
@@ -61,7 +61,7 @@ TEST(Config, variables_replace_what_belongs_to_one_server) {
   EXPECT_EQ(parse(config_text(*c)).value(), expected);
 }
 
-TEST(Config, an_archive_is_never_ephemeral) {
+TEST(Config, AnArchiveIsNeverEphemeral) {
   const auto c = with_variables({{"SYNCLINE_EPHEMERAL", "true"}, {"SYNCLINE_ARCHIVE", "true"}});
   ASSERT_TRUE(c) << c.error().message;
   EXPECT_TRUE(c->archive);
@@ -70,7 +70,7 @@ TEST(Config, an_archive_is_never_ephemeral) {
   EXPECT_FALSE(parse("name = \"a\"\nephemeral = true\narchive = true").value().ephemeral);
 }
 
-TEST(Config, a_bad_variable_is_named) {
+TEST(Config, AnInvalidEnvironmentVariableIsNamedInTheError) {
   const auto error = [](const char* name, const char* value) {
     const auto c = with_variables({{name, value}});
     return c ? "accepted" : c.error().message;
@@ -123,7 +123,7 @@ TEST(Config, TheRemovedAgentIsAcceptedAndWarnedOfOnlyIfItIsSet) {
   EXPECT_THAT(config_text(parse(set).value()), Not(HasSubstr("agent")));
 }
 
-TEST(Config, each_folder_has_its_own_settings) {
+TEST(Config, EachFolderHasItsOwnSettings) {
   const auto c = parse(kLeast + std::string("days = 3\n[folders.media]\nmass_change = \"hold\"\n"));
   ASSERT_TRUE(c) << c.error().message;
   EXPECT_EQ(c->folders.at("up").history, HistoryPolicy{.days = 3});
@@ -131,7 +131,7 @@ TEST(Config, each_folder_has_its_own_settings) {
             FolderSettings{.history = {.mass_change = MassChangeMode::hold}});
 }
 
-TEST(Config, adding_and_removing_a_folder_keeps_all_other_lines) {
+TEST(Config, AddingAndRemovingAFolderKeepsAllOtherLines) {
   const auto edit = [](const std::string& text, const char* name, const FolderSettings& settings) {
     return with_folder(text, "config.toml", name, settings).value_or("refused");
   };
@@ -146,7 +146,7 @@ TEST(Config, adding_and_removing_a_folder_keeps_all_other_lines) {
   EXPECT_EQ(edit(least + "[folders]\nm = {path = \"/m\", days = 1}\n", "m", {}), "refused");
 }
 
-TEST(Config, what_is_written_is_read_back) {
+TEST(Config, RoundTripsThroughText) {
   Config c;
   c.name = "web-1.example_x";
   c.listen = "[::]:9000";
@@ -176,7 +176,7 @@ struct BadLine {
   const char* what;
 };
 
-TEST(Config, every_error_names_its_file_and_line) {
+TEST(Config, EveryErrorNamesItsFileAndLine) {
   const BadLine table[] = {
       {"name = \"web1\"\nlsiten = \"a:1\"\n[folders.up]\npath=\"/x\"\n",
        "home/config.toml:2: ", "unknown key \"lsiten\""},
@@ -226,7 +226,7 @@ TEST(Config, every_error_names_its_file_and_line) {
   }
 }
 
-TEST(Config, bytes_that_are_no_text_are_an_error) {
+TEST(Config, BinaryDataAndDeepNestingAreErrors) {
   EXPECT_FALSE(parse(std::string(kLeast) + "\xff\xfe"));
   EXPECT_FALSE(parse(std::string(kLeast) + std::string(3, '\0')));
   EXPECT_FALSE(parse(std::string(kLeast) + "x = " + std::string(5000, '[')));

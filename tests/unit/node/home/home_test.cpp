@@ -69,7 +69,7 @@ class HomeTest : public ::testing::Test {
   fs::path root_;
 };
 
-TEST_F(HomeTest, init_makes_a_private_home_that_loads) {
+TEST_F(HomeTest, InitCreatesAPrivateStateDirectoryThatLoads) {
   const auto made = init_home(options());
   ASSERT_TRUE(made) << made.error().message;
   EXPECT_EQ(made->config.name, "web1");
@@ -93,7 +93,7 @@ TEST_F(HomeTest, init_makes_a_private_home_that_loads) {
   EXPECT_EQ(again->cluster.hash_key, made->cluster.hash_key);
 }
 
-TEST_F(HomeTest, two_homes_share_no_secret) {
+TEST_F(HomeTest, TwoStateDirectoriesShareNoSecret) {
   fs::create_directory(root_ / "other");
   const auto a = init_home(options()), b = init_home(options("home2", "other"));
   ASSERT_TRUE(a && b);
@@ -104,7 +104,7 @@ TEST_F(HomeTest, two_homes_share_no_secret) {
   EXPECT_NE(a->cluster.psk, a->cluster.hash_key);
 }
 
-TEST_F(HomeTest, init_refuses_and_leaves_nothing) {
+TEST_F(HomeTest, InitRefusesAndLeavesNothing) {
   refused(options("home", "missing"), "missing: No such file");
   put((root_ / "file").string(), "x");
   refused(options("home", "file"), "is not a directory");
@@ -131,7 +131,7 @@ TEST_F(HomeTest, init_refuses_and_leaves_nothing) {
   refused(options("foreign"), "is not empty, and other users can enter it");
 }
 
-TEST_F(HomeTest, a_home_or_a_folder_in_use_is_refused_untouched) {
+TEST_F(HomeTest, AStateDirectoryOrFolderInUseIsRefusedAndLeftUntouched) {
   ASSERT_TRUE(init_home(options()));
   const std::string identity = get(home("identity"));
   fs::create_directory(root_ / "other");
@@ -141,7 +141,7 @@ TEST_F(HomeTest, a_home_or_a_folder_in_use_is_refused_untouched) {
   EXPECT_TRUE(load_home(home()));
 }
 
-TEST_F(HomeTest, a_folder_inside_a_synced_one_is_refused) {
+TEST_F(HomeTest, AFolderInsideASyncedOneIsRefused) {
   ASSERT_TRUE(init_home(options()));
   fs::create_directories(root_ / "uploads/a/b");
   refused(options("home2", "uploads/a/b"), "it is inside " + (root_ / "uploads").string());
@@ -149,7 +149,7 @@ TEST_F(HomeTest, a_folder_inside_a_synced_one_is_refused) {
   refused(options("home2", "link/b"), "it is inside");
 }
 
-TEST_F(HomeTest, a_path_in_the_configuration_may_lead_over_symlinks) {
+TEST_F(HomeTest, AFolderPathMayContainSymlinks) {
   const auto made = init_home(options());
   ASSERT_TRUE(made);
   fs::create_directory(root_ / "uploads/a");
@@ -172,7 +172,7 @@ TEST_F(HomeTest, a_path_in_the_configuration_may_lead_over_symlinks) {
   EXPECT_EQ(load_home(home())->folders[0].settings.path, (root_ / "not/mounted").string());
 }
 
-TEST_F(HomeTest, a_folder_that_cannot_be_written_is_refused) {
+TEST_F(HomeTest, AFolderThatCannotBeWrittenIsRefused) {
   if (::geteuid() == 0) GTEST_SKIP() << "skipped: needs a user other than root";
   ::chmod((root_ / "uploads").c_str(), 0500);
   refused(options(), "not writable");
@@ -180,7 +180,7 @@ TEST_F(HomeTest, a_folder_that_cannot_be_written_is_refused) {
 }
 
 // Killed at any point of the set-up: the next one takes over, whatever was there.
-TEST_F(HomeTest, a_killed_set_up_is_taken_over) {
+TEST_F(HomeTest, AnInterruptedSetupCanBeRepeated) {
   ASSERT_TRUE(init_home(options()));
   fs::rename(home("cluster"), home("cluster.new"));  // as if killed after the marker
   EXPECT_EQ(load_home(home()).error().code, Error::Code::not_found);
@@ -195,7 +195,7 @@ TEST_F(HomeTest, a_killed_set_up_is_taken_over) {
   EXPECT_TRUE(fs::exists(root_ / "uploads/.syncline/folder"));
 }
 
-TEST_F(HomeTest, a_damaged_home_is_refused_by_one_line_naming_the_file) {
+TEST_F(HomeTest, ADamagedFileIsRefusedWithOneLineThatNamesIt) {
   ASSERT_TRUE(init_home(options()));
   const auto broken = [&](const char* file, const std::string& text, const char* what,
                           unsigned mode = 0600) {
@@ -235,7 +235,7 @@ TEST_F(HomeTest, a_damaged_home_is_refused_by_one_line_naming_the_file) {
               HasSubstr("members:3: belongs to another cluster"));
 }
 
-TEST_F(HomeTest, folders_are_kept_and_a_damaged_list_is_named) {
+TEST_F(HomeTest, FoldersAreKeptAndADamagedListIsNamed) {
   ASSERT_TRUE(init_home(options()));
   auto home_now = load_home(home());
   ASSERT_TRUE(home_now);
@@ -265,7 +265,7 @@ TEST_F(HomeTest, folders_are_kept_and_a_damaged_list_is_named) {
   }
 }
 
-TEST_F(HomeTest, one_process_at_a_time) {
+TEST_F(HomeTest, OnlyOneProcessCanHoldTheLock) {
   ASSERT_TRUE(init_home(options()));
   {
     const auto lock = HomeLock::take(home());
@@ -279,14 +279,14 @@ TEST_F(HomeTest, one_process_at_a_time) {
   EXPECT_TRUE(HomeLock::take(home()));
 }
 
-TEST_F(HomeTest, no_node_says_how_to_make_one) {
+TEST_F(HomeTest, AMissingStateDirectoryGivesAdviceToRunInit) {
   const auto loaded = load_home((root_ / "nothing").string());
   ASSERT_FALSE(loaded);
   EXPECT_EQ(loaded.error().code, Error::Code::not_found);
   EXPECT_THAT(loaded.error().message, HasSubstr("syncline init FOLDER"));
 }
 
-TEST_F(HomeTest, the_http_token_is_made_once_and_private) {
+TEST_F(HomeTest, TheHttpTokenIsMadeOnceAndPrivate) {
   ASSERT_TRUE(init_home(options()));
   const auto token = http_token(home());
   ASSERT_TRUE(token);
@@ -299,7 +299,7 @@ TEST_F(HomeTest, the_http_token_is_made_once_and_private) {
   EXPECT_EQ(*http_token(home()), "chosen-by-the-administrator");
 }
 
-TEST(OwnAddresses, say_where_others_can_call) {
+TEST(OwnAddresses, AreTheAddressesThatPeersCanDial) {
   Config c;
   c.listen = "192.0.2.7:9000";
   EXPECT_EQ(own_addresses(c), std::vector<std::string>{"192.0.2.7:9000"});
@@ -315,7 +315,7 @@ TEST(OwnAddresses, say_where_others_can_call) {
   EXPECT_EQ(own_addresses(c), c.advertise);
 }
 
-TEST_F(HomeTest, a_damaged_file_of_keys_is_named_with_its_line) {
+TEST_F(HomeTest, ADamagedFileOfKeysIsNamedWithItsLine) {
   ASSERT_TRUE(init_home(options()));
   const std::vector<ClusterKey> keys{key_of(new_cluster_key("uploads"))};
   put(home("keys"), keys_text(keys));
@@ -328,7 +328,7 @@ TEST_F(HomeTest, a_damaged_file_of_keys_is_named_with_its_line) {
   }
 }
 
-TEST_F(HomeTest, a_key_makes_an_ephemeral_home_also_beside_a_marker_of_its_cluster) {
+TEST_F(HomeTest, AKeyCreatesAnEphemeralNodeEvenBesideAMarkerOfItsCluster) {
   const Token key = new_cluster_key("media");
   for (const char* name : {"home", "second"}) {
     ASSERT_TRUE(make_keyed_home(key, options(name))) << name;
@@ -346,7 +346,7 @@ TEST_F(HomeTest, a_key_makes_an_ephemeral_home_also_beside_a_marker_of_its_clust
   EXPECT_EQ(everything(), before);
 }
 
-TEST_F(HomeTest, only_the_same_arguments_find_the_same_home) {
+TEST_F(HomeTest, OnlyTheSameArgumentsMatchAnExistingStateDirectory) {
   EXPECT_FALSE(find_same_home(options(), std::nullopt));
   const ClusterId cluster = init_home(options()).value().cluster.cluster;
   EXPECT_TRUE(find_same_home(options(), std::nullopt));

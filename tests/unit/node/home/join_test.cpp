@@ -131,7 +131,7 @@ class JoinTest : public ::testing::Test {
   std::optional<Member> admitted_;
 };
 
-TEST_F(JoinTest, asks_about_files_whose_deletion_the_cluster_may_have_forgotten) {
+TEST_F(JoinTest, AsksAboutFilesWhoseDeletionTheClusterMayHaveForgotten) {
   constexpr std::chrono::hours kDay{24};
   for (const char* name : {"b/old.jpg", "b/new.jpg"}) std::ofstream(root_ / name) << name;
   fs::last_write_time(root_ / "b/old.jpg", fs::file_time_type::clock::now() - 45 * kDay);
@@ -148,7 +148,7 @@ TEST_F(JoinTest, asks_about_files_whose_deletion_the_cluster_may_have_forgotten)
   EXPECT_THAT(replacements_text(late), HasSubstr("more than 30 days ago:\n  old.jpg\nTo keep"));
 }
 
-TEST_F(JoinTest, a_newcomer_gets_a_home_of_the_same_cluster) {
+TEST_F(JoinTest, ANewcomerGetsTheStateOfTheSameCluster) {
   const auto joined = join_cluster(token_, options(), factory());
   ASSERT_TRUE(joined) << joined.error().message;
   EXPECT_EQ(joined->cluster.cluster, founder_.cluster.cluster);
@@ -168,7 +168,7 @@ TEST_F(JoinTest, a_newcomer_gets_a_home_of_the_same_cluster) {
   EXPECT_TRUE(fs::exists(root_ / "b/.syncline/folder"));
 }
 
-TEST_F(JoinTest, a_token_is_good_for_one_newcomer) {
+TEST_F(JoinTest, ATokenAdmitsOnlyOneNewcomer) {
   ASSERT_TRUE(join_cluster(token_, options(), factory()));
   fs::remove_all(root_ / "home-b");
   fs::remove_all(root_ / "b/.syncline");
@@ -177,7 +177,7 @@ TEST_F(JoinTest, a_token_is_good_for_one_newcomer) {
   refused(join_cluster(token_, third, factory()), "used up");
 }
 
-TEST_F(JoinTest, bad_tokens_are_named_and_no_link_is_made) {
+TEST_F(JoinTest, BadTokensAreRefusedWithoutConnecting) {
   const TransportFactory none = [](const auto&, auto&) -> Result<std::unique_ptr<Transport>> {
     ADD_FAILURE() << "no transport is wanted";
     return fail(Error::Code::io, "none");
@@ -192,7 +192,7 @@ TEST_F(JoinTest, bad_tokens_are_named_and_no_link_is_made) {
           "has expired: it was valid until 1970-01-01T00:00:01.000Z");
 }
 
-TEST_F(JoinTest, what_this_machine_can_refuse_does_not_use_the_token_up) {
+TEST_F(JoinTest, ALocalErrorDoesNotUseUpTheToken) {
   SetupOptions o = options();
   o.folder = "/dev/null/missing";
   refused(join_cluster(token_, o, factory()), "is not a directory");
@@ -202,27 +202,27 @@ TEST_F(JoinTest, what_this_machine_can_refuse_does_not_use_the_token_up) {
   EXPECT_EQ(inviter_.members.size(), 1u);
 }
 
-TEST_F(JoinTest, nobody_answers) {
+TEST_F(JoinTest, FailsIfTheInviterDoesNotAnswer) {
   const auto silent = factory([](const auto&, const auto&, BytesView) { return std::nullopt; });
   refused(join_cluster(token_, options(), silent, {std::chrono::milliseconds(20)}),
           "no answer from 192.0.2.1:7440");
 }
 
-TEST_F(JoinTest, a_refusal_is_passed_on) {
+TEST_F(JoinTest, ARefusalIsPassedOn) {
   SetupOptions o = options();
   o.name = "web1";
   refused(join_cluster(token_, o, factory()), "a server named web1 already exists");
   EXPECT_EQ(inviter_.members.size(), 1u);
 }
 
-TEST_F(JoinTest, a_port_that_cannot_be_bound_is_passed_on) {
+TEST_F(JoinTest, APortThatCannotBeBoundIsPassedOn) {
   const TransportFactory busy = [](const auto&, auto&) -> Result<std::unique_ptr<Transport>> {
     return fail(Error::Code::busy, "0.0.0.0:7440 is in use");
   };
   refused(join_cluster(token_, options(), busy), "is in use");
 }
 
-TEST_F(JoinTest, an_answer_that_does_not_fit_is_refused) {
+TEST_F(JoinTest, AnInvalidAnswerIsRefused) {
   for (const auto& spoil :
        {+[](JoinReply& r) { r.cluster.bytes[0] ^= 1; }, +[](JoinReply& r) { r.psk = {}; },
         +[](JoinReply& r) { r.hash_key = {}; }, +[](JoinReply& r) { r.members.clear(); },

@@ -7,12 +7,12 @@ namespace {
 
 const SettingValues kDefaults = setting_values({}, {});
 
-TEST(SettingKeys, every_value_reads_back_as_it_is_printed) {
+TEST(SettingKeys, EveryValueReadsBackAsItIsPrinted) {
   for (const SettingKey& key : setting_keys())
     EXPECT_EQ(with_setting(kDefaults, key, setting_text(kDefaults, key)), kDefaults) << key.name;
 }
 
-TEST(SettingKeys, a_list_is_typed_with_commas_and_replaces_the_old_one) {
+TEST(SettingKeys, AListIsTypedWithCommasAndReplacesTheOldOne) {
   const SettingKey key = find_setting_key("schedule").value();
   const std::string two = "08:00-18:00 5 MiB/s, 18:00-22:00 9 MiB/s";
   const SettingValues values = with_setting(kDefaults, key, two).value();
@@ -21,7 +21,7 @@ TEST(SettingKeys, a_list_is_typed_with_commas_and_replaces_the_old_one) {
   EXPECT_EQ(with_setting(values, key, ""), kDefaults);
 }
 
-TEST(SettingKeys, a_duration_may_have_a_unit) {
+TEST(SettingKeys, ADurationMayHaveAUnit) {
   const auto stored = [](const char* name, const char* text) {
     const SettingKey key = find_setting_key(name).value();
     const auto values = with_setting(kDefaults, key, text);
@@ -35,7 +35,7 @@ TEST(SettingKeys, a_duration_may_have_a_unit) {
   EXPECT_EQ(stored("rescan_seconds", "1 hour"), "3600");
 }
 
-TEST(SettingKeys, the_health_port_takes_no_address) {
+TEST(SettingKeys, TheHealthPortRefusesAnAddress) {
   const SettingKey key = find_setting_key("health_port").value();
   for (const char* text : {"closed", "open", "open+web:80", "open+web:65535"})
     EXPECT_EQ(setting_text(with_setting(kDefaults, key, text).value(), key), text);
@@ -44,7 +44,7 @@ TEST(SettingKeys, the_health_port_takes_no_address) {
     EXPECT_FALSE(with_setting(kDefaults, key, text)) << text;
 }
 
-TEST(SettingKeys, the_health_port_takes_a_url_that_cannot_add_to_the_request) {
+TEST(SettingKeys, TheHealthPortAcceptsAUrlButNoHeaderInjection) {
   const SettingKey key = find_setting_key("health_port").value();
   const auto with = [&](const std::string& url) {
     return with_setting(kDefaults, key, "open+web:" + url);
@@ -60,7 +60,7 @@ TEST(SettingKeys, the_health_port_takes_a_url_that_cannot_add_to_the_request) {
   EXPECT_FALSE(with("http://a/" + std::string(1024, 'x')));
 }
 
-TEST(SettingKeys, what_belongs_to_one_server_is_no_key) {
+TEST(SettingKeys, PerServerSettingsAreRefused) {
   for (const char* name :
        {"path", "mode", "durability", "name", "listen", "http", "advertise", "discover", "key_file",
         "ephemeral", "bootstrap", "hook", "command", "seconds_behind"})

@@ -79,7 +79,7 @@ void expect_round_trips(const Setting& row, const std::string& sample, const Con
   EXPECT_EQ(is_attribute_key(*key), values_of(changed).attributes != values_of(plain).attributes);
 }
 
-TEST(SettingTable, every_setting_can_be_set_printed_parsed_and_read) {
+TEST(SettingTable, EverySettingCanBeSetPrintedParsedAndRead) {
   for (const auto& [name, unchanged] : texts_of(plain_config())) {
     bool has_sample = false;
     for (const char* sample : kSamples) {
@@ -95,7 +95,7 @@ TEST(SettingTable, every_setting_can_be_set_printed_parsed_and_read) {
   }
 }
 
-TEST(SettingTable, no_two_settings_have_one_name) {
+TEST(SettingTable, NoTwoSettingsHaveOneName) {
   Config config = plain_config();
   EXPECT_EQ(texts_of(config).size(), rows_of(config).size());
 }

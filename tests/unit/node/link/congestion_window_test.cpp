@@ -144,7 +144,7 @@ class Road {
   std::mt19937 random_{1};
 };
 
-TEST(CongestionWindow, a_long_line_is_full_soon_and_stays_so_whatever_it_loses) {
+TEST(CongestionWindow, FillsAHighLatencyPathQuicklyDespitePacketLoss) {
   for (const double loss : {0.0, 0.001, 0.01, 0.03}) {
     Road road({.mbit = 1000, .loss = loss});
     EXPECT_GT(road.run(milliseconds(500)), 45) << loss;
@@ -154,7 +154,7 @@ TEST(CongestionWindow, a_long_line_is_full_soon_and_stays_so_whatever_it_loses) 
   }
 }
 
-TEST(CongestionWindow, a_queue_before_the_bottleneck_stays_short) {
+TEST(CongestionWindow, KeepsTheBottleneckQueueShort) {
   for (const int queue_ms : {20, 500}) {
     Road road({.mbit = 100, .queue = milliseconds(queue_ms)});
     road.run(seconds(1));
@@ -167,7 +167,7 @@ TEST(CongestionWindow, a_queue_before_the_bottleneck_stays_short) {
 }
 
 // What is taken for the path's own round trip must not come to be that with a queue of ours.
-TEST(CongestionWindow, it_stays_short_for_as_long_as_a_transfer_lasts) {
+TEST(CongestionWindow, KeepsTheQueueShortDuringALongTransfer) {
   Road road({.mbit = 100, .queue = milliseconds(500)});
   road.run(std::chrono::minutes(5));
   road.longest_queue();
@@ -175,7 +175,7 @@ TEST(CongestionWindow, it_stays_short_for_as_long_as_a_transfer_lasts) {
   EXPECT_LT(road.longest_queue(), milliseconds(20));
 }
 
-TEST(CongestionWindow, a_line_that_changes_is_followed) {
+TEST(CongestionWindow, AdaptsToChangesOfBandwidthAndLatency) {
   Road road({.mbit = 500, .loss = 0.001});
   road.run(seconds(2));
   road.line.mbit = 100;
@@ -191,7 +191,7 @@ TEST(CongestionWindow, a_line_that_changes_is_followed) {
   EXPECT_GT(road.run(seconds(2)), 97);
 }
 
-TEST(CongestionWindow, a_line_that_was_cut_is_full_again_soon) {
+TEST(CongestionWindow, RecoversQuicklyAfterAnOutage) {
   Road road({.mbit = 1000});
   road.run(seconds(2));
   road.line.loss = 1;
@@ -202,7 +202,7 @@ TEST(CongestionWindow, a_line_that_was_cut_is_full_again_soon) {
 }
 
 // After the sender stalls, acknowledgements arrive in a burst. That does not mean a faster line.
-TEST(CongestionWindow, pauses_cost_what_they_last_and_fill_no_queue) {
+TEST(CongestionWindow, SenderPausesCostOnlyTheirDurationAndFillNoQueue) {
   Road road({.mbit = 1000, .loss = 0.001, .pause = milliseconds(10)});
   road.run(seconds(2));
   EXPECT_GT(road.run(seconds(10)), 88);
@@ -210,14 +210,14 @@ TEST(CongestionWindow, pauses_cost_what_they_last_and_fill_no_queue) {
 }
 
 // Nor are hosts that have no time to answer at once.
-TEST(CongestionWindow, late_answers_are_no_queue) {
+TEST(CongestionWindow, DelayedAcknowledgementsAreNotMistakenForAQueue) {
   Road road({.mbit = 1000, .late = milliseconds(8)});
   road.run(seconds(2));
   EXPECT_GT(road.run(seconds(10)), 95);
   EXPECT_LT(road.lost_percent(), 0.5);
 }
 
-TEST(CongestionWindow, a_short_line_may_become_a_longer_one) {
+TEST(CongestionWindow, AdaptsIfALowLatencyPathGetsMoreLatency) {
   for (const int ms : {3, 7, 10, 20, 40}) {
     Road road({.mbit = 1000, .rtt = milliseconds(1)});
     road.run(seconds(3));
@@ -227,7 +227,7 @@ TEST(CongestionWindow, a_short_line_may_become_a_longer_one) {
   }
 }
 
-TEST(CongestionWindow, a_short_line_stays_one_for_as_long_as_a_transfer_lasts) {
+TEST(CongestionWindow, ALowLatencyPathStaysRecognizedDuringALongTransfer) {
   Road road({.mbit = 1000, .rtt = milliseconds(1)});
   road.run(seconds(3));
   for (int i = 0; i < 12; ++i) {
@@ -238,7 +238,7 @@ TEST(CongestionWindow, a_short_line_stays_one_for_as_long_as_a_transfer_lasts) {
   }
 }
 
-TEST(CongestionWindow, after_a_silence_it_is_full_as_soon) {
+TEST(CongestionWindow, RampsUpQuicklyAfterAnIdlePeriod) {
   Road road({.mbit = 1000, .late = milliseconds(20), .idle = true});
   road.run(seconds(30));
   road.line.idle = false;
@@ -246,7 +246,7 @@ TEST(CongestionWindow, after_a_silence_it_is_full_as_soon) {
   EXPECT_GT(road.run(milliseconds(500)), 45);
 }
 
-TEST(CongestionWindow, links_that_share_a_line_all_get_something) {
+TEST(CongestionWindow, ConnectionsThatShareAPathAllGetBandwidth) {
   Road road({.mbit = 1000, .loss = 0.001}, 4);
   EXPECT_GT(road.run(seconds(20)), 95);
   EXPECT_LT(road.lost_percent(), 1);
@@ -255,7 +255,7 @@ TEST(CongestionWindow, links_that_share_a_line_all_get_something) {
   for (std::size_t i = 0; i < 4; ++i) EXPECT_GT(road.flow(i).arrived, all / 10) << i;
 }
 
-TEST(CongestionWindow, beside_tcp_neither_is_starved) {
+TEST(CongestionWindow, SharesAPathWithTcpWithoutStarvation) {
   Road road({.mbit = 100, .queue = milliseconds(50)}, 2);
   road.flow(1).tcp = 500'000;
   road.run(seconds(30));
@@ -264,7 +264,7 @@ TEST(CongestionWindow, beside_tcp_neither_is_starved) {
   EXPECT_GT(road.flow(1).arrived, all / 3);
 }
 
-TEST(CongestionWindow, a_short_line_is_filled_and_the_window_stays_small) {
+TEST(CongestionWindow, FillsALowLatencyPathWithASmallWindow) {
   Road road({.mbit = 1000, .rtt = milliseconds(1), .queue = milliseconds(100)});
   road.run(seconds(1));
   EXPECT_GT(road.run(seconds(5)), 99);
@@ -275,7 +275,7 @@ TEST(CongestionWindow, a_short_line_is_filled_and_the_window_stays_small) {
   EXPECT_LT(slow.lost_percent(), 10);
 }
 
-TEST(CongestionWindow, a_short_line_is_not_paced_where_busy_hosts_answer_late) {
+TEST(CongestionWindow, DoesNotPaceALowLatencyPathIfBusyHostsAnswerLate) {
   Road road({.mbit = 10'000,
              .rtt = milliseconds(1),
              .queue = milliseconds(100),
@@ -288,7 +288,7 @@ TEST(CongestionWindow, a_short_line_is_not_paced_where_busy_hosts_answer_late) {
   EXPECT_LE(flow.window.paced_until(), road.now());
 }
 
-TEST(CongestionWindow, a_long_line_is_paced_from_the_first_window_on) {
+TEST(CongestionWindow, PacesAHighLatencyPathFromTheFirstWindow) {
   CongestionWindow window;
   const auto now = Clock::now();
   window.update({.rtt_ms = 100}, true, now);
@@ -296,7 +296,7 @@ TEST(CongestionWindow, a_long_line_is_paced_from_the_first_window_on) {
   EXPECT_GT(window.paced_until(), now + milliseconds(20));
 }
 
-TEST(CongestionWindow, bulk_data_takes_less_of_a_short_line_beside_small_things) {
+TEST(CongestionWindow, LimitsBulkDataBesideSmallMessagesOnALowLatencyPath) {
   Road near({.mbit = 10'000, .rtt = milliseconds(1), .queue = milliseconds(100)});
   near.run(seconds(2));
   CongestionWindow& window = near.flow(0).window;

@@ -24,7 +24,7 @@ void send_some(DatagramSocket& socket, const Endpoint& to) {
   socket.flush();
 }
 
-TEST(OwnAddresses, ThoseInAPeersNetworkComeFirst) {
+TEST(OwnAddresses, AddressesInAPeersNetworkComeFirst) {
   using Texts = std::vector<std::string>;
   const auto sorted = [](const Texts& peers) {
     Texts own{"[fd77::1]:1", "172.17.0.1:1", "10.0.0.1:1", "10.0.7.1:1"};
@@ -45,7 +45,7 @@ TEST(OwnAddresses, ASharedPrivateNetworkComesBeforeANearerPublicOne) {
   EXPECT_EQ(own.front(), "10.0.1.1:1");
 }
 
-TEST(PeerAddresses, PublicOnesComeLast) {
+TEST(PeerAddresses, PublicAddressesComeLast) {
   std::vector<std::string> all{"172.32.0.1:1", "[2001:db8::1]:1", "172.31.0.1:1", "web2:1",
                                "[fd77::1]:1",  "127.0.0.1:1",     "192.168.0.1:1"};
   put_public_last(all);
@@ -53,7 +53,7 @@ TEST(PeerAddresses, PublicOnesComeLast) {
                                            "192.168.0.1:1", "172.32.0.1:1", "[2001:db8::1]:1"}));
 }
 
-TEST(DatagramSocket, APeerThatCannotBeReachedMakesTheOthersNoDearer) {
+TEST(DatagramSocket, AnUnreachablePeerDoesNotDisableSegmentationOffload) {
   auto socket = DatagramSocket::bind({"127.0.0.1", 0}, {});
   ASSERT_TRUE(socket);
   const Udp peer;
@@ -85,13 +85,13 @@ class DeadNameServer : public TransportTest {
   std::promise<void> over_;
 };
 
-TEST_F(DeadNameServer, KeepsNoOtherAddressWaiting) {
+TEST_F(DeadNameServer, DoesNotDelayDialingOtherAddresses) {
   a_.transport->set_peers({b_.as_peer({name_of_b(), b_.address()})});
   b_.transport->set_peers({a_.as_peer({})});
   EXPECT_TRUE(until([&] { return a_.linked[b_.id()] && b_.linked[a_.id()]; }, seconds(5)));
 }
 
-TEST_F(DeadNameServer, IsNotWaitedForOnceThePeerHasCalled) {
+TEST_F(DeadNameServer, IsNotAwaitedOnceThePeerHasConnected) {
   a_.transport->set_peers({b_.as_peer({name_of_b()})});
   a_.transport->service(now());
   b_.transport->set_peers({a_.as_peer({a_.address()})});

@@ -70,7 +70,7 @@ class EnetLossTest : public ::testing::Test {
   std::string arrived_;
 };
 
-TEST_F(EnetLossTest, WhatWasOvertakenIsSentAgainAtOnce) {
+TEST_F(EnetLossTest, AnOvertakenPacketIsRetransmittedAtOnce) {
   a_.loses = true;
   send("1");
   a_.loses = false;
@@ -90,7 +90,7 @@ TEST_F(EnetLossTest, DataThatIsNotSentYetSetsTheTimer) {
   EXPECT_EQ(from_->next_timer(a_.now), a_.now + milliseconds(1));
 }
 
-TEST_F(EnetLossTest, WhatIsOnlyLateIsNot) {
+TEST_F(EnetLossTest, AReorderedPacketIsNotCountedAsLost) {
   for (const char* text : {"1", "2", "3", "4"}) {
     send(text);
     pass(milliseconds(2));

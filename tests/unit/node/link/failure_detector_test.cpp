@@ -25,7 +25,7 @@ TEST(FailureDetector, TheTimeoutGrowsWithTheRoundTripAndAppliesOnlyIfUrgent) {
   EXPECT_EQ(timeout({}, milliseconds(0), false), seconds(10));
 }
 
-TEST(FailureDetector, AnAnswerRefutesAClosedPort) {
+TEST(FailureDetector, AnAnswerOverridesAReportOfAClosedPort) {
   FailureDetector detector;
   detector.report_port_closed();
   EXPECT_EQ(timeout(detector, milliseconds(0), false), milliseconds(100));
@@ -69,7 +69,7 @@ class FailureDetection : public TransportTest {
   bool lost() { return a_.downs[b_.id()] > 0; }
 };
 
-TEST_F(FailureDetection, AClosedPortEndsTheLink) {
+TEST_F(FailureDetection, AClosedPortEndsTheConnection) {
   relay_.reset();
   ASSERT_TRUE(a_.transport->send(b_.id(), Lane::small, "hello"));
   ASSERT_TRUE(until([&] { return lost(); }));
@@ -105,7 +105,7 @@ TEST_F(FailureDetection, APeerThatSuspendsItsHeartbeatsIsSilent) {
   EXPECT_EQ(b_.transport->stats(a_.id()).sent_bytes, sent);
 }
 
-TEST_F(FailureDetection, AStalledPeerKeepsItsLinkForThreeSeconds) {
+TEST_F(FailureDetection, AStalledPeerKeepsItsConnectionForThreeSeconds) {
   a_.transport->set_urgent(true);
   const auto stalled = Clock::now();
   step();

@@ -29,7 +29,7 @@ std::uint64_t send_all(RateLimiter& rate, Clock::time_point& now, Clock::time_po
   return sent;
 }
 
-TEST(RateLimiter, keeps_to_the_rate_and_bounds_bursts) {
+TEST(RateLimiter, KeepsToTheRateAndBoundsBursts) {
   RateLimiter rate;
   auto now = kStart;
   rate.set(1'000'000, now);
@@ -38,7 +38,7 @@ TEST(RateLimiter, keeps_to_the_rate_and_bounds_bursts) {
   EXPECT_LE(send_all(rate, now, now + 1ms, 10'000), 110'000u);
 }
 
-TEST(RateLimiter, none_is_no_limit_and_a_change_holds_at_once) {
+TEST(RateLimiter, ZeroMeansUnlimitedAndANewRateAppliesAtOnce) {
   RateLimiter rate;
   auto now = kStart;
   rate.count_sent(1 << 30, now);
@@ -54,7 +54,7 @@ TEST(RateLimiter, none_is_no_limit_and_a_change_holds_at_once) {
   EXPECT_EQ(rate.free_at(now), now);
 }
 
-TEST(Bandwidth, rates_and_periods_are_read) {
+TEST(Bandwidth, ParsesRatesAndPeriods) {
   EXPECT_EQ(parse_rate("20 MiB/s"), 20u << 20);
   EXPECT_EQ(parse_rate("20MiB/s"), 20u << 20);
   EXPECT_EQ(parse_rate("1.5 MB/s"), 1'500'000u);
@@ -71,7 +71,7 @@ TEST(Bandwidth, rates_and_periods_are_read) {
     EXPECT_FALSE(parse_rate_period(bad)) << bad;
 }
 
-TEST(Bandwidth, the_first_period_that_holds_the_moment_counts) {
+TEST(Bandwidth, TheFirstMatchingPeriodApplies) {
   const Bandwidth b{"2 MiB/s",
                     {"12:00-13:00 unlimited", "08:00-18:00 1 MiB/s", "22:00-06:00 8 MiB/s"}};
   const auto at = [&](std::uint32_t hour, std::uint32_t minute) {
@@ -93,7 +93,7 @@ class RateTest : public TransportTest {
   }
 };
 
-TEST_F(RateTest, links_keep_to_it_and_control_does_not_wait) {
+TEST_F(RateTest, ConnectionsObeyTheLimitButControlMessagesDoNotWait) {
   link(a_, b_);
   a_.transport->set_upload_rate(1 << 20);
   const auto begin = now();
@@ -120,7 +120,7 @@ TEST_F(RateTest, links_keep_to_it_and_control_does_not_wait) {
 class SharedRateTest : public RateTest, public testing::WithParamInterface<int> {};
 INSTANTIATE_TEST_SUITE_P(Flushes, SharedRateTest, testing::Values(0, 1));
 
-TEST_P(SharedRateTest, neither_of_two_links_is_left_with_nothing) {
+TEST_P(SharedRateTest, NeitherOfTwoConnectionsIsStarved) {
   Node c{3};
   start({&a_, &b_, &c});
   a_.transport->set_peers({b_.as_peer({b_.address()}), c.as_peer({c.address()})});

@@ -24,11 +24,11 @@ struct TwoAddressesTest : TransportTest {
   }
 };
 
-TEST_F(TwoAddressesTest, ACallFromTheSecondDoesNotDisplaceTheFirst) {
+TEST_F(TwoAddressesTest, ADialFromTheSecondAddressDoesNotDisplaceTheFirst) {
   EXPECT_TRUE(takes_preferred_way(false));
 }
 
-TEST_F(TwoAddressesTest, TheSecondIsUsedIfTheFirstIsSilent) {
+TEST_F(TwoAddressesTest, TheSecondAddressIsUsedIfTheFirstIsSilent) {
   EXPECT_FALSE(takes_preferred_way(true));
 }
 

@@ -33,7 +33,7 @@ TEST_F(TransportTest, ASmallMessageOvertakesBulk) {
   EXPECT_LE(before_small - done, limits::link_window_bytes + 512 * 1024);
 }
 
-TEST_F(TransportTest, ABurstOfSmallMessagesSharesTheLinkWithBulk) {
+TEST_F(TransportTest, ABurstOfSmallMessagesSharesTheConnectionWithBulk) {
   link(a_, b_);
   std::optional<std::size_t> before_bulk;
   b_.on_message = [&](Lane lane, BytesView) {
@@ -45,7 +45,7 @@ TEST_F(TransportTest, ABurstOfSmallMessagesSharesTheLinkWithBulk) {
   EXPECT_LE(*before_bulk, limits::link_small_queue_bytes / 2);
 }
 
-TEST_F(TransportTest, ABurstLeavesTheQueueOfASlowLineShort) {
+TEST_F(TransportTest, ABurstKeepsTheQueueOfASlowPathShort) {
   link_through_relay(a_, b_);
   relay_->bytes_per_second = 1'250'000;
   relay_->queue_bytes = 280'000;
@@ -60,7 +60,7 @@ TEST_F(TransportTest, ABurstLeavesTheQueueOfASlowLineShort) {
   }));
 }
 
-TEST_F(TransportTest, ManySmallMessagesTakeALongLineAsALargeOneDoes) {
+TEST_F(TransportTest, ManySmallMessagesFillAHighLatencyPath) {
   start({&a_, &b_});
   relay_ = std::make_unique<Relay>(port_of(b_.address()));
   relay_->delay = milliseconds(150);  // so long that a slow processor fills it too
@@ -76,7 +76,7 @@ TEST_F(TransportTest, ManySmallMessagesTakeALongLineAsALargeOneDoes) {
       << relay_->most_under_way;
 }
 
-TEST_F(TransportTest, QueuesAreBoundedAndSayWhenTheyHaveCapacity) {
+TEST_F(TransportTest, QueuesAreBoundedAndSignalFreeCapacity) {
   link(a_, b_);
   const Bytes piece(limits::message_bytes, 'x');
   for (Lane lane : {Lane::small, Lane::bulk}) {
@@ -90,7 +90,7 @@ TEST_F(TransportTest, QueuesAreBoundedAndSayWhenTheyHaveCapacity) {
   EXPECT_TRUE(a_.linked[b_.id()]);
 }
 
-TEST_F(TransportTest, AnOverflowOfControlClosesTheLinkAndSaysSo) {
+TEST_F(TransportTest, AControlQueueOverflowClosesTheConnectionWithAReason) {
   link_through_relay(a_, b_);
   relay_->cut = true;
   const Bytes piece(limits::message_bytes, 'x');
@@ -100,7 +100,7 @@ TEST_F(TransportTest, AnOverflowOfControlClosesTheLinkAndSaysSo) {
   EXPECT_THAT(a_.down_reason, HasSubstr("control"));
 }
 
-TEST(LinkLane, MessagesSurviveAnyCutOfTheStream) {
+TEST(LinkLane, MessagesSurviveAnyChunkSize) {
   for (std::size_t chunk_bytes : {1u, 3u, 5u, 64u, 1000u, 100'000u}) {
     LaneSender sender(chunk_bytes);
     LaneReceiver receiver;
@@ -123,7 +123,7 @@ TEST(LinkLane, MessagesSurviveAnyCutOfTheStream) {
   }
 }
 
-TEST(LinkLane, ALengthAboveTheLimitIsNotWaitedFor) {
+TEST(LinkLane, ALengthAboveTheLimitIsRefusedAtOnce) {
   LaneReceiver receiver;
   receiver.feed(BytesView("\x01\x00\x10\x00", 4));  // limits::message_bytes + 1
   EXPECT_EQ(receiver.next(), std::nullopt);

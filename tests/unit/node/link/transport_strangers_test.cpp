@@ -19,7 +19,7 @@ class JoinLinkTest : public TransportTest {
   }
 };
 
-TEST_F(JoinLinkTest, ATokenOpensALinkThatEndsWhenItsWorkIsDone) {
+TEST_F(JoinLinkTest, ATokenOpensAConnectionThatDeliversEverythingBeforeItCloses) {
   b_.options.cluster = {};  // a newcomer knows neither cluster nor secret
   b_.options.cluster_psk = {};
   start({&a_, &b_});
@@ -57,7 +57,7 @@ TEST_F(JoinLinkTest, AnUnknownTokenIsRefused) {
   EXPECT_THAT(b_.join_reason, HasSubstr("token"));
 }
 
-TEST_F(JoinLinkTest, AnInviterThatDoesNotAnswerIsNamed) {
+TEST_F(JoinLinkTest, AnInviterThatDoesNotAnswerIsReported) {
   start({&a_, &b_});
   JoinTarget nobody = target();
   nobody.join_key = a_.options.keys.public_key;
@@ -66,7 +66,7 @@ TEST_F(JoinLinkTest, AnInviterThatDoesNotAnswerIsNamed) {
   EXPECT_THAT(b_.join_reason, HasSubstr("no answer from " + a_.address()));
 }
 
-TEST_F(JoinLinkTest, ReplayedCallsKeepNoNewcomerOut) {
+TEST_F(JoinLinkTest, ReplayedHandshakesDoNotLockOutANewcomer) {
   Node c{3};
   start({&a_, &b_, &c});
   relay_ = std::make_unique<Relay>(port_of(a_.address()));
@@ -88,7 +88,7 @@ TEST_F(JoinLinkTest, ReplayedCallsKeepNoNewcomerOut) {
   nodes_.clear();
 }
 
-TEST_F(JoinLinkTest, AClosedTokenKeepsNoNewcomerOut) {
+TEST_F(JoinLinkTest, DialsWithAClosedTokenDoNotLockOutANewcomer) {
   Node c{3};
   start({&a_, &b_, &c});
   JoinTarget closed = target();
@@ -100,7 +100,7 @@ TEST_F(JoinLinkTest, AClosedTokenKeepsNoNewcomerOut) {
   nodes_.clear();
 }
 
-TEST_F(TransportTest, GarbageHarmsNobody) {
+TEST_F(TransportTest, GarbageDatagramsDoNotDisturbAConnection) {
   link_through_relay(a_, b_);
   relay_->record = true;
   exchange(a_, b_, 1);
@@ -139,7 +139,7 @@ TEST_F(TransportTest, GarbageHarmsNobody) {
   EXPECT_EQ(a_.ups[b_.id()] + b_.ups[a_.id()], 2);
 }
 
-TEST_F(TransportTest, AReplayedInitOpensNothing) {
+TEST_F(TransportTest, AReplayedHandshakeOpensNoConnection) {
   start({&a_, &b_});
   relay_ = std::make_unique<Relay>(port_of(b_.address()));
   relay_->record = true;
@@ -158,7 +158,7 @@ TEST_F(TransportTest, AReplayedInitOpensNothing) {
 }
 
 // A machine is copied with its home, and both run.
-TEST_F(TransportTest, ANodeStaysLinkedWhenACopyOfItCalls) {
+TEST_F(TransportTest, ANodeStaysConnectedWhenItsCloneDials) {
   Node copy{2};
   start({&a_, &b_, &copy});
   const auto call = [&](Node& node) { node.transport->set_peers({a_.as_peer({a_.address()})}); };
@@ -194,7 +194,7 @@ TEST_F(TransportTest, ANodeStaysLinkedWhenACopyOfItCalls) {
 }
 
 // A refusal as a clone lasts until an administrator ends it, so a single node must never get one.
-TEST_F(TransportTest, ANodeThatKeepsDyingAndMovingIsNoCopy) {
+TEST_F(TransportTest, ANodeThatKeepsRestartingAtNewAddressesIsNoClone) {
   start({&a_});
   a_.transport->set_peers({b_.as_peer({})});
   std::deque<Node> lives;  // the earlier ones keep their ports, so no ICMP ends their links
@@ -245,7 +245,7 @@ TEST_F(TransportTest, DelayedDatagramsDoNotProveAClone) {
   nodes_.clear();
 }
 
-TEST_F(TransportTest, AFloodOfCallsDoesNotKeepAMemberOut) {
+TEST_F(TransportTest, AFloodOfHandshakesDoesNotLockOutAMember) {
   start({&a_, &b_});
   HandshakeInitiator::Options call;
   call.own = noise::dh_keys(filled_key(60));

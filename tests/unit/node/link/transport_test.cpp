@@ -35,7 +35,7 @@ TEST_F(TransportTest, ALossyNetworkDeliversEverythingOnceAndInOrder) {
   }
 }
 
-TEST_F(TransportTest, BothCallAtOnceAndOneLinkLives) {
+TEST_F(TransportTest, SimultaneousDialsGiveOneConnection) {
   for (int round = 0; round < 25; ++round) {
     Node a{1}, b{2};
     nodes_.clear();
@@ -53,7 +53,7 @@ TEST_F(TransportTest, BothCallAtOnceAndOneLinkLives) {
 }
 
 // A handshake is repeated before its answer arrives. The caller may continue with either answer.
-TEST_F(TransportTest, ACallerFarAwayIsLinkedByItsFirstCall) {
+TEST_F(TransportTest, ADistantPeerConnectsOnItsFirstDial) {
   Node a(1), b(2);
   start({&a, &b});
   relay_ = std::make_unique<Relay>(port_of(b.address()));
@@ -65,7 +65,7 @@ TEST_F(TransportTest, ACallerFarAwayIsLinkedByItsFirstCall) {
 }
 
 // Whoever of the two had called, and whoever has the smaller key.
-TEST_F(TransportTest, AKilledPeerThatComesBackIsLinkedAgainAtOnce) {
+TEST_F(TransportTest, AKilledPeerThatRestartsReconnectsAtOnce) {
   for (const auto& [survivor, victim] : {std::pair{1, 2}, {2, 1}}) {
     Node a{static_cast<std::uint8_t>(survivor)}, b{static_cast<std::uint8_t>(victim)};
     nodes_.clear();
@@ -86,7 +86,7 @@ TEST_F(TransportTest, AKilledPeerThatComesBackIsLinkedAgainAtOnce) {
   nodes_.clear();
 }
 
-TEST_F(TransportTest, APeerThatStopsIsMissedAtOnceAndFoundWhenItReturns) {
+TEST_F(TransportTest, AStoppedPeerIsDetectedAtOnceAndReconnectedWhenItReturns) {
   link(a_, b_);
   b_.transport.reset();
   b_.linked.clear();
@@ -97,7 +97,7 @@ TEST_F(TransportTest, APeerThatStopsIsMissedAtOnceAndFoundWhenItReturns) {
   ASSERT_TRUE(until([&] { return a_.linked[b_.id()]; }));
 }
 
-TEST_F(TransportTest, ASilentPeerIsGivenUpWithinTenSeconds) {
+TEST_F(TransportTest, ASilentPeerIsDisconnectedWithinTenSeconds) {
   link_through_relay(a_, b_);
   skip(seconds(30));
   EXPECT_TRUE(a_.linked[b_.id()]) << a_.down_reason;
@@ -113,7 +113,7 @@ TEST_F(TransportTest, ASilentPeerIsGivenUpWithinTenSeconds) {
 
 // Between its link with one and the next call to another a node would serve readers of whom the
 // other knows nothing.
-TEST_F(TransportTest, ALinkThatComesUpHasTheOthersCalledAtOnce) {
+TEST_F(TransportTest, AfterANewConnectionOtherPeersAreDialedAtOnce) {
   Node c{3};
   start({&a_, &b_, &c});
   relay_ = std::make_unique<Relay>(port_of(c.address()));
@@ -130,7 +130,7 @@ TEST_F(TransportTest, ALinkThatComesUpHasTheOthersCalledAtOnce) {
   nodes_.clear();
 }
 
-TEST_F(TransportTest, ASilentPeerThatOwesAnAcknowledgementIsGivenUpSooner) {
+TEST_F(TransportTest, ASilentPeerThatOwesAnAcknowledgementIsDisconnectedSooner) {
   link_through_relay(a_, b_);
   skip(seconds(30));
   relay_->cut = true;
@@ -160,7 +160,7 @@ TEST_F(TransportTest, AStallOfOurOwnIsNotThePeersSilence) {
   EXPECT_EQ((b_.inbox[{a_.id(), Lane::small}].size()), 3u);
 }
 
-TEST_F(TransportTest, WhatIsSentRightAfterAStallIsAcknowledged) {
+TEST_F(TransportTest, AMessageSentRightAfterAStallIsAcknowledged) {
   link(a_, b_);
   skipped_ += seconds(5);  // between service() and flush(): the disk held up the work of this turn
   ASSERT_TRUE(a_.transport->send(b_.id(), Lane::small, "late"));
@@ -172,7 +172,7 @@ TEST_F(TransportTest, WhatIsSentRightAfterAStallIsAcknowledged) {
   EXPECT_TRUE(a_.linked[b_.id()]) << a_.down_reason;
 }
 
-TEST_F(TransportTest, AfterALongStallADeadPeerIsMissedSoon) {
+TEST_F(TransportTest, AfterALongStallADeadPeerIsDetectedSoon) {
   link_through_relay(a_, b_);
   relay_->cut = true;
   skipped_ += seconds(60);
@@ -180,7 +180,7 @@ TEST_F(TransportTest, AfterALongStallADeadPeerIsMissedSoon) {
   EXPECT_FALSE(a_.linked[b_.id()]);
 }
 
-TEST_F(TransportTest, AnIdleLinkCostsLessThanAHundredBytesASecond) {
+TEST_F(TransportTest, AnIdleConnectionCostsLessThanAHundredBytesASecond) {
   link_through_relay(a_, b_);
   skip(seconds(5));
   relay_->bytes = 0;
@@ -203,7 +203,7 @@ TEST_F(TransportTest, KeysAreRenewedUnderTrafficWithoutAGap) {
   EXPECT_EQ(a_.ups[b_.id()], 1);
 }
 
-TEST_F(TransportTest, ALinkFollowsItsPeerToAnotherAddress) {
+TEST_F(TransportTest, AConnectionFollowsItsPeerToAnotherAddress) {
   link_through_relay(a_, b_);
   relay_->move();
   a_.transport->send(b_.id(), Lane::small, "from elsewhere");
@@ -214,7 +214,7 @@ TEST_F(TransportTest, ALinkFollowsItsPeerToAnotherAddress) {
 }
 
 // A link uses a larger MTU if the path allows it, and still works if not.
-TEST_F(TransportTest, DatagramsBecomeAsLongAsThePathCarries) {
+TEST_F(TransportTest, DatagramsGrowToThePathMtu) {
   for (const auto& [mtu, longest] : {std::pair<std::size_t, std::size_t>{1300, 1232},
                                      {1400, 1372},
                                      {1472, 1472},
@@ -242,7 +242,7 @@ TEST_F(TransportTest, DatagramsBecomeAsLongAsThePathCarries) {
 }
 
 // Small messages go on to arrive, so that the link passes for well.
-TEST_F(TransportTest, APathThatBecomesNarrowerGetsALinkThatFits) {
+TEST_F(TransportTest, ReconnectsIfThePathMtuShrinks) {
   Node a(1), b(2);
   for (Node* node : {&a, &b}) node->tuning.datagram_bytes = PathMtu::kBase;
   start({&a, &b});
@@ -273,7 +273,7 @@ TEST_F(TransportTest, ARemovedMemberIsCutOff) {
   EXPECT_EQ(a_.ups[b_.id()], 1);
 }
 
-TEST_F(TransportTest, OneThatIsGoneIsToldByALinkThatProvesIt) {
+TEST_F(TransportTest, ARemovedMemberThatDialsLearnsOfItsRemoval) {
   start({&a_, &b_});
   LinkPeer gone = a_.as_peer({a_.address()});
   gone.gone = true;
@@ -284,7 +284,7 @@ TEST_F(TransportTest, OneThatIsGoneIsToldByALinkThatProvesIt) {
   EXPECT_TRUE(b_.disowned_by.empty());
 }
 
-TEST_F(TransportTest, OneThatIsGoneIsToldWhenItIsDialedAndIsNotHeard) {
+TEST_F(TransportTest, ADialedRemovedMemberIsNotifiedAndItsMessagesAreDropped) {
   start({&a_, &b_});
   LinkPeer gone = a_.as_peer({a_.address()});
   gone.gone = true;
@@ -297,7 +297,7 @@ TEST_F(TransportTest, OneThatIsGoneIsToldWhenItIsDialedAndIsNotHeard) {
   EXPECT_EQ(b_.ups[a_.id()], 0);
 }
 
-TEST_F(TransportTest, OneThatIsGoneAndSilentIsToldWhenItIsDialed) {
+TEST_F(TransportTest, ADialedRemovedMemberIsNotifiedEvenIfItSendsNothing) {
   start({&a_, &b_});
   LinkPeer gone = a_.as_peer({a_.address()});
   gone.gone = true;
@@ -309,7 +309,7 @@ TEST_F(TransportTest, OneThatIsGoneAndSilentIsToldWhenItIsDialed) {
   EXPECT_EQ(b_.ups[a_.id()], 0);
 }
 
-TEST_F(TransportTest, OneThatDoesNotBelieveThatItIsGoneCallsRarely) {
+TEST_F(TransportTest, ARemovedMemberThatRejectsItsRemovalRedialsRarely) {
   start({&a_, &b_});
   LinkPeer gone = a_.as_peer({});
   gone.gone = true;
@@ -324,7 +324,7 @@ TEST_F(TransportTest, OneThatDoesNotBelieveThatItIsGoneCallsRarely) {
   EXPECT_TRUE(until([&] { return b_.linked[a_.id()]; })) << "the eviction may become void";
 }
 
-TEST_F(TransportTest, OneThatGoesWhileLinkedIsToldToo) {
+TEST_F(TransportTest, AMemberThatIsRemovedWhileConnectedIsNotified) {
   link(a_, b_);
   LinkPeer gone = a_.as_peer({a_.address()});
   gone.gone = true;
@@ -334,7 +334,7 @@ TEST_F(TransportTest, OneThatGoesWhileLinkedIsToldToo) {
   EXPECT_TRUE(b_.disowned_by.empty());
 }
 
-TEST_F(TransportTest, AnotherClustersNodeIsToldSo) {
+TEST_F(TransportTest, DialingANodeOfAnotherClusterFailsWithThatReason) {
   a_.options.cluster.bytes.fill(9);
   start({&a_, &b_});
   a_.transport->set_peers({b_.as_peer({b_.address()})});
@@ -343,7 +343,7 @@ TEST_F(TransportTest, AnotherClustersNodeIsToldSo) {
   EXPECT_THAT(a_.dial_reason, HasSubstr("another cluster"));
 }
 
-TEST_F(TransportTest, AnotherClusterSecretGivesNoLink) {
+TEST_F(TransportTest, AWrongClusterSecretGivesNoConnection) {
   a_.options.cluster_psk = filled_key(9);
   start({&a_, &b_});
   a_.transport->set_peers({b_.as_peer({b_.address()})});
@@ -354,7 +354,7 @@ TEST_F(TransportTest, AnotherClusterSecretGivesNoLink) {
   EXPECT_EQ(a_.ups[b_.id()] + b_.ups[a_.id()], 0);
 }
 
-TEST_F(TransportTest, NobodyThereIsSaidAfterSomeRounds) {
+TEST_F(TransportTest, AnUnansweredDialIsReported) {
   start({&a_});
   const std::string nowhere = "127.0.0.1:" + std::to_string(Udp().port());
   a_.transport->set_peers({b_.as_peer({nowhere})});
@@ -379,7 +379,7 @@ TEST_F(TransportTest, Ipv6Works) {
   exchange(a_, b_, 1);
 }
 
-TEST_F(TransportTest, EveryAddressMeansIpv4AndIpv6) {
+TEST_F(TransportTest, TheWildcardAddressAcceptsIpv4Peers) {
   a_.options.listen = "*:0";
   start({&a_, &b_});
   const std::string port = std::to_string(port_of(a_.address()));

@@ -8,7 +8,7 @@
 namespace syncline::executor_cases {
 namespace {
 
-TEST(Executor, WhatHasNotBegunCanBeDropped) {
+TEST(Executor, TasksThatHaveNotStartedCanBeDropped) {
   Executor executor(2);
   std::promise<void> begun, go_on;
   std::atomic<int> ended = 0;
@@ -27,7 +27,7 @@ TEST(Executor, WhatHasNotBegunCanBeDropped) {
   EXPECT_EQ(ended, 1);
 }
 
-TEST(Executor, AFirstTaskPassesOtherStrandsButNotItsOwn) {
+TEST(Executor, AnAwaitedTaskOvertakesOtherStrandsButNotItsOwn) {
   Executor executor(2);
   std::promise<void> begun, go_on;
   std::string order;  // one thread is left for these tasks

@@ -40,7 +40,7 @@ struct LogQueueTest : ::testing::Test {
   spdlog::logger log{""};
 };
 
-TEST_F(LogQueueTest, CountsWhatItDropsAndSaysSoWhenTheReaderIsBack) {
+TEST_F(LogQueueTest, ReportsTheNumberOfDroppedLinesWhenTheReaderResumes) {
   start({.bytes = 1, .stall = 1min, .drain = 1min});
   for (int line = 0; line < 1000; ++line) log.info("{}", line);
   reader->opening.set_value();
@@ -50,7 +50,7 @@ TEST_F(LogQueueTest, CountsWhatItDropsAndSaysSoWhenTheReaderIsBack) {
   EXPECT_THAT(reader->lines, ElementsAre("0", StartsWith("dropped 999 log lines"), "next"));
 }
 
-TEST_F(LogQueueTest, KeepsTheLastWordsAndGivesUpOnABlockedReader) {
+TEST_F(LogQueueTest, KeepsCriticalLinesAndGivesUpOnABlockedReader) {
   start({.bytes = 1, .stall = 10ms, .drain = 1h});
   log.info("first");
   log.error("second");

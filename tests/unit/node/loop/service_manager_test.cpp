@@ -34,7 +34,7 @@ std::string heard_at(const std::string& name) {
   return text;
 }
 
-TEST(ServiceManager, HearsThatTheNodeServes) {
+TEST(ServiceManager, IsNotifiedWhenTheNodeIsReady) {
   const std::string name = "syncline-notify-" + std::to_string(::getpid());
   const std::string path = std::filesystem::temp_directory_path() / name;
   EXPECT_EQ(heard_at(path), "READY=1");
@@ -42,7 +42,7 @@ TEST(ServiceManager, HearsThatTheNodeServes) {
   std::filesystem::remove(path);
 }
 
-TEST(ServiceManager, NeedNotBeThere) {
+TEST(ServiceManager, AMissingOrInvalidSocketIsHarmless) {
   ::unsetenv("NOTIFY_SOCKET");
   notify_ready();
   ::setenv("NOTIFY_SOCKET", std::string(1000, 'x').c_str(), 1);

@@ -44,7 +44,7 @@ class AbsencesTest : public ::testing::Test {
   Now now_{1'000'000, 1'700'000'000'000};
 };
 
-TEST_F(AbsencesTest, silence_ends_the_counting_until_the_next_link) {
+TEST_F(AbsencesTest, ASilentMemberIsAbsentUntilItReconnects) {
   absences_.on_link_up(id(3));
   EXPECT_EQ(after(119).absent, Ids{});
   const auto verdicts = after(1);
@@ -55,27 +55,27 @@ TEST_F(AbsencesTest, silence_ends_the_counting_until_the_next_link) {
   EXPECT_FALSE(absences_.is_absent(id(2)));
 }
 
-TEST_F(AbsencesTest, a_lookup_that_lists_this_node_hurries_it) {
+TEST_F(AbsencesTest, ADnsAnswerThatListsThisNodeShortensTheTimeout) {
   look_up({0, 3});
   EXPECT_EQ(after(9).absent, Ids{});
   EXPECT_EQ(after(1).absent, Ids{id(2)});
 }
 
-TEST_F(AbsencesTest, other_lookups_prove_nothing) {
+TEST_F(AbsencesTest, ADnsAnswerIsIgnoredIfItIsOldOrOmitsThisNode) {
   look_up({3});
   EXPECT_EQ(after(11).absent, Ids{});
   look_up({0});
   EXPECT_EQ(after(16).absent, Ids{}) << "the lookups since have failed";
 }
 
-TEST_F(AbsencesTest, an_address_speaks_for_the_member_that_has_it_now) {
+TEST_F(AbsencesTest, AReusedAddressCountsOnlyForTheConnectedMember) {
   members_[3].addresses = members_[2].addresses;
   absences_.on_link_up(id(3));
   look_up({0, 3});
   EXPECT_EQ(after(10).absent, Ids{id(2)});
 }
 
-TEST_F(AbsencesTest, a_note_counts_only_without_a_link) {
+TEST_F(AbsencesTest, AnAbsenceRecordCountsOnlyWithoutAConnection) {
   absences_.on_link_up(id(2));
   for (std::size_t n = 1; n < 4; ++n) note(n, {now_.wall_ms, n == 2});
   EXPECT_EQ(after(0).absent, Ids{id(3)});
@@ -84,14 +84,14 @@ TEST_F(AbsencesTest, a_note_counts_only_without_a_link) {
   EXPECT_TRUE(absences_.has_stopped(id(2)) && !absences_.has_stopped(id(3)));
 }
 
-TEST_F(AbsencesTest, a_day_is_counted_from_the_note) {
+TEST_F(AbsencesTest, AMemberIsForgottenADayAfterItsAbsenceRecord) {
   note(2, {now_.wall_ms - Absences::kForgetMs, false});
   note(3, {now_.wall_ms - Absences::kForgetMs + 60'000, false});
   EXPECT_EQ(after(1).to_forget, Ids{}) << "this node has just started";
   EXPECT_EQ(after(10).to_forget, Ids{id(2)});
 }
 
-TEST_F(AbsencesTest, a_crowd_loses_its_oldest) {
+TEST_F(AbsencesTest, TheOldestOfTooManyAbsentMembersIsForgotten) {
   grow_to(Absences::kMaxAbsent + 3);
   for (std::size_t n = 2; n < members_.size(); ++n)
     notes_[away_path(id(n))] = encode_away_note({now_.wall_ms - (n == 9), false});

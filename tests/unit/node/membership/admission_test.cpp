@@ -62,7 +62,7 @@ class AdmitTest : public ::testing::Test {
   Token token_;
 };
 
-TEST_F(AdmitTest, admit_takes_nobody_whose_keys_do_not_fit) {
+TEST_F(AdmitTest, RefusesMismatchedKeysAndBadRequests) {
   const Identity newcomer = make_identity();
   const TokenId id = key_of(token_).id();
   JoinRequest r = request(newcomer);
@@ -90,7 +90,7 @@ TEST_F(AdmitTest, AnOlderServerJoinsOnlyWithACommonVersion) {
 }
 
 // Every member, and so every former one, can open a join link with the key's secret.
-TEST_F(AdmitTest, what_members_know_of_a_key_admits_nobody) {
+TEST_F(AdmitTest, AKeysSharedSecretAloneDoesNotAdmit) {
   JoinRequest r = request(make_identity());
   r.member.admission.bytes[0] ^= 1;
   EXPECT_THAT(refusal(r), HasSubstr("does not hold the key"));
@@ -98,7 +98,7 @@ TEST_F(AdmitTest, what_members_know_of_a_key_admits_nobody) {
   EXPECT_THAT(refusal(r), HasSubstr("does not hold the key"));
 }
 
-TEST_F(AdmitTest, uses_are_counted_and_time_ends_them) {
+TEST_F(AdmitTest, ATokenHasLimitedUsesAndExpires) {
   token_ = inviter_.invite(3);
   for (const char* name : {"a", "b", "c"})
     EXPECT_TRUE(ask(request(make_identity(), name)).admitted);
@@ -111,14 +111,14 @@ TEST_F(AdmitTest, uses_are_counted_and_time_ends_them) {
   EXPECT_THAT(refusal(request(make_identity())), HasSubstr("expired"));
 }
 
-TEST_F(AdmitTest, open_keys_are_bounded_and_expired_ones_make_room) {
+TEST_F(AdmitTest, OpenKeysAreBoundedAndExpiredKeysDoNotCount) {
   for (std::size_t i = 1; i < limits::open_keys; ++i) inviter_.invite();
   EXPECT_EQ(issue_key({}, inviter_.context()).error().code, Error::Code::full);
   inviter_.now = token_.expires;
   EXPECT_TRUE(issue_key({}, inviter_.context()));
 }
 
-TEST_F(AdmitTest, a_revoked_key_admits_nobody_but_its_members_may_still_use_it) {
+TEST_F(AdmitTest, ARevokedKeyAdmitsNoNewNodeButStillServesItsMembers) {
   token_ = inviter_.issue();
   const JoinRequest member = request(make_identity(), "web1");  // a name may repeat
   EXPECT_TRUE(ask(member).admitted);
@@ -129,7 +129,7 @@ TEST_F(AdmitTest, a_revoked_key_admits_nobody_but_its_members_may_still_use_it) 
   EXPECT_EQ(again.requester, member.member.node);
 }
 
-TEST_F(AdmitTest, a_node_that_may_have_missed_a_revocation_is_wary) {
+TEST_F(AdmitTest, ANodeThatMayHaveMissedARevocationRestrictsAdmission) {
   token_ = inviter_.issue();
   const JoinRequest r = request(make_identity());
   AdmitContext context = inviter_.context();
@@ -145,7 +145,7 @@ TEST_F(AdmitTest, a_node_that_may_have_missed_a_revocation_is_wary) {
   EXPECT_FALSE(admits());
 }
 
-TEST_F(AdmitTest, a_forgotten_member_comes_back_and_an_evicted_one_does_not) {
+TEST_F(AdmitTest, AForgottenMemberComesBackAndAnEvictedOneDoesNot) {
   token_ = inviter_.issue();
   const JoinRequest member = request(make_identity());
   ASSERT_TRUE(ask(member).admitted);
@@ -155,7 +155,7 @@ TEST_F(AdmitTest, a_forgotten_member_comes_back_and_an_evicted_one_does_not) {
   EXPECT_THAT(refusal(member), HasSubstr("evicted"));
 }
 
-TEST_F(AdmitTest, a_requester_believes_a_stranger_only_while_the_key_is_open) {
+TEST_F(AdmitTest, ARequesterTrustsAnUnknownNodeOnlyWhileTheKeyIsOpen) {
   token_ = inviter_.issue();
   Inviter node = node_with_key("pod"), stranger = node_with_key("intruder");
   node.members.push_back(request_join(node, inviter_).value());
@@ -167,7 +167,7 @@ TEST_F(AdmitTest, a_requester_believes_a_stranger_only_while_the_key_is_open) {
   EXPECT_THAT(request_join(node, inviter_).error().message, HasSubstr("no longer in the cluster"));
 }
 
-TEST_F(AdmitTest, a_cluster_of_the_greatest_size_still_answers) {
+TEST_F(AdmitTest, TheJoinReplyIsValidAtTheMaximumClusterSize) {
   fill(limits::members - 1);
   const Admission a = ask(request(make_identity()), "[::ffff:198.51.100.9]:1");
   ASSERT_TRUE(a.admitted) << a.reply.refusal;
@@ -178,7 +178,7 @@ TEST_F(AdmitTest, a_cluster_of_the_greatest_size_still_answers) {
   EXPECT_TRUE(decode_join_reply(encode_join_reply(a.reply)));
 }
 
-TEST_F(AdmitTest, who_has_left_takes_nobodys_place) {
+TEST_F(AdmitTest, FormerMembersDoNotCountTowardsTheLimit) {
   fill(limits::members);
   const JoinRequest newcomer = request(make_identity());
   EXPECT_THAT(refusal(newcomer), HasSubstr("full"));

@@ -70,12 +70,12 @@ class MembersTest : public ::testing::Test {
   std::optional<Members> members_;
 };
 
-TEST_F(MembersTest, a_start_publishes_name_and_addresses) {
+TEST_F(MembersTest, AStartPublishesNameAndAddresses) {
   EXPECT_EQ(members_->name_of(self_.node), "web1");
   EXPECT_EQ(home_.front().http, "192.0.2.1:7441");
 }
 
-TEST_F(MembersTest, a_leaver_keeps_its_links_until_a_member_knows) {
+TEST_F(MembersTest, ALeavingNodeStaysConnectedUntilAMemberKnowsThatItLeft) {
   feed(Leave{});
   feed(Tick{});
   EXPECT_TRUE(members_->is_gone() && members_->keeps_links());
@@ -85,7 +85,7 @@ TEST_F(MembersTest, a_leaver_keeps_its_links_until_a_member_knows) {
   EXPECT_FALSE(members_->keeps_links());
 }
 
-TEST_F(MembersTest, only_a_current_member_can_disown_this_node) {
+TEST_F(MembersTest, OnlyARemovalNoticeFromACurrentMemberCounts) {
   feed(Evict{peer_.node});
   feed(Disowned{peer_.node});
   feed(Disowned{make_identity().node});
@@ -93,14 +93,14 @@ TEST_F(MembersTest, only_a_current_member_can_disown_this_node) {
   EXPECT_EQ(home_.size(), 1u);
 }
 
-TEST_F(MembersTest, an_eviction_outlives_the_index) {
+TEST_F(MembersTest, AnEvictionOutlivesTheIndex) {
   feed(Disowned{peer_.node});
   start_with_empty_index();
   EXPECT_FALSE(members_->keeps_links());
   EXPECT_TRUE(replica_->values("gone").contains(departure_path(self_.node)));
 }
 
-TEST_F(MembersTest, a_revocation_outlives_the_index_and_the_key_file) {
+TEST_F(MembersTest, ARevocationOutlivesTheIndexAndTheKeyFile) {
   const ClusterKey key = key_of(new_cluster_key("uploads"));
   feed(AddKey{key});
   EXPECT_EQ(members_->list_keys({1}).keys.at(0).id, to_hex(key.admitter).substr(0, 16));
@@ -141,13 +141,13 @@ TEST_F(MembersTest, AMembersEvictionCountsWithoutACheckpointOfItsOwn) {
   EXPECT_FALSE(members_->trust().ruling().lacks(mark_of_departure(peer_.node)));
 }
 
-TEST_F(MembersTest, a_member_that_has_missed_a_checkpoint_is_not_believed) {
+TEST_F(MembersTest, ARemovalNoticeFromAMemberThatMissedACheckpointIsIgnored) {
   feed(Evict{make_identity().node});
   feed(Disowned{peer_.node});
   EXPECT_FALSE(members_->is_gone());
 }
 
-TEST_F(MembersTest, after_a_checkpoint_a_stranger_evicts_nobody) {
+TEST_F(MembersTest, AfterACheckpointANonMemberCannotEvict) {
   feed(Evict{make_identity().node});
   std::vector<Record> records;
   for (const NodeId& node : {self_.node, peer_.node}) {
@@ -167,7 +167,7 @@ TEST_F(MembersTest, after_a_checkpoint_a_stranger_evicts_nobody) {
   EXPECT_NE(replica_->readiness().state, Readiness::State::stopped);
 }
 
-TEST_F(MembersTest, an_eviction_is_complete_in_the_records_whatever_a_proof_has_brought) {
+TEST_F(MembersTest, AnEvictionAlsoRecordsStatementsThatCameOnlyInAProof) {
   const Credential self = credential_of(home_.front());
   const Credential peer = credential_of(home_.back());
   const auto by_peer = [&](const Statement& s) { return encode_statement(s, {}, peer_.signing); };
@@ -186,7 +186,7 @@ TEST_F(MembersTest, an_eviction_is_complete_in_the_records_whatever_a_proof_has_
   EXPECT_FALSE(elsewhere.accepts(peer));
 }
 
-TEST_F(MembersTest, the_last_use_closes_an_invitation_for_good) {
+TEST_F(MembersTest, TheLastUseClosesAnInvitationPermanently) {
   const Token token{{}, {}, {}, WallTime{1000}};
   ClusterKey key = key_of(token);
   key.uses = 2;
@@ -197,7 +197,7 @@ TEST_F(MembersTest, the_last_use_closes_an_invitation_for_good) {
   }
 }
 
-TEST_F(MembersTest, a_join_request_writes_a_record_only_where_it_was_deleted) {
+TEST_F(MembersTest, AJoinRequestWritesARecordOnlyWhereItWasDeleted) {
   const Member met = make_member(make_identity(), {}, "pod", {}, {});
   const std::string path = member_path(met.node);
   feed(Introduced{met});
@@ -211,7 +211,7 @@ TEST_F(MembersTest, a_join_request_writes_a_record_only_where_it_was_deleted) {
   EXPECT_EQ(members_->name_of(met.node), "pod");
 }
 
-TEST_F(MembersTest, absent_members_are_forgotten_and_use_nothing_up) {
+TEST_F(MembersTest, AbsentMembersAreForgottenAndDoNotExhaustTheLimit) {
   constexpr std::size_t kPerDay = 100;
   for (std::size_t n = 0; n <= limits::known_members; n += kPerDay) {
     for (std::size_t i = 0; i < kPerDay; ++i)
@@ -228,7 +228,7 @@ TEST_F(MembersTest, absent_members_are_forgotten_and_use_nothing_up) {
   EXPECT_EQ(members_->peers().size(), 2u) << "a forgotten member may come back";
 }
 
-TEST_F(MembersTest, old_former_members_are_forgotten_but_stay_out) {
+TEST_F(MembersTest, OldFormerMembersAreForgottenButStayOut) {
   for (std::size_t n = 0; n < 300; ++n) members_->step(Introduced{stranger(n, false)}, now_);
   for (std::size_t n = 0; n < 300; ++n) members_->step(Evict{stranger(n, false).node}, now_);
   pass(0);
@@ -239,7 +239,7 @@ TEST_F(MembersTest, old_former_members_are_forgotten_but_stay_out) {
   EXPECT_EQ(members_->peers().size(), 1u);
 }
 
-TEST_F(MembersTest, a_deleted_record_removes_no_member_that_is_persistent_or_linked) {
+TEST_F(MembersTest, ADeletedRecordRemovesNoMemberThatIsPersistentOrConnected) {
   const Member pod = stranger(0, true);
   feed(Introduced{pod});
   feed(LinkUp{pod.node});
@@ -250,7 +250,7 @@ TEST_F(MembersTest, a_deleted_record_removes_no_member_that_is_persistent_or_lin
   EXPECT_TRUE(replica_->values("members").contains(member_path(self_.node)));
 }
 
-TEST_F(MembersTest, rivals_stop_only_a_node_that_is_alone) {
+TEST_F(MembersTest, MutualEvictionsStopOnlyANodeThatIsAlone) {
   // Both join first: after an eviction's checkpoint, a member without a valid key stays out.
   const std::vector rivals{stranger(0, false), stranger(1, false)};
   for (const Member& rival : rivals) feed(Introduced{rival});

@@ -21,7 +21,7 @@ class NameLookupsTest : public ::testing::Test {
   std::uint64_t now_ms_ = 0;
 };
 
-TEST_F(NameLookupsTest, the_search_counts_only_while_every_name_is_answered) {
+TEST_F(NameLookupsTest, TheSearchTimeCountsOnlyWhileEveryNameResolves) {
   pass(9, both_);
   pass(60, {"archive"});
   EXPECT_FALSE(lookups_.has_searched()) << "a lookup hangs";
@@ -32,7 +32,7 @@ TEST_F(NameLookupsTest, the_search_counts_only_while_every_name_is_answered) {
   EXPECT_TRUE(lookups_.has_searched());
 }
 
-TEST_F(NameLookupsTest, a_list_without_a_fresh_answer_for_every_name_is_not_whole) {
+TEST_F(NameLookupsTest, TheListIsCompleteOnlyWithAFreshAnswerForEveryName) {
   lookups_.begin_round(0);
   lookups_.on_answer("archive", {"a"}, 0);
   EXPECT_EQ(lookups_.under_way(), std::vector<std::string>{"web"});

@@ -63,7 +63,7 @@ TEST_F(RosterTest, AnAdmissionOutlivesItsInviter) {
   EXPECT_EQ(roster_.members().size(), 3u);
 }
 
-TEST_F(RosterTest, NobodyJoinsWithoutTheSignatureOfAKey) {
+TEST_F(RosterTest, JoiningNeedsTheSignatureOfAKey) {
   const Identity second_founder = admit("second-founder", nullptr);
   admit("has-an-unknown-key", nullptr);
   sign_admission(records_.back().member, {}, attacker_.signing);
@@ -74,7 +74,7 @@ TEST_F(RosterTest, NobodyJoinsWithoutTheSignatureOfAKey) {
   for (int update = 0; update < 2; ++update) EXPECT_EQ(joined(), three_);
 }
 
-TEST_F(RosterTest, NobodyTakesTheLinkKeyOfAnother) {
+TEST_F(RosterTest, AMemberCannotTakeTheConnectionKeyOfAnother) {
   Identity twin = make_identity();
   twin.link = founder_.link;
   admit("twin", &attacker_, twin);
@@ -92,7 +92,7 @@ TEST_F(RosterTest, OnlyAMemberItselfChangesItsRecord) {
   EXPECT_TRUE(joined().contains("renamed"));
 }
 
-TEST_F(RosterTest, ListsWhomAMemberAdmittedHoweverTheyHide) {
+TEST_F(RosterTest, ListsNodesThatAMemberAdmittedEvenIndirectly) {
   const Identity go_between = admit("go-between", &attacker_);
   admit("ghost", &go_between);
   departures_.push_back({go_between.node, MemberState::left, {}});
@@ -116,7 +116,7 @@ TEST_F(RosterTest, AKeyCannotNameAnotherIssuer) {
   EXPECT_FALSE(keys_.find(key.admitter));
 }
 
-TEST_F(RosterTest, AFloodDisplacesNobody) {
+TEST_F(RosterTest, AFloodOfAdmissionsDisplacesNoMember) {
   ASSERT_EQ(joined(), three_);
   for (std::size_t i = 0; i < limits::members + 9; ++i) admit(std::to_string(i), &attacker_);
   EXPECT_EQ(joined().size(), limits::members);

@@ -70,7 +70,7 @@ class TrustTest : public ::testing::Test {
   std::vector<Bytes> values_;
 };
 
-TEST_F(TrustTest, AFloodOfCheckpointsLeavesTheLastRuling) {
+TEST_F(TrustTest, AFloodOfCheckpointsLeavesTheLastVerdictInForce) {
   Trust trust({});
   revoke_old();
   for (const Bytes& value : values_) trust.add(value);
@@ -105,11 +105,11 @@ TEST_F(TrustTest, AMemberThatEvictsTheEvictorVoidsTheEviction) {
   EXPECT_EQ(accepted(at_web_, {admin_, pod_}), "01");
 }
 
-TEST_F(TrustTest, EverybodyCountsWithoutACheckpoint) {
+TEST_F(TrustTest, AllMembersAreAcceptedWithoutACheckpoint) {
   EXPECT_EQ(accepted(at_web_, {admin_, intruder_, accomplice_}), "111");
 }
 
-TEST_F(TrustTest, ARevocationKeepsOnlyWhomItNamesAndWhomTheyAdmit) {
+TEST_F(TrustTest, ARevocationKeepsOnlyListedMembersAndTheNodesTheyAdmit) {
   revoke_old();
   issue(web_, new_);
   issue(web_, old_);
@@ -125,7 +125,7 @@ TEST_F(TrustTest, AnEvictedServerIssuesNoMoreKeys) {
   EXPECT_EQ(accepted(at_web_, {Server(old_), pod_, intruder_, accomplice_}), "1100");
 }
 
-TEST_F(TrustTest, AnIntrudersCheckpointIsVoidAndSoIsWhatBuildsOnIt) {
+TEST_F(TrustTest, AnIntrudersCheckpointAndItsSuccessorsAreVoid) {
   const Mark honest = revoke_old();
   const Mark first = checkpoint(intruder_, {admin_.mark, intruder_.mark, web_.mark}, {old_.mark});
   checkpoint(web_, {web_.mark, intruder_.mark}, {admin_.departure}, {first});
@@ -160,7 +160,7 @@ TEST_F(TrustTest, AThiefCannotListItselfAfterARevocationOnAMisledServer) {
   EXPECT_EQ(accepted(at_web_, {intruder_, thief, accomplice_}), "000");
 }
 
-TEST_F(TrustTest, AnEvictionOnAMisledServerHoldsUnlessItIsTheIntruders) {
+TEST_F(TrustTest, AnEvictionOnAMisledServerHoldsUnlessTheIntruderMadeIt) {
   const Server taken(old_);
   const std::vector<Mark> members{admin_.mark, web_.mark, taken.mark, pod_.mark};
   checkpoint(admin_, members, {old_.mark});
@@ -172,7 +172,7 @@ TEST_F(TrustTest, AnEvictionOnAMisledServerHoldsUnlessItIsTheIntruders) {
   EXPECT_EQ(accepted(at_web_, {admin_, web_, pod_, taken, accomplice_}), "11100");
 }
 
-TEST_F(TrustTest, OfTwoThatExcludeEachOtherTheKeyFileChoosesOrBothAreOut) {
+TEST_F(TrustTest, OnMutualExclusionTheKeyFileDecidesOrBothServersAreOut) {
   revoke_old();
   issue(admin_, new_);
   checkpoint(intruder_, {web_.mark, intruder_.mark, old_.mark}, {admin_.departure});
@@ -181,14 +181,14 @@ TEST_F(TrustTest, OfTwoThatExcludeEachOtherTheKeyFileChoosesOrBothAreOut) {
   EXPECT_EQ(accepted({web_.credential, old_.admitter}, {admin_, intruder_}), "00");
 }
 
-TEST_F(TrustTest, ANewKeyDoesNotReviveWhatWasSignedUnderTheOldOne) {
+TEST_F(TrustTest, ANewKeyDoesNotReviveStatementsSignedUnderTheOldKey) {
   const Server renewed(new_, intruder_.identity);
   checkpoint(intruder_, {intruder_.mark}, {old_.mark});
   checkpoint(admin_, {admin_.mark, web_.mark, renewed.mark}, {}, {revoke_old()});
   EXPECT_EQ(accepted(at_web_, {admin_, web_, renewed}), "111");
 }
 
-TEST_F(TrustTest, TwoThatAreEvictedAtOnceCannotVouchForEachOther) {
+TEST_F(TrustTest, TwoServersEvictedAtOnceCannotVouchForEachOther) {
   const Server second(old_);
   checkpoint(admin_, {admin_.mark, web_.mark, second.mark}, {intruder_.departure});
   checkpoint(web_, {admin_.mark, web_.mark, intruder_.mark}, {second.departure});

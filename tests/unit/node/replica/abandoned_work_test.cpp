@@ -18,7 +18,7 @@ std::vector<std::string> staged(Farm& farm, std::size_t n) {
   return out;
 }
 
-TEST(StageDropTest, WhatWasFetchedOfAnAbandonedContentGoes) {
+TEST(StageDropTest, APartialDownloadOfAnObsoleteVersionIsRemoved) {
   Farm farm(2);
   for (std::size_t n : {0u, 1u}) farm.feed(n, ScanFinished{1});
   farm.link_all();
@@ -56,7 +56,7 @@ class OrphanedWriteTest : public ::testing::Test {
   OrphanedWrite late_;
 };
 
-TEST_F(OrphanedWriteTest, ToldTwiceItIsOneVersion) {
+TEST_F(OrphanedWriteTest, ASecondReportMakesNoSecondVersion) {
   late_.path = "p";
   farm_.feed(0, OrphanedWriteFound{1, late_});
   EXPECT_EQ(live(), late_.disk.content.hash);
@@ -71,12 +71,12 @@ TEST_F(OrphanedWriteTest, ToldTwiceItIsOneVersion) {
   EXPECT_EQ(versions(), before);
 }
 
-TEST_F(OrphanedWriteTest, WithoutAPathItBelongsToWhatTookItsPlace) {
+TEST_F(OrphanedWriteTest, AWriteWithoutAPathGetsThePathOfTheReplacingVersion) {
   farm_.feed(0, OrphanedWriteFound{1, late_});
   EXPECT_EQ(live(), late_.disk.content.hash);
 }
 
-TEST_F(OrphanedWriteTest, ThatOfADeletionIsKeptAndListed) {
+TEST_F(OrphanedWriteTest, AWriteToADeletedFileIsKeptAndListed) {
   late_.by = {};
   farm_.feed(0, OrphanedWriteFound{1, late_});
   ASSERT_EQ(farm_.machines[0].replica->problems().size(), 1u);

@@ -81,7 +81,7 @@ TEST_F(ArchiveDatesTest, ARewindUndoesBackdatedDamage) {
   EXPECT_EQ(farm.shown(1, "shell.php"), "(nothing)");
 }
 
-TEST_F(ArchiveDatesTest, ChangesDuringItsAbsenceKeepTheirDates) {
+TEST_F(ArchiveDatesTest, ChangesMadeWhileTheArchiveWasAwayKeepTheirDates) {
   start();
   write_old("ab");
   cut_off(1);
@@ -96,7 +96,7 @@ TEST_F(ArchiveDatesTest, ChangesDuringItsAbsenceKeepTheirDates) {
   EXPECT_TRUE(farm.shown(1, "p1") == bytes('b'));
 }
 
-TEST_F(ArchiveTest, ItIsAskedOnlyForWhatNoOtherServerHas) {
+TEST_F(ArchiveTest, IsAskedOnlyForContentsThatNoOtherServerHas) {
   start();
   cut_off(2);
   for (char letter = 'a'; letter <= 't'; ++letter) write({letter}, letter);
@@ -112,7 +112,7 @@ TEST_F(ArchiveTest, ItIsAskedOnlyForWhatNoOtherServerHas) {
   EXPECT_EQ(from_archive, 1u);
 }
 
-TEST_F(ArchiveTest, OnlyItsOwnPurgeErases) {
+TEST_F(ArchiveTest, OnlyAPurgeOnTheArchiveErasesItsVersions) {
   start();
   write_old("ab");
   remove("p0");
@@ -126,7 +126,7 @@ TEST_F(ArchiveTest, OnlyItsOwnPurgeErases) {
   EXPECT_EQ(kept(), "b");
 }
 
-TEST_F(ArchiveTest, NobodyCanRepeatItsPurge) {
+TEST_F(ArchiveTest, AnotherServerCannotRepeatTheArchivesPurge) {
   start();
   write_old("a");
   purge_on(1, "");
@@ -137,7 +137,7 @@ TEST_F(ArchiveTest, NobodyCanRepeatItsPurge) {
   EXPECT_EQ(kept(), "a");
 }
 
-TEST_F(ArchiveTest, OnlyItsOwnApprovalReleases) {
+TEST_F(ArchiveTest, OnlyAnApprovalOnTheArchiveReleasesItsVersions) {
   start(kNoQuota);
   write_old("a");
   remove("p0");
@@ -161,7 +161,7 @@ TEST_F(ArchiveTest, ARewindElsewhereReleasesNothing) {
   EXPECT_EQ(kept(), "a");
 }
 
-TEST_F(ArchiveTest, NothingExpiresOnceItIsEvicted) {
+TEST_F(ArchiveTest, NothingExpiresOnceTheArchiveIsEvicted) {
   start();
   write_old("a");
   remove("p0");
@@ -174,7 +174,7 @@ TEST_F(ArchiveTest, NothingExpiresOnceItIsEvicted) {
   EXPECT_EQ(kept(), "a");
 }
 
-TEST_F(ArchiveTest, ItFetchesWhatWentWhileItWasAwayForTheRestOfTheRetention) {
+TEST_F(ArchiveTest, FetchesVersionsDeletedWhileAwayAndKeepsThemUntilTheyExpire) {
   start();
   const std::string large(3 * limits::range_bytes, 'L');
   cut_off(1);
@@ -192,7 +192,7 @@ TEST_F(ArchiveTest, ItFetchesWhatWentWhileItWasAwayForTheRestOfTheRetention) {
   EXPECT_EQ(kept(), "");
 }
 
-TEST_F(ArchiveTest, ItFetchesWhatWasOverwrittenOnItself) {
+TEST_F(ArchiveTest, FetchesVersionsThatWereOverwrittenLocally) {
   start();
   write_old("a");
   farm.upload(1, "p0", bytes('x'));
@@ -200,7 +200,7 @@ TEST_F(ArchiveTest, ItFetchesWhatWasOverwrittenOnItself) {
   EXPECT_EQ(kept(), "a");
 }
 
-TEST_F(ArchiveTest, ItSaysThatItLacksSpaceAndTriesAgain) {
+TEST_F(ArchiveTest, ReportsMissingDiskSpaceAndRetries) {
   start();
   destroy_unseen("a");
   disk().sized({100 * kFileBytes, 10'000});
@@ -237,7 +237,7 @@ struct HeirTest : ArchiveTest {
   }
 };
 
-TEST_F(HeirTest, APersistentMemberTakesThePastAndItsReach) {
+TEST_F(HeirTest, APersistentMemberTakesOverTheHistoryAndItsStartTime) {
   start();
   const std::uint64_t good_ms = destroy_unseen("ab");
   farm.replace(1);
@@ -255,7 +255,7 @@ TEST_F(HeirTest, APersistentMemberTakesThePastAndItsReach) {
   EXPECT_EQ(farm.shown(0, "p0"), bytes('a'));
 }
 
-TEST_F(HeirTest, AnEphemeralMemberTakesThePastIfNoOtherIsThere) {
+TEST_F(HeirTest, AnEphemeralMemberTakesOverTheHistoryIfNoOtherMemberCan) {
   start();
   destroy_unseen("a");
   leave(2);
@@ -263,7 +263,7 @@ TEST_F(HeirTest, AnEphemeralMemberTakesThePastIfNoOtherIsThere) {
   EXPECT_TRUE(has(0, 'a'));
 }
 
-TEST_F(HeirTest, NoHandOverEndsBeforeThePastIsTaken) {
+TEST_F(HeirTest, LeavingWaitsUntilTheHistoryIsHandedOver) {
   start();
   destroy_unseen("a");
   farm.held = [](const auto& packet) { return packet.template is<Piece>(); };
@@ -276,7 +276,7 @@ TEST_F(HeirTest, NoHandOverEndsBeforeThePastIsTaken) {
   EXPECT_TRUE(has(0, 'a'));
 }
 
-TEST_F(HistoryTest, OneClockThatJumpsAheadExpiresNothing) {
+TEST_F(HistoryTest, AJumpOfASingleClockExpiresNothing) {
   start();
   write_old("a");
   remove("p0");
@@ -292,7 +292,7 @@ TEST_F(HistoryTest, OneClockThatJumpsAheadExpiresNothing) {
   EXPECT_EQ(kept(), "");
 }
 
-TEST_F(HistoryTest, WhatAClockHasStoredWhileBehindStays) {
+TEST_F(HistoryTest, VersionsStoredWhileTheClockWasBehindDoNotExpireEarly) {
   start();
   write_old("a");
   farm.machines[1].ahead_ms = -kMonthMs;

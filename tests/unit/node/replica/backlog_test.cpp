@@ -36,14 +36,14 @@ class BacklogTest : public ::testing::Test {
   Farm farm_{2, true};
 };
 
-TEST_F(BacklogTest, ServersThatLagAlikeReportIt) {
+TEST_F(BacklogTest, ServersThatLagEquallyReportTheirBacklog) {
   for (Farm::Machine& machine : farm_.machines) machine.stalls = true;
   farm_.upload(0, "a", "a");
   farm_.upload(1, "b", "b");
   expect_report_until_healed();
 }
 
-TEST_F(BacklogTest, AWriterReportsWhatItsPeerHasNotEvenHeardOf) {
+TEST_F(BacklogTest, AWriterReportsChangesThatItsPeerHasNotReceived) {
   farm_.held = [](const Farm::Packet&) { return true; };
   farm_.upload(0, "a", "a");
   farm_.upload(1, "b", "b");

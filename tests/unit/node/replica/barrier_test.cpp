@@ -32,7 +32,7 @@ TEST_F(BarrierTest, LaterChangesDoNotHoldABarrierUp) {
   EXPECT_EQ(outcome(1, id), Outcome::current);
 }
 
-TEST_F(BarrierTest, OnlyThoseWhoMayHaveWrittenAVideoWaitForIt) {
+TEST_F(BarrierTest, OnlyClientsThatMayHaveWrittenAVideoWaitForIt) {
   visit(0, {kBob, Kind::read});
   ASSERT_EQ(ask(0, {kAnn, Kind::write}), Outcome::current);
   start_video(0);
@@ -45,7 +45,7 @@ TEST_F(BarrierTest, OnlyThoseWhoMayHaveWrittenAVideoWaitForIt) {
   EXPECT_EQ(outcome(1, writer), Outcome::current);
 }
 
-TEST_F(BarrierTest, AfterItsTimeAnUploadIsRefusedAndAReadGoesOn) {
+TEST_F(BarrierTest, AfterTheTimeoutAnUploadIsRefusedAndAReadProceeds) {
   visit(0, {kAnn, Kind::upload});
   start_video(0);
   const auto first = enter(1, {kAnn, Kind::upload});
@@ -60,7 +60,7 @@ TEST_F(BarrierTest, AfterItsTimeAnUploadIsRefusedAndAReadGoesOn) {
   EXPECT_THAT(farm_.machines[1].barriers.at(upload).reason, ::testing::HasSubstr("video from n0"));
 }
 
-TEST_F(BarrierTest, AnUploaderIsToldToAskAgainLongBeforeItsHookGivesUp) {
+TEST_F(BarrierTest, AnUploaderIsAskedToRetryLongBeforeItsHookTimesOut) {
   visit(0, {kAnn, Kind::upload});
   start_video(0);
   const auto upload = enter(1, {kAnn, Kind::upload});
@@ -85,7 +85,7 @@ TEST_F(BarrierTest, APeerThatIsSlowToAnswerAnUploaderIsStillAwaitedByReaders) {
   EXPECT_EQ(farm_.shown(1, "session"), "1");
 }
 
-TEST_F(BarrierTest, NobodyWaitsForAChmod) {
+TEST_F(BarrierTest, NoRequestWaitsForAChmod) {
   visit(0, {kAnn, Kind::upload});
   farm_.upload(0, "photo", "p");
   farm_.run();
@@ -116,7 +116,7 @@ TEST_F(BarrierTest, AnApplyThatMeetsALocalChmodGetsItsReadAtOnce) {
   EXPECT_EQ(farm_.shown(1, "session"), "2");
 }
 
-TEST_F(BarrierTest, APeerThatHangsCostsReadersOnePause) {
+TEST_F(BarrierTest, AHungPeerDelaysReadersOnlyOnce) {
   freeze(2);
   const auto first = enter(0, {kAnn, Kind::read});
   EXPECT_EQ(outcome(0, first), std::nullopt);
@@ -166,7 +166,7 @@ TEST_F(BarrierTest, ADrainedServerLeavesNothingUnverified) {
   EXPECT_EQ(ask(1, {kAnn, Kind::upload}), Outcome::current);
 }
 
-TEST_F(BarrierTest, ANodeThatMissedTheUploadHearsOfItFromAnother) {
+TEST_F(BarrierTest, ANodeThatMissedAnUploadLearnsOfItFromAThirdNode) {
   farm_.cut(0, 1);
   ASSERT_EQ(ask(0, {kAnn, Kind::upload}), Outcome::current);
   EXPECT_EQ(ask(1, {kAnn, Kind::upload}), Outcome::refused);
@@ -178,7 +178,7 @@ TEST_F(BarrierTest, ACutOffNodeRefusesNewUploadersAndLetsReadersGoOn) {
   EXPECT_EQ(ask(0, {kBob, Kind::read}), Outcome::stale);
 }
 
-TEST_F(BarrierTest, OneClientCannotTakeAllPlaces) {
+TEST_F(BarrierTest, OneClientCannotTakeAllWaitingSlots) {
   visit(0, {kAnn, Kind::upload});
   visit(0, {kBob, Kind::upload});
   start_video(0);

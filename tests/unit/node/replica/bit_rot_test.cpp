@@ -39,14 +39,14 @@ class RotTest : public ::testing::Test {
   Dot live;
 };
 
-TEST_F(RotTest, NobodyHasWrittenItSoItIsNoVersion) {
+TEST_F(RotTest, CorruptionWithoutAWriteIsAProblemAndNoVersion) {
   farm.tell(0, observed(farm, false));
   EXPECT_EQ(now_live(), live);
   ASSERT_EQ(farm.machines[0].replica->problems().size(), 1u);
   EXPECT_EQ(farm.machines[0].replica->problems().front().path, "picture");
 }
 
-TEST_F(RotTest, ItIsAProblemThroughRestartsAndChmodsUntilItIsReplaced) {
+TEST_F(RotTest, TheProblemSurvivesRestartsAndChmodsUntilTheFileIsReplaced) {
   const auto kinds = [this] {
     std::vector<ProblemKind> all;
     for (const ProblemView& view : farm.machines[0].replica->problems()) all.push_back(view.kind);
@@ -77,7 +77,7 @@ TEST_F(RotTest, AnIgnoreRuleEndsTheProblem) {
   EXPECT_TRUE(replica.problems().empty());
 }
 
-TEST_F(RotTest, AnApplicationHasClosedItSoItIsOne) {
+TEST_F(RotTest, NewContentAfterAnApplicationsCloseIsAVersion) {
   farm.tell(0, observed(farm, true));
   EXPECT_NE(now_live(), live) << "a write may leave no trace in the timestamps";
   EXPECT_TRUE(farm.machines[0].replica->problems().empty());

@@ -25,7 +25,7 @@ void greet(Farm& farm, std::uint64_t wall_ms) {
   say_hello(farm, wall_ms);
 }
 
-TEST(ClockTest, AScanOfWhichNothingWasTakenIsNotTheFirst) {
+TEST(ClockTest, AScanWhileStoppedForTheClockDoesNotCountAsTheFirstScan) {
   Farm farm(3);
   greet(farm, farm.now().wall_ms - 10 * limits::clock_ahead_ms);
   farm.upload(0, "p", "not taken");
@@ -39,7 +39,7 @@ TEST(ClockTest, AScanOfWhichNothingWasTakenIsNotTheFirst) {
   EXPECT_TRUE(farm.machines[0].index->get(1, "p"));
 }
 
-TEST(ClockTest, APeersClockIsSetWhileLinked) {
+TEST(ClockTest, ANodeResumesWhenItsPeersClocksAreCorrected) {
   Farm farm(3);
   greet(farm, farm.now().wall_ms - kFarMs);
   EXPECT_FALSE(farm.machines[0].replica->folder_stopped(1).empty());
@@ -52,7 +52,7 @@ TEST(ClockTest, APeersClockIsSetWhileLinked) {
       << "it is the peer's that has moved";
 }
 
-TEST(ClockTest, ANodeGoesOnWhenOnlyOneAccuserIsLeft) {
+TEST(ClockTest, ANodeResumesWhenOnlyOnePeerDisagreesWithItsClock) {
   Farm farm(3);
   greet(farm, farm.now().wall_ms - kFarMs);
   EXPECT_NE(farm.machines[0].replica->folder_stopped(1), "");
@@ -60,7 +60,7 @@ TEST(ClockTest, ANodeGoesOnWhenOnlyOneAccuserIsLeft) {
   EXPECT_EQ(farm.machines[0].replica->folder_stopped(1), "");
 }
 
-TEST(ClockTest, TheOwnClockIsSetWhileLinked) {
+TEST(ClockTest, ANodeResumesAndNotifiesPeersWhenItsOwnClockIsCorrected) {
   Farm farm(3);
   greet(farm, farm.now().wall_ms - kFarMs);
   farm.packets.clear();
@@ -78,7 +78,7 @@ TEST(ClockTest, TheOwnClockIsSetWhileLinked) {
 
 // Before that, refused; afterwards it would hold up for ever what its writer does next, and what
 // all do who have heard of it.
-TEST(ClockTest, WhatWasWrittenWithAClockAheadComesWhenItIsSet) {
+TEST(ClockTest, WritesWithAClockAheadReplicateOnceTheClockIsCorrected) {
   Farm farm(3, true);
   for (std::size_t n = 0; n < 3; ++n) farm.feed(n, ScanFinished{1});
   farm.link_all();
@@ -144,7 +144,7 @@ class WrongClockTest : public ::testing::Test {
   Farm farm_{3, true};
 };
 
-TEST_F(WrongClockTest, OfTwoLinkedNodesNeitherStopsAndBothShowBothClocks) {
+TEST_F(WrongClockTest, OfTwoConnectedNodesNeitherStopsAndBothReportBothClocks) {
   farm_.link(0, 1);
   settle();
   farm_.cut(0, 1);
@@ -168,7 +168,7 @@ TEST_F(WrongClockTest, OfTwoLinkedNodesNeitherStopsAndBothShowBothClocks) {
   EXPECT_TRUE(farm_.machines[0].replica->problems().empty());
 }
 
-TEST_F(WrongClockTest, OfThreeNodesOnlyTheSlowOneLeaves) {
+TEST_F(WrongClockTest, OfThreeNodesOnlyTheNodeWithTheSlowClockBecomesUnready) {
   farm_.link_all();
   settle();
   farm_.machines[2].ahead_ms = -300'000;
@@ -209,7 +209,7 @@ TEST_F(WrongClockTest, UnpublishedVersionsGetNewTimestamps) {
   expect_later_write_wins("y");
 }
 
-TEST_F(WrongClockTest, AClusterLeavesTheFuture) {
+TEST_F(WrongClockTest, AClusterRecoversAfterAllItsClocksWereAhead) {
   set_all_clocks(kYearMs);
   farm_.link(0, 1);
   farm_.upload(0, "x", "published in the future");

@@ -59,7 +59,7 @@ class ComingAndGoing : public Ready {
   const std::string film_ = std::string(600 * 1024, 'x');
 };
 
-TEST_F(ComingAndGoing, empty_nodes_are_not_the_truth) {
+TEST_F(ComingAndGoing, EmptyNodesServeOnlyAfterABootstrap) {
   link(1, 2);
   pass(20);
   EXPECT_THAT(of(1).reason, ::testing::HasSubstr("syncline bootstrap"));
@@ -74,7 +74,7 @@ TEST_F(ComingAndGoing, empty_nodes_are_not_the_truth) {
   EXPECT_TRUE(is_fully_synced(2));
 }
 
-TEST_F(ComingAndGoing, a_node_bootstraps_only_if_it_has_met_no_fully_synced_one) {
+TEST_F(ComingAndGoing, ANodeBootstrapsOnlyIfItHasMetNoFullySyncedOne) {
   bootstraps_ = true;
   restart(1);
   restart(2);
@@ -90,7 +90,7 @@ TEST_F(ComingAndGoing, a_node_bootstraps_only_if_it_has_met_no_fully_synced_one)
   EXPECT_FALSE(is_fully_synced(1));
 }
 
-TEST_F(ComingAndGoing, only_persistent_members_make_and_need_a_majority) {
+TEST_F(ComingAndGoing, OnlyPersistentMembersMakeAndNeedAMajority) {
   start();
   const std::vector<NodeId> all{farm_.node(0), farm_.node(1), farm_.node(2)};
   replica(0).set_members(all, {}, {farm_.node(2)});
@@ -104,7 +104,7 @@ TEST_F(ComingAndGoing, only_persistent_members_make_and_need_a_majority) {
   EXPECT_EQ(of(2).state, State::ready) << of(2).reason;
 }
 
-TEST_F(ComingAndGoing, a_new_server_stops_no_ephemeral_one_by_its_refusal_or_its_clock) {
+TEST_F(ComingAndGoing, ANewServersRefusalOrWrongClockStopsNoEphemeralServer) {
   link(0, 2);
   pass(5);
   farm_.cut(0, 2);
@@ -117,7 +117,7 @@ TEST_F(ComingAndGoing, a_new_server_stops_no_ephemeral_one_by_its_refusal_or_its
   EXPECT_EQ(of(2).state, State::ready) << of(2).reason;
 }
 
-TEST_F(ComingAndGoing, a_founder_in_its_first_scan_makes_nobody_fully_synced) {
+TEST_F(ComingAndGoing, AFounderInItsFirstScanMakesNoPeerFullySynced) {
   restart_with_new_index(0);
   farm_.link_all();
   pass(5);
@@ -127,7 +127,7 @@ TEST_F(ComingAndGoing, a_founder_in_its_first_scan_makes_nobody_fully_synced) {
   EXPECT_TRUE(is_fully_synced(1));
 }
 
-TEST_F(ComingAndGoing, a_filling_node_is_not_fully_synced_when_its_source_returns) {
+TEST_F(ComingAndGoing, ANodeInItsInitialSyncIsNotFullySyncedJustBecauseItsSourceReturns) {
   farm_.upload(0, "film", film_);
   hold_contents();
   farm_.link_all();
@@ -144,7 +144,7 @@ TEST_F(ComingAndGoing, a_filling_node_is_not_fully_synced_when_its_source_return
   EXPECT_TRUE(is_fully_synced(1) && of(1).takes_readers());
 }
 
-TEST_F(ComingAndGoing, a_live_log_does_not_keep_a_new_node_out) {
+TEST_F(ComingAndGoing, AGrowingLogFileDoesNotKeepANewNodeUnready) {
   farm_.upload(0, "log", film_);
   farm_.machines[0].disk->app_write("log", film_ + "one more line");
   farm_.machines[0].blind = true;
@@ -159,7 +159,7 @@ TEST_F(ComingAndGoing, a_live_log_does_not_keep_a_new_node_out) {
   EXPECT_TRUE(replica(1).problems().empty());
 }
 
-TEST_F(ComingAndGoing, a_source_that_can_send_nothing_makes_no_node_fully_synced) {
+TEST_F(ComingAndGoing, ASourceThatCanSendNothingMakesNoNodeFullySynced) {
   constexpr std::size_t kFiles = 101;
   upload_many(0, kFiles);
   for (std::size_t n = 0; n < kFiles; ++n)
@@ -171,7 +171,7 @@ TEST_F(ComingAndGoing, a_source_that_can_send_nothing_makes_no_node_fully_synced
   EXPECT_FALSE(is_fully_synced(1) || of(1).takes_readers());
 }
 
-TEST_F(ComingAndGoing, leavers_wait_for_the_one_that_stays) {
+TEST_F(ComingAndGoing, LeavingNodesWaitUntilTheRemainingNodeHasTheFiles) {
   farm_.upload(0, "film", film_);
   link(0, 2);
   pass(5);
@@ -192,7 +192,7 @@ TEST_F(ComingAndGoing, leavers_wait_for_the_one_that_stays) {
   EXPECT_TRUE(is_fully_synced(1));
 }
 
-TEST_F(ComingAndGoing, a_leaver_hands_over_what_it_finds_after_the_last_answer) {
+TEST_F(ComingAndGoing, ALeavingNodeHandsOverUploadsFoundAfterItsDrain) {
   start();
   leave(2);
   pass(5);
@@ -205,7 +205,7 @@ TEST_F(ComingAndGoing, a_leaver_hands_over_what_it_finds_after_the_last_answer) 
   EXPECT_EQ(phase(2), Phase::off) << "an ephemeral node that starts again serves again";
 }
 
-TEST_F(ComingAndGoing, a_wait_needs_a_copy_that_stays) {
+TEST_F(ComingAndGoing, AWaitNeedsACopyOnANodeThatIsNotLeaving) {
   start();
   farm_.cut(0, 2);
   hold_contents();
@@ -225,7 +225,7 @@ TEST_F(ComingAndGoing, a_wait_needs_a_copy_that_stays) {
   EXPECT_FALSE(wait(1, "goes").done);
 }
 
-TEST_F(ComingAndGoing, an_absent_writer_keeps_its_file_and_holds_nobody_up) {
+TEST_F(ComingAndGoing, AnAbsentWritersFileStaysPendingAndBlocksNoNode) {
   lose_film_with_writer();
   count_first_two({farm_.node(2)});
   pass(60);
@@ -236,7 +236,7 @@ TEST_F(ComingAndGoing, an_absent_writer_keeps_its_file_and_holds_nobody_up) {
   EXPECT_EQ(phase(1), Phase::drained);
 }
 
-TEST_F(ComingAndGoing, a_file_that_was_given_up_returns_with_its_writer) {
+TEST_F(ComingAndGoing, AnUnavailableFileReturnsWithItsWriter) {
   lose_film_with_writer();
   count_first_two({});
   pass(60);
@@ -248,7 +248,7 @@ TEST_F(ComingAndGoing, a_file_that_was_given_up_returns_with_its_writer) {
   EXPECT_EQ(farm_.machines[0].index->counts(1).open_conflicts, 0u);
 }
 
-TEST_F(ComingAndGoing, a_file_that_was_given_up_returns_with_a_new_index) {
+TEST_F(ComingAndGoing, AnUnavailableFileReturnsEvenIfItsWriterHasANewIndex) {
   lose_film_with_writer();
   count_first_two({});
   pass(60);

@@ -26,7 +26,7 @@ class ComparisonTest : public ::testing::Test {
   ReplicaFarm farm_{2, true};
 };
 
-TEST_F(ComparisonTest, EqualPositionsHideNoMissingFile) {
+TEST_F(ComparisonTest, DetectsAMissingFileDespiteEqualVersionVectors) {
   EXPECT_EQ(compare(), ComparisonResult::same);
   farm_.machines[1].index->erase(1, "b");
   ASSERT_EQ(farm_.machines[0].index->vector(), farm_.machines[1].index->vector());
@@ -45,7 +45,7 @@ TEST_F(ComparisonTest, AChangeOnItsWayIsNoDivergence) {
   EXPECT_EQ(compare(), ComparisonResult::same);
 }
 
-TEST_F(ComparisonTest, ChangesAfterItsStartDoNotDelayIt) {
+TEST_F(ComparisonTest, LaterChangesDoNotDelayAComparison) {
   farm_.held = [](const ReplicaFarm::Packet& packet) { return !packet.is<Announce>(); };
   ASSERT_EQ(compare(), ComparisonResult::comparing);
   farm_.upload(0, "d", "new here");

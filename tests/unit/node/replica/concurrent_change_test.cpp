@@ -133,7 +133,7 @@ TEST_F(ConcurrentChangeTest, AChmodThatLosesDuringAnApplyKeepsNoBytes) {
   EXPECT_FALSE(disk(1).app_stat(kept));
 }
 
-TEST_F(ConcurrentChangeTest, AValueThatReplacesAnotherIsNotConcurrentWithIt) {
+TEST_F(ConcurrentChangeTest, AReplacingClusterValueIsNotConcurrentWithTheOldValue) {
   const auto put = [&](std::size_t n, const Bytes& value) {
     farm_.machines[n].replica->put_value("settings/x", value, farm_.now());
     meet(0, 1);
@@ -144,7 +144,7 @@ TEST_F(ConcurrentChangeTest, AValueThatReplacesAnotherIsNotConcurrentWithIt) {
 }
 
 // The winner's only copy goes with the power.
-TEST_F(ConcurrentChangeTest, ALoserStandsInForLostBytes) {
+TEST_F(ConcurrentChangeTest, ALoserReplacesAWinnerWhoseBytesAreLost) {
   upload(0, "original");
   for (std::size_t n = 1; n < kNodes; ++n) meet(0, n);
   farm_.machines[1].kv->make_durable();
@@ -202,7 +202,7 @@ TEST_F(ConcurrentChangeTest, AnOrphanedWriteBeatsARemovalThatAScanHasFound) {
 
 // Node 0 is reverted with its memory and uses a dot again. Its chmod takes that dot out of its log,
 // and the acknowledgement of node 2 verifies the rest.
-TEST_F(ConcurrentChangeTest, AForgottenUploadIsListedEvenIfItsTwinHasLeftTheLog) {
+TEST_F(ConcurrentChangeTest, AForgottenUploadIsListedEvenIfItsReusedDotHasLeftTheLog) {
   ReplicaFarm::Machine& m = farm_.machines[0];
   std::optional<ReplicaOptions> memory;
   farm_.configure = [&](std::size_t, ReplicaOptions& options) {

@@ -54,14 +54,14 @@ TEST_F(ConflictEndTest, DeletingTheFileMovesTheLoserIntoTheHistory) {
   EXPECT_EQ(kept(), "");
 }
 
-TEST_F(ConflictEndTest, ItStaysOpenAtALiveFile) {
+TEST_F(ConflictEndTest, AConflictStaysOpenWhileTheFileExists) {
   make_conflict();
   write("p", 'x');
   pass(kRetentionMs);
   EXPECT_EQ(open_conflicts(), 2u);
 }
 
-TEST_F(ConflictEndTest, ItEndsWhenItsLosingBytesAreWrittenAgain) {
+TEST_F(ConflictEndTest, AConflictEndsWhenItsLosingBytesAreWrittenAgain) {
   make_conflict(kNoHistory);
   write("elsewhere", 'l');
   EXPECT_EQ(open_conflicts(), 2u);
@@ -87,7 +87,7 @@ TEST_F(ThreeHistoriesTest, AConflictEndsIfItsLosingBytesWereWrittenAgainBeforeIt
   for (const auto& machine : farm.machines) EXPECT_EQ(machine.index->counts(1).open_conflicts, 0u);
 }
 
-TEST_F(ConflictEndTest, ItEndsWhenItsLoserIsRestoredFromTheHistory) {
+TEST_F(ConflictEndTest, AConflictEndsWhenItsLoserIsRestoredFromTheHistory) {
   start();
   write("p", 'l');
   const std::uint64_t before = mark();
@@ -141,7 +141,7 @@ TEST_F(ConflictEndTest, ARenameIsNoDeletion) {
   EXPECT_EQ(open_conflicts(), 2u);
 }
 
-TEST_F(ConflictEndTest, ItStaysOpenWithoutAHistory) {
+TEST_F(ConflictEndTest, WithoutAHistoryAConflictStaysOpenAfterADeletion) {
   make_conflict(HistoryPolicy{.days = 0});
   remove("p");
   EXPECT_EQ(open_conflicts(), 2u);

@@ -5,7 +5,7 @@
 namespace syncline::testing::context_cases {
 namespace {
 
-TEST(ContextTest, StaysShortHoweverOftenItsWritersStart) {
+TEST(ContextTest, StaysShortAcrossManyRestartsOfItsWriters) {
   ReplicaFarm farm(3, true);
   for (std::size_t n = 0; n < 3; ++n) farm.feed(n, ScanFinished{1});
   farm.link_all();

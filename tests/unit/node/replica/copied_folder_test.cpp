@@ -79,7 +79,7 @@ TEST_F(CopiedFolderTest, LostAttributesAreRepaired) {
   for (std::size_t n : {0u, 1u}) EXPECT_EQ(disk(n).app_stat("b")->mode, mode);
 }
 
-TEST_F(CopiedFolderTest, ARottenOrShortCopyReplacesNothingSilently) {
+TEST_F(CopiedFolderTest, ACorruptOrTruncatedCopyReplacesNothingSilently) {
   disk(1).rot("a", 0);
   disk(1).app_write("b", "o");
   farm_.advance(1000);

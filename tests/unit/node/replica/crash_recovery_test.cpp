@@ -39,13 +39,13 @@ class MadeParentTest : public ::testing::Test {
   Farm farm_{2};
 };
 
-TEST_F(MadeParentTest, SeenBeforeTheApplyIsTold) {
+TEST_F(MadeParentTest, IsNotPublishedIfSeenBeforeTheApplyFinishes) {
   ASSERT_EQ(farm_.shown(1, "d/f"), "one");
   farm_.observe(1, "d");
   expect_nobodys();
 }
 
-TEST_F(MadeParentTest, SeenAfterAKillAndAfterItsChild) {
+TEST_F(MadeParentTest, IsNotPublishedIfSeenAfterAKillAndAfterItsChild) {
   farm_.restart(1);
   farm_.machines[1].slow = false;
   for (const char* path : {"d/f", "d"}) farm_.observe(1, path);
@@ -56,7 +56,7 @@ TEST_F(MadeParentTest, SeenAfterAKillAndAfterItsChild) {
 }
 
 // After a kill during an apply, it is unknown which version an application has overwritten.
-TEST(KilledTest, AnEditOfUncertainOriginClaimsNoBaseThoughItIsLarge) {
+TEST(KilledTest, ALargeEditAfterAnInterruptedApplyHasNoDeltaBase) {
   Farm farm(2);
   for (std::size_t n : {0u, 1u}) farm.feed(n, ScanFinished{1});
   farm.link_all();

@@ -13,7 +13,7 @@ using ::testing::IsEmpty;
 
 class DebouncerTest : public PathTableFixture {};
 
-TEST_F(DebouncerTest, WhenAnEventLeadsToARead) {
+TEST_F(DebouncerTest, EachKindOfEventIsReadAfterItsOwnDelay) {
   const std::pair<WatchEvent, std::uint64_t> delays_ms[] = {
       {closed("f"), 0},
       {file(EventKind::arrived, "f"), 0},
@@ -46,7 +46,7 @@ TEST_F(DebouncerTest, AnUploadIsOneReadAtItsClose) {
   EXPECT_FALSE(table_.has_waiting_reads());
 }
 
-TEST_F(DebouncerTest, AnyOtherEventBesideAChmodHasTheFileRead) {
+TEST_F(DebouncerTest, AChmodPlusAnyOtherEventCausesAFullRead) {
   const auto only_attributes = [this](const WatchEvent& first, const WatchEvent& second) {
     hear({first, second});
     pass(1000);
@@ -94,7 +94,7 @@ TEST_F(DebouncerTest, TheRootIsADirectoryLikeAnyOther) {
   EXPECT_THAT(read_all(), ElementsAre(kRootPath));
 }
 
-TEST_F(DebouncerTest, ATemporaryFileIsReadOnlyWhereItStays) {
+TEST_F(DebouncerTest, ATemporaryFileIsReadOnlyAfterARenameOrADelay) {
   for (const char* path : {".a.jpg.x7Uq2c", "d/.b.txt.swp", ".htaccess"})
     hear({file(EventKind::created, path), closed(path), chmod(path)});
   pass(200);
@@ -146,7 +146,7 @@ TEST_F(AppendingTest, AFileBelowFourMiBNeverBacksOff) {
   for (int n = 0; n < 120; ++n) ASSERT_TRUE(append("comments.json", 5, 500)) << n;
 }
 
-TEST_F(AppendingTest, ALargeLogBacksOffWhateverItsLinesAreLike) {
+TEST_F(AppendingTest, ALargeLogBacksOffEvenIfItsLinesVaryInLength) {
   append("log", 5 << 20, 1000);
   int reads = 0;
   for (int n = 0; n < 120; ++n) reads += append("log", n % 3 == 2 ? 40 : 100, 1000);
@@ -184,7 +184,7 @@ TEST_F(DebouncerTest, AnUploadersFlushDoesNotWaitForTheBackoff) {
   EXPECT_THAT(read_all(), ElementsAre("film"));
 }
 
-TEST_F(DebouncerTest, ABusyFileComesBackLaterAndLaterAndAtItsClose) {
+TEST_F(DebouncerTest, ABusyFileIsRetriedWithBackoffAndAtItsClose) {
   hear({closed("log")});
   const std::uint64_t opened_ms = env_.now.mono_ms;
   std::vector<std::uint64_t> pauses;
@@ -205,7 +205,7 @@ TEST_F(DebouncerTest, ABusyFileComesBackLaterAndLaterAndAtItsClose) {
   EXPECT_THAT(read_all(), ElementsAre("log"));
 }
 
-TEST_F(DebouncerTest, OfARenameTheNewPathComesFirst) {
+TEST_F(DebouncerTest, ARenameReadsTheNewPathFirst) {
   know("d/old");
   hear({chmod("d/old"), moved("d/old", "e/new")});
   const auto requests = read_requests();
@@ -236,7 +236,7 @@ TEST_F(DebouncerTest, ARenamedDirectoryIsScannedUnderItsNewNameFirst) {
   EXPECT_FALSE(table_.has_waiting_reads()) << "a read of the old name would delete it too early";
 }
 
-TEST_F(DebouncerTest, WhatAScanHasMissedInARenamedDirectoryIsLeftToTheNextScan) {
+TEST_F(DebouncerTest, MissingPathsInARenamedDirectoryAreLeftToTheNextScan) {
   for (const char* path : {"d/f", "gone"})
     table_.mark({{.path = path, .missing = true}, core::ReadCause::scan});
   hear({moved("d", "new", true)});
@@ -263,7 +263,7 @@ TEST_F(DebouncerTest, AScanWaitsForEarlierJobsInItsSubtreeButNotForLaterOnes) {
   EXPECT_THAT(scans(), ElementsAre("old"));
 }
 
-TEST_F(DebouncerTest, WhatWasSeenBelowADirectoryIsReadAgainOnceThatIsWatched) {
+TEST_F(DebouncerTest, KnownPathsAreReadAgainOnceTheirDirectoryIsWatched) {
   know("d", Kind::directory);
   know("d/known");
   hear({closed("d/running")});

@@ -10,7 +10,7 @@ namespace {
 
 using Farm = testing::ReplicaFarm;
 
-TEST(PathTimersTest, GivesWhatIsDueAndKeepsItUntilItIsSettled) {
+TEST(PathTimersTest, ReturnsDuePathsAndKeepsThemUntilTheyAreErased) {
   core::PathTimers times;
   times.set("late", 30);
   times.set("early", 10);
@@ -48,7 +48,7 @@ class DirectoryTest : public ::testing::Test {
   Farm farm_{2};
 };
 
-TEST_F(DirectoryTest, ItsTimeMakesNoVersion) {
+TEST_F(DirectoryTest, AChangedMtimeMakesNoVersion) {
   const Dot before = farm_.machines[1].index->get(1, "d")->live->dot;
   farm_.now_ms += 5000;
   farm_.upload(0, "d/g", "two");
@@ -124,7 +124,7 @@ TEST_F(DirectoryTest, ALaterReadOfTheRootDoesNotOutvoteItsMode) {
 
 // Thousands of directories may wait for their own change while their entries are applied: an
 // unpacked archive.
-TEST_F(DirectoryTest, ADirectoryThatWaitsForItsOwnChangeKeepsTheNodeAsleep) {
+TEST_F(DirectoryTest, ADirectoryWithARunningApplyCausesNoBusyLoop) {
   Farm::Machine& other = farm_.machines[1];
   farm_.upload(0, "d/f", "two");
   farm_.run();
@@ -142,7 +142,7 @@ TEST_F(DirectoryTest, ADirectoryThatWaitsForItsOwnChangeKeepsTheNodeAsleep) {
   EXPECT_EQ(other.disk->stat("d")->mode, 0711u);
 }
 
-TEST_F(DirectoryTest, ItsOwnerIsSyncedEvenIfItsFileIsSeenFirst) {
+TEST_F(DirectoryTest, TheOwnerIsSyncedEvenIfAFileInsideIsSeenFirst) {
   for (std::size_t n : {0u, 1u}) {
     farm_.machines[n].disk->owned_by(33);
     farm_.machines[n].folder->configure({.owners = Owners::number});

@@ -42,7 +42,7 @@ class FreeSpaceTest : public Ready {
   }
 };
 
-TEST_F(FreeSpaceTest, nothing_is_fetched_that_a_full_disk_has_no_space_for) {
+TEST_F(FreeSpaceTest, NothingIsFetchedThatAFullDiskHasNoSpaceFor) {
   start();
   disk().space_left(0);
   bring(20, 100'000);
@@ -66,7 +66,7 @@ TEST_F(FreeSpaceTest, nothing_is_fetched_that_a_full_disk_has_no_space_for) {
   EXPECT_THAT(replica(1).problems(), IsEmpty());
 }
 
-TEST_F(FreeSpaceTest, a_large_file_that_does_not_fit_keeps_no_small_one_away) {
+TEST_F(FreeSpaceTest, ALargeFileThatDoesNotFitBlocksNoSmallFile) {
   start();
   disk().space_left(600'000);
   bring(1, 1'000'000);
@@ -82,7 +82,7 @@ TEST_F(FreeSpaceTest, a_large_file_that_does_not_fit_keeps_no_small_one_away) {
   EXPECT_EQ(of(1).state, State::ready) << of(1).reason;
 }
 
-TEST_F(FreeSpaceTest, deletions_elsewhere_relieve_a_full_disk_however_much_waits) {
+TEST_F(FreeSpaceTest, DeletionsElsewhereRelieveAFullDiskHoweverMuchWaits) {
   start();
   farm_.upload(0, "old", std::string(1'000, 'o'));
   farm_.run();
@@ -96,7 +96,7 @@ TEST_F(FreeSpaceTest, deletions_elsewhere_relieve_a_full_disk_however_much_waits
   EXPECT_EQ(farm_.shown(1, "old"), "(nothing)");
 }
 
-TEST_F(FreeSpaceTest, a_disk_that_takes_nothing_is_unhealthy) {
+TEST_F(FreeSpaceTest, ADiskThatFailsAllWritesIsUnhealthy) {
   start();
   farm_.upload(0, "a", "old");
   farm_.run();
@@ -112,7 +112,7 @@ TEST_F(FreeSpaceTest, a_disk_that_takes_nothing_is_unhealthy) {
   EXPECT_EQ(farm_.shown(1, "a"), "new");
 }
 
-TEST_F(FreeSpaceTest, files_that_cannot_be_written_make_no_node_unready_however_many) {
+TEST_F(FreeSpaceTest, FilesThatCannotBeWrittenMakeNoNodeUnreadyHoweverMany) {
   start();
   constexpr std::size_t count = 1'200;
   for (std::size_t i = 0; i < count; ++i) disk().io_error_on("f" + std::to_string(i));
@@ -127,7 +127,7 @@ TEST_F(FreeSpaceTest, files_that_cannot_be_written_make_no_node_unready_however_
   EXPECT_THAT(replica(1).problems(), IsEmpty());
 }
 
-TEST_F(FreeSpaceTest, a_file_held_open_makes_no_node_unready) {
+TEST_F(FreeSpaceTest, AFileHeldOpenMakesNoNodeUnready) {
   start();
   farm_.upload(0, "log", "old");
   farm_.run();
@@ -145,7 +145,7 @@ TEST_F(FreeSpaceTest, a_file_held_open_makes_no_node_unready) {
 }
 
 // As a FIFO does, which no read can take for a version.
-TEST_F(FreeSpaceTest, what_stays_in_the_place_of_a_file_makes_no_node_unready) {
+TEST_F(FreeSpaceTest, AFifoInThePlaceOfAFileMakesNoNodeUnready) {
   start();
   farm_.machines[1].fifo = "a";
   disk().app_write("a", "in its place");
@@ -157,8 +157,7 @@ TEST_F(FreeSpaceTest, what_stays_in_the_place_of_a_file_makes_no_node_unready) {
   EXPECT_EQ(replica(1).problems().front().path, "a");
 }
 
-TEST_F(FreeSpaceTest,
-       nothing_stays_in_staging_of_a_version_that_was_replaced_before_its_next_attempt) {
+TEST_F(FreeSpaceTest, NoStagingFileRemainsOfAVersionReplacedBeforeItsRetry) {
   start();
   farm_.held = [&](const ReplicaFarm::Packet& p) {
     if (p.is<Piece>() && !staged().empty()) disk().fail_at(disk().operations());
@@ -174,7 +173,7 @@ TEST_F(FreeSpaceTest,
   EXPECT_THAT(staged(), IsEmpty());
 }
 
-TEST_F(FreeSpaceTest, a_restart_makes_nobody_late) {
+TEST_F(FreeSpaceTest, ARestartDoesNotInflateTheBacklogsAge) {
   start();
   hold_contents();
   bring(3, 100'000);

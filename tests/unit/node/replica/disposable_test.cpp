@@ -86,7 +86,7 @@ TEST_F(DisposableTest, AReturningServerIsReadyOnlyWithoutEndedSessions) {
   EXPECT_TRUE(farm.machines[2].replica->readiness().takes_readers());
 }
 
-TEST_F(DisposableTest, ANewcomerKnowsWhatHasEnded) {
+TEST_F(DisposableTest, ANewcomerKnowsWhichSessionsHaveEnded) {
   forget_while_away();
   farm.replace(1);
   begin(1);
@@ -122,7 +122,7 @@ TEST_F(DisposableTest, AnEndedSessionOfAReturningServerIsNoSignOfARevert) {
   for (const auto& machine : farm.machines) EXPECT_FALSE(machine.starts_anew);
 }
 
-TEST_F(DisposableTest, NorIsItOnceTheFolderIsAnOrdinaryOne) {
+TEST_F(DisposableTest, AnEndedSessionIsNoSignOfARevertOnceTheFolderIsOrdinary) {
   forget_while_away();
   for (auto& machine : farm.machines) machine.replica->set_disposable(1, false, farm.now());
   farm.link_all();

@@ -45,7 +45,7 @@ TEST_F(EditTest, OnlyANewPhotoGetsNoSignature) {
   EXPECT_EQ(nodes_with_signature("video", bytes_), 2);
 }
 
-TEST_F(EditTest, ASmallDeltaTravelsWithItsRecord) {
+TEST_F(EditTest, ASmallDeltaIsSentWithItsRecord) {
   farm_.held = [](const ReplicaFarm::Packet& packet) { return !packet.is<Entries>(); };
   scramble(100);
   farm_.upload(0, "film", bytes_);

@@ -33,7 +33,7 @@ class FindTest : public ::testing::Test {
   Farm farm_{3};
 };
 
-TEST_F(FindTest, an_upload_that_nobody_has_noticed_yet) {
+TEST_F(FindTest, FindsAnUnpublishedUploadOnAPeer) {
   farm_.machines[0].disk->app_make_directory("a");
   farm_.machines[0].disk->app_write("a/b.jpg", "bytes");
   const auto find = farm_.find(1, "a/b.jpg");
@@ -43,14 +43,14 @@ TEST_F(FindTest, an_upload_that_nobody_has_noticed_yet) {
   EXPECT_EQ(farm_.shown(1, "a/b.jpg"), "bytes");
 }
 
-TEST_F(FindTest, an_upload_on_this_node_that_nobody_has_noticed_yet) {
+TEST_F(FindTest, FindsAnUnpublishedUploadOnThisNode) {
   farm_.machines[1].disk->app_write("own.jpg", "bytes");
   const auto find = farm_.find(1, "own.jpg");
   farm_.run();
   EXPECT_EQ(farm_.state(1, find), State::here);
 }
 
-TEST_F(FindTest, a_record_that_has_not_come) {
+TEST_F(FindTest, FindsAFileWhoseRecordHasNotArrived) {
   hold<Entries>();
   farm_.upload(0, "p", "bytes");
   farm_.run();
@@ -63,7 +63,7 @@ TEST_F(FindTest, a_record_that_has_not_come) {
   EXPECT_EQ(farm_.shown(1, "p"), "bytes");
 }
 
-TEST_F(FindTest, a_record_of_a_member_that_is_gone_since) {
+TEST_F(FindTest, FindsAFileWhoseWriterIsUnreachable) {
   farm_.held = [](const Farm::Packet& p) { return p.is<Entries>() && p.to == 1; };
   farm_.upload(0, "p", "bytes");
   farm_.run();
@@ -75,7 +75,7 @@ TEST_F(FindTest, a_record_of_a_member_that_is_gone_since) {
   EXPECT_EQ(farm_.state(1, find), State::here);
 }
 
-TEST_F(FindTest, nowhere_when_all_have_said_so) {
+TEST_F(FindTest, ReportsNotFoundOnceAllMembersHaveAnswered) {
   const auto find = farm_.find(1, "nothing");
   EXPECT_EQ(farm_.state(1, find), State::under_way);
   farm_.run();
@@ -85,7 +85,7 @@ TEST_F(FindTest, nowhere_when_all_have_said_so) {
     EXPECT_EQ(machine.asked_reads, 1u);  // every disk was read
 }
 
-TEST_F(FindTest, a_member_that_is_not_linked) {
+TEST_F(FindTest, IsUnavailableIfAMemberIsDisconnected) {
   farm_.cut(0, 1);
   const auto find = farm_.find(1, "nothing");
   farm_.run();
@@ -93,7 +93,7 @@ TEST_F(FindTest, a_member_that_is_not_linked) {
   EXPECT_THAT(farm_.view(1, find).silent, ElementsAre(Farm::node(0)));
 }
 
-TEST_F(FindTest, a_member_that_does_not_answer) {
+TEST_F(FindTest, IsUnavailableIfAMemberDoesNotAnswer) {
   hold<LookupAnswer>();
   const auto find = farm_.find(1, "nothing");
   farm_.run();
@@ -105,7 +105,7 @@ TEST_F(FindTest, a_member_that_does_not_answer) {
   EXPECT_THAT(farm_.view(1, find).silent, UnorderedElementsAre(Farm::node(0), Farm::node(2)));
 }
 
-TEST_F(FindTest, a_link_that_goes_down_meanwhile) {
+TEST_F(FindTest, IsUnavailableIfAConnectionIsLostMeanwhile) {
   hold<LookupAnswer>();
   const auto find = farm_.find(1, "nothing");
   farm_.run();
@@ -115,7 +115,7 @@ TEST_F(FindTest, a_link_that_goes_down_meanwhile) {
   EXPECT_THAT(farm_.view(1, find).silent, ElementsAre(Farm::node(2)));
 }
 
-TEST_F(FindTest, a_link_that_comes_up_meanwhile) {
+TEST_F(FindTest, AsksAMemberThatConnectsMeanwhile) {
   farm_.cut(0, 1);
   farm_.machines[0].disk->app_write("p", "bytes");
   hold<LookupAnswer>();
@@ -127,7 +127,7 @@ TEST_F(FindTest, a_link_that_comes_up_meanwhile) {
   EXPECT_EQ(farm_.state(1, find), State::here);
 }
 
-TEST_F(FindTest, what_was_deleted_is_nowhere) {
+TEST_F(FindTest, ADeletedFileIsNotFoundUntilItIsWrittenAgain) {
   farm_.upload(0, "p", "bytes");
   farm_.run();
   farm_.machines[0].disk->app_remove("p");
@@ -145,7 +145,7 @@ TEST_F(FindTest, what_was_deleted_is_nowhere) {
 }
 
 // Members that have not heard of the deletion still offer the file. The newest version decides.
-TEST_F(FindTest, what_was_deleted_is_nowhere_though_a_member_has_it_still) {
+TEST_F(FindTest, ADeletedFileIsNotFoundEvenIfAMemberStillHasIt) {
   farm_.upload(0, "p", "bytes");
   farm_.run();
   farm_.held = [](const Farm::Packet& p) { return p.to == 2 && p.is<Entries>(); };
@@ -158,7 +158,7 @@ TEST_F(FindTest, what_was_deleted_is_nowhere_though_a_member_has_it_still) {
   EXPECT_EQ(farm_.state(1, find), State::nowhere);
 }
 
-TEST_F(FindTest, bytes_that_are_on_their_way) {
+TEST_F(FindTest, WaitsForARunningTransferWithoutAskingPeers) {
   hold<Piece>();
   farm_.upload(0, "p", std::string(limits::inline_content_bytes + 1, 'x'));
   farm_.run();
@@ -172,7 +172,7 @@ TEST_F(FindTest, bytes_that_are_on_their_way) {
   EXPECT_EQ(farm_.shown(1, "p").size(), limits::inline_content_bytes + 1);
 }
 
-TEST_F(FindTest, bytes_that_do_not_come) {
+TEST_F(FindTest, IsUnavailableIfTheTransferTimesOut) {
   hold<Piece>();
   farm_.upload(0, "p", std::string(limits::inline_content_bytes + 1, 'x'));
   farm_.run();
@@ -200,7 +200,7 @@ class FindOfAChangedFileTest : public FindTest {
   MemoryFileSystem& disk_ = *farm_.machines[0].disk;
 };
 
-TEST_F(FindOfAChangedFileTest, a_chmod_that_its_writer_has_not_read_is_no_obstacle) {
+TEST_F(FindOfAChangedFileTest, AChmodThatItsWriterHasNotReadIsNoObstacle) {
   disk_.app_chmod("p", 0664);
   const auto find = farm_.find(1, "p");
   let_go();
@@ -208,7 +208,7 @@ TEST_F(FindOfAChangedFileTest, a_chmod_that_its_writer_has_not_read_is_no_obstac
   EXPECT_TRUE(farm_.shown(1, "p") == photo_);
 }
 
-TEST_F(FindOfAChangedFileTest, an_edit_that_keeps_size_and_mtime_is_not_taken_for_the_version) {
+TEST_F(FindOfAChangedFileTest, AnEditThatKeepsSizeAndMtimeIsNotTakenForTheVersion) {
   const std::string edited(photo_.size(), 'y');
   const std::int64_t mtime_ns = disk_.app_stat("p")->fingerprint.mtime_ns;
   disk_.app_write("p", edited);
@@ -220,7 +220,7 @@ TEST_F(FindOfAChangedFileTest, an_edit_that_keeps_size_and_mtime_is_not_taken_fo
   EXPECT_TRUE(farm_.shown(1, "p") == edited);
 }
 
-TEST_F(FindTest, what_a_reader_waits_for_overtakes_the_backlog) {
+TEST_F(FindTest, ARequestedFileOvertakesTheBacklog) {
   constexpr std::size_t kBigBytes = 2 << 20;  // twelve are more than a peer's credit
   hold<Piece>();
   for (int i = 0; i < 12; ++i)
@@ -246,7 +246,7 @@ TEST_F(FindTest, what_a_reader_waits_for_overtakes_the_backlog) {
   EXPECT_NE(farm_.shown(1, "big0").size(), kBigBytes);
 }
 
-TEST_F(FindTest, a_file_that_is_being_written_is_neither_here_nor_nowhere) {
+TEST_F(FindTest, IsUnavailableWhileTheFileIsBeingWritten) {
   const auto writer = farm_.machines[0].disk->app_open("p");
   const auto find = farm_.find(1, "p");
   farm_.run();
@@ -255,7 +255,7 @@ TEST_F(FindTest, a_file_that_is_being_written_is_neither_here_nor_nowhere) {
   EXPECT_THAT(farm_.view(1, find).silent, ElementsAre(Farm::node(0)));
 }
 
-TEST_F(FindTest, a_reader_waits_a_moment_for_the_close) {
+TEST_F(FindTest, AReaderWaitsAMomentForTheClose) {
   farm_.feed(0, ScanFinished{1});
   farm_.machines[0].disk->app_write("p", "bytes");
   std::uint64_t find = 0;
@@ -270,7 +270,7 @@ TEST_F(FindTest, a_reader_waits_a_moment_for_the_close) {
   EXPECT_EQ(farm_.state(1, find), State::here);
 }
 
-TEST_F(FindTest, a_read_that_was_disturbed_is_repeated) {
+TEST_F(FindTest, AReadThatWasDisturbedIsRepeated) {
   Farm::Machine& uploader = farm_.machines[0];
   uploader.disk->app_write("p", "bytes");
   uploader.blind = true;
@@ -285,7 +285,7 @@ TEST_F(FindTest, a_read_that_was_disturbed_is_repeated) {
   EXPECT_EQ(farm_.state(1, find), State::here);
 }
 
-TEST_F(FindTest, a_stopped_folder_cannot_say) {
+TEST_F(FindTest, IsUnavailableIfTheFolderIsStopped) {
   farm_.feed(0, FolderStopped{1, "emptied"});
   const auto find = farm_.find(1, "p");
   farm_.run();
@@ -295,7 +295,7 @@ TEST_F(FindTest, a_stopped_folder_cannot_say) {
 }
 
 // A read that was under way when the question came may have run before the upload.
-TEST_F(FindTest, an_old_read_answers_no_question) {
+TEST_F(FindTest, AReadThatBeganBeforeALookupDoesNotAnswerIt) {
   farm_.machines[0].blind = true;
   const Observed nothing = farm_.begin_read(0, "p");
   farm_.machines[0].disk->app_write("p", "bytes");
@@ -309,7 +309,7 @@ TEST_F(FindTest, an_old_read_answers_no_question) {
   EXPECT_EQ(farm_.state(1, find), State::here);
 }
 
-TEST_F(FindTest, a_read_for_one_member_is_not_the_answer_to_a_later_one) {
+TEST_F(FindTest, AReadForOneLookupDoesNotAnswerALaterLookup) {
   farm_.machines[0].blind = true;
   const auto first = farm_.find(1, "p");
   farm_.run();
@@ -327,7 +327,7 @@ TEST_F(FindTest, a_read_for_one_member_is_not_the_answer_to_a_later_one) {
   EXPECT_EQ(farm_.state(1, first), State::nowhere);  // it came before the upload
 }
 
-TEST_F(FindTest, a_crowd_shares_two_questions) {
+TEST_F(FindTest, ManyReadersShareTwoRoundsOfLookups) {
   hold<LookupAnswer>();
   const auto first = farm_.find(1, "p");
   farm_.run();
@@ -344,7 +344,7 @@ TEST_F(FindTest, a_crowd_shares_two_questions) {
 }
 
 // The first reader was too early, those after the upload are not told what he is told.
-TEST_F(FindTest, who_comes_after_the_upload_finds_it) {
+TEST_F(FindTest, AReaderThatArrivesAfterTheUploadFindsIt) {
   hold<LookupAnswer>();
   const auto early = farm_.find(1, "p");
   farm_.run();
@@ -356,7 +356,7 @@ TEST_F(FindTest, who_comes_after_the_upload_finds_it) {
   EXPECT_EQ(farm_.state(1, late), State::here);
 }
 
-TEST_F(FindTest, a_flood_of_misses_is_answered_from_memory) {
+TEST_F(FindTest, AFloodOfMissesIsAnsweredFromTheCache) {
   for (unsigned i = 0; i < core::kMissesUntilCached + 20; ++i) {
     const auto find = farm_.find(1, "p");
     farm_.run();
@@ -375,7 +375,7 @@ TEST_F(FindTest, a_flood_of_misses_is_answered_from_memory) {
   EXPECT_EQ(farm_.lookups, 2u * core::kMissesUntilCached + 2);
 }
 
-TEST_F(FindTest, memory_of_misses_is_short) {
+TEST_F(FindTest, CachedMissesExpireSoon) {
   for (unsigned i = 0; i < core::kMissesUntilCached; ++i) {
     farm_.find(1, "p");
     farm_.run();
@@ -391,7 +391,7 @@ TEST_F(FindTest, memory_of_misses_is_short) {
   EXPECT_EQ(farm_.state(1, find), State::here);
 }
 
-TEST_F(FindTest, finds_are_bounded) {
+TEST_F(FindTest, FindsAreBounded) {
   hold<LookupAnswer>();
   for (std::size_t i = 0; i < core::kMaxFinds; ++i) farm_.find(1, "p" + std::to_string(i));
   const auto more = farm_.machines[1].replica->start_find(1, "more", farm_.all_but(1), farm_.now());
@@ -402,7 +402,7 @@ TEST_F(FindTest, finds_are_bounded) {
   EXPECT_TRUE(farm_.machines[1].replica->start_find(1, "more", farm_.all_but(1), farm_.now()));
 }
 
-TEST_F(FindTest, an_abandoned_find_gives_its_place_to_the_next) {
+TEST_F(FindTest, ACancelledFindLetsTheNextFindRun) {
   hold<LookupAnswer>();
   const auto first = farm_.find(1, "p");
   const auto second = farm_.find(1, "p");
@@ -414,7 +414,7 @@ TEST_F(FindTest, an_abandoned_find_gives_its_place_to_the_next) {
 }
 
 // A restarted member reuses request ids, so it must not get answers meant for its previous run.
-TEST_F(FindTest, questions_of_a_lost_link_are_void) {
+TEST_F(FindTest, LookupsFromALostConnectionAreNotAnswered) {
   farm_.machines[0].blind = true;
   farm_.find(1, "p");
   farm_.run();
@@ -431,7 +431,7 @@ TEST_F(FindTest, questions_of_a_lost_link_are_void) {
   EXPECT_EQ(answers, 0u);
 }
 
-TEST_F(FindTest, alone) {
+TEST_F(FindTest, ASingleNodeReportsNotFound) {
   Farm alone(1);
   const auto find = alone.find(0, "p");
   alone.run();

@@ -62,7 +62,7 @@ TEST_F(FirstScanTest, AReadBesideAnApplyStillFindsAnOldCopy) {
   EXPECT_EQ(farm_.shown(0, "d/removed"), "uploaded again") << "later writes are news";
 }
 
-TEST_F(FirstScanTest, SoDoesTheScanAfterAKill) {
+TEST_F(FirstScanTest, TheScanAfterAKillStillFindsAnOldCopy) {
   scan_across_an_apply();
   farm_.restart(1);
   for (const char* path : kFiles) farm_.observe(1, path);
@@ -71,7 +71,7 @@ TEST_F(FirstScanTest, SoDoesTheScanAfterAKill) {
   expect_that_the_copy_loses();
 }
 
-TEST_F(FirstScanTest, AFileThatIsFoundAfterTheNextStartIsNews) {
+TEST_F(FirstScanTest, AFileFoundAfterTheNextStartIsPublished) {
   scan_across_an_apply();
   expect_that_the_copy_loses();
   farm_.restart(1);

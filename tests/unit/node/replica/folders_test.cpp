@@ -63,7 +63,7 @@ TEST_F(FoldersTest, AMemberWithoutTheFolderPassesItsRecordsOn) {
   EXPECT_EQ(farm.shown(2, "p"), "one");
 }
 
-TEST_F(FoldersTest, AMemberWithoutTheFolderCountsForNoWait) {
+TEST_F(FoldersTest, AMemberWithoutTheFolderDoesNotCountForAWait) {
   Farm farm(3, true, {}, {1});
   begin(farm);
   farm.link_all();
@@ -84,7 +84,7 @@ TEST_F(FoldersTest, AMemberWithoutTheFolderCountsForNoWait) {
       << "it says at once that there will never be three";
 }
 
-TEST_F(FoldersTest, NobodyIsDrainedToAMemberWithoutTheFolder) {
+TEST_F(FoldersTest, AMemberWithoutTheFolderDoesNotCountForADrain) {
   Farm farm(3, true, {}, {1});
   begin(farm);
   farm.link(0, 1);
@@ -99,7 +99,7 @@ TEST_F(FoldersTest, NobodyIsDrainedToAMemberWithoutTheFolder) {
   EXPECT_EQ(farm.machines[0].replica->drain_view().phase, DrainView::Phase::drained);
 }
 
-TEST_F(FoldersTest, WhatWaitsForAStoppedFolderLetsTheNodeSleep) {
+TEST_F(FoldersTest, PendingChangesOfAStoppedFolderCauseNoBusyLoop) {
   Farm farm(2, true);
   begin(farm);
   farm.link_all();
@@ -119,7 +119,7 @@ TEST_F(FoldersTest, WhatWaitsForAStoppedFolderLetsTheNodeSleep) {
   EXPECT_EQ(farm.shown(1, "p"), "one");
 }
 
-TEST_F(FoldersTest, AReaderIsToldByThoseThatHaveIt) {
+TEST_F(FoldersTest, FetchOnMissNeedsAnswersOnlyFromMembersWithTheFolder) {
   Farm farm(3, true, {}, {1});
   begin(farm);
   farm.link_all();
@@ -130,7 +130,7 @@ TEST_F(FoldersTest, AReaderIsToldByThoseThatHaveIt) {
       << "the one without it could not have it";
 }
 
-TEST_F(FoldersTest, WhatGoesFromARemovedFolderIsNoDeletion) {
+TEST_F(FoldersTest, DeletionsInARemovedFolderAreNotReplicated) {
   Farm farm(2, true);
   begin(farm);
   farm.link_all();

@@ -35,7 +35,7 @@ std::uint64_t beliefs_behind(const ReplicaFarm& farm, std::size_t n) {
   return out;
 }
 
-TEST_F(GossipTest, AChangeCostsNoSquareOfAnnouncements) {
+TEST_F(GossipTest, AnnouncementsPerChangeAreFewerThanQuadratic) {
   ReplicaFarm farm(kMany, true);
   begin(farm);
   farm.upload(0, "first", "its writer is told of with it");
@@ -49,7 +49,7 @@ TEST_F(GossipTest, AChangeCostsNoSquareOfAnnouncements) {
   EXPECT_GE(announcements, kMany * 4);
 }
 
-TEST_F(GossipTest, TheRestLearnByDigests) {
+TEST_F(GossipTest, DigestsBringAllNodesUpToDateOnTheirPeers) {
   ReplicaFarm farm(kMany, true);
   begin(farm);
   farm.upload(0, "a", "x");
@@ -63,7 +63,7 @@ TEST_F(GossipTest, TheRestLearnByDigests) {
   EXPECT_EQ(announcements, 0);
 }
 
-TEST_F(GossipTest, WhoIsCutOffFromTheWriterHearsOfItSoon) {
+TEST_F(GossipTest, ANodeCutOffFromTheWriterGetsTheChangeSoon) {
   ReplicaFarm farm(kMany, true);
   begin(farm);
   farm.cut(0, 7);
@@ -72,7 +72,7 @@ TEST_F(GossipTest, WhoIsCutOffFromTheWriterHearsOfItSoon) {
   EXPECT_EQ(farm.shown(7, "a"), "x");
 }
 
-TEST_F(GossipTest, WhoOnlyHearsOfItByADigestAsks) {
+TEST_F(GossipTest, ANodeFetchesAChangeThatItKnowsOnlyFromADigest) {
   ReplicaFarm farm(kMany, true);
   begin(farm);
   // Linked to one node only, and that one does not count it among the near: 5 after 0 in a ring
@@ -87,7 +87,7 @@ TEST_F(GossipTest, WhoOnlyHearsOfItByADigestAsks) {
   EXPECT_EQ(farm.shown(5, "a"), "x");
 }
 
-TEST_F(GossipTest, AmongFewAllAreToldAtOnce) {
+TEST_F(GossipTest, InASmallClusterAnnouncementsReachAllNodesAtOnce) {
   ReplicaFarm farm(9, true);
   begin(farm);
   farm.upload(0, "a", "x");
@@ -95,7 +95,7 @@ TEST_F(GossipTest, AmongFewAllAreToldAtOnce) {
   for (std::size_t n = 0; n < 9; ++n) EXPECT_EQ(beliefs_behind(farm, n), 0) << n;
 }
 
-TEST_F(GossipTest, NothingIsSaidOfWhatWasPushed) {
+TEST_F(GossipTest, AWriterDoesNotAnnounceAPushedChange) {
   ReplicaFarm farm(3, true);
   begin(farm);
   farm.upload(0, "a", "x");

@@ -6,7 +6,7 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
-TEST_F(Ready, not_while_refused_as_a_copy) {
+TEST_F(Ready, ANodeRefusedAsACloneIsNotReady) {
   start();
   farm_.upload(1, "a", "x");
   farm_.run();
@@ -24,7 +24,7 @@ TEST_F(Ready, not_while_refused_as_a_copy) {
   EXPECT_EQ(of(1).state, State::ready) << "the link has ended the refusal";
 }
 
-TEST_F(Ready, of_two_without_a_common_protocol_the_one_in_service_stays) {
+TEST_F(Ready, OfTwoNodesWithoutACommonProtocolTheServingNodeStaysReady) {
   start();
   farm_.upload(1, "a", "x");
   farm_.run();
@@ -44,7 +44,7 @@ TEST_F(Ready, of_two_without_a_common_protocol_the_one_in_service_stays) {
 }
 
 // After a restart the index says what is here, and the scan looks for changes only.
-TEST_F(Ready, before_the_scan_after_a_restart) {
+TEST_F(Ready, ARestartedNodeIsReadyBeforeItsScanEnds) {
   start();
   farm_.upload(0, "a", "x");
   farm_.run();
@@ -105,7 +105,7 @@ class Newcomer : public Ready {
   }
 };
 
-TEST_F(Newcomer, gets_no_reader_before_all_wait_for_it) {
+TEST_F(Newcomer, IsNotReadyUntilAllMembersWaitForIt) {
   farm_.held = is_control_from_newcomer;
   arrives();
   EXPECT_FALSE(gets_ready_within(5'000));
@@ -123,7 +123,7 @@ TEST_F(Newcomer, gets_no_reader_before_all_wait_for_it) {
   EXPECT_EQ(farm_.shown(2, "promised"), "x");
 }
 
-TEST_F(Newcomer, waits_for_contents_that_were_promised_before_it_counted) {
+TEST_F(Newcomer, WaitsForUploadsConfirmedBeforeItBecameReady) {
   farm_.held = is_control_from_newcomer;
   arrives();
   farm_.held = [](const Packet& p) {
@@ -144,7 +144,7 @@ TEST_F(Newcomer, waits_for_contents_that_were_promised_before_it_counted) {
   EXPECT_EQ(farm_.shown(2, "promised").size(), 301u * 1024);
 }
 
-TEST_F(Newcomer, does_not_wait_for_a_member_that_is_gone) {
+TEST_F(Newcomer, DoesNotWaitForAMemberThatIsGone) {
   farm_.held = is_control_from_newcomer;
   arrives();
   EXPECT_FALSE(gets_ready_within(4'000));
@@ -152,7 +152,7 @@ TEST_F(Newcomer, does_not_wait_for_a_member_that_is_gone) {
   EXPECT_TRUE(gets_ready_within(100)) << of(2).reason;
 }
 
-TEST_F(Newcomer, tells_a_member_that_is_linked_meanwhile) {
+TEST_F(Newcomer, NotifiesAMemberThatConnectsMeanwhile) {
   farm_.link(0, 2);
   farm_.held = [](const Packet& p) {
     return p.from == 2 && p.to == 0 && p.lane == Lane::control && !p.is<Hello>();
@@ -166,7 +166,7 @@ TEST_F(Newcomer, tells_a_member_that_is_linked_meanwhile) {
   EXPECT_TRUE(gets_ready_within(100)) << of(2).reason;
 }
 
-TEST_F(Newcomer, asks_again_where_a_full_lane_took_no_question) {
+TEST_F(Newcomer, RepeatsARequestThatAFullLaneDropped) {
   farm_.held = is_control_from_newcomer;
   arrives();
   EXPECT_FALSE(gets_ready_within(4'000));

@@ -7,7 +7,7 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
-TEST_F(Ready, from_the_first_scan_on_and_not_before) {
+TEST_F(Ready, ANewNodeIsReadyOnlyAfterItsFirstScan) {
   farm_.feed(0, Tick{});
   EXPECT_EQ(of(0).state, State::starting);
   EXPECT_THAT(of(0).reason, HasSubstr("first scan"));
@@ -16,7 +16,7 @@ TEST_F(Ready, from_the_first_scan_on_and_not_before) {
   EXPECT_EQ(of(1).state, State::ready) << of(1).reason;
 }
 
-TEST_F(Ready, a_newcomer_needs_every_file) {
+TEST_F(Ready, ANewcomerNeedsEveryFile) {
   farm_.feed(0, ScanFinished{1});
   upload_many(0, 3, 300 * 1024);
   hold_contents();
@@ -31,7 +31,7 @@ TEST_F(Ready, a_newcomer_needs_every_file) {
   EXPECT_EQ(of(1).state, State::ready) << of(1).reason;
 }
 
-TEST_F(Ready, one_that_has_caught_up_may_be_some_changes_behind_for_some_time) {
+TEST_F(Ready, ACaughtUpNodeMayLagForSomeSeconds) {
   start();
   farm_.cut(0, 1);
   upload_many(0, 3, 100 * 1024);
@@ -52,7 +52,7 @@ TEST_F(Ready, one_that_has_caught_up_may_be_some_changes_behind_for_some_time) {
   EXPECT_EQ(of(1).state, State::ready) << of(1).reason;
 }
 
-TEST_F(Ready, the_number_of_missing_files_does_not_count) {
+TEST_F(Ready, TheAgeOfTheBacklogCountsAndNotItsSize) {
   start();
   farm_.cut(0, 1);
   upload_many(0, 500);
@@ -63,7 +63,7 @@ TEST_F(Ready, the_number_of_missing_files_does_not_count) {
   EXPECT_THAT(of(1).reason, HasSubstr("500 files still to be transferred, 11 s behind"));
 }
 
-TEST_F(Ready, records_that_have_not_come_count_too) {
+TEST_F(Ready, MissingRecordsCountAsBacklog) {
   start();
   farm_.cut(0, 1);
   upload_many(0, 65);
@@ -80,7 +80,7 @@ TEST_F(Ready, records_that_have_not_come_count_too) {
   EXPECT_EQ(of(1).state, State::ready) << of(1).reason;
 }
 
-TEST_F(Ready, a_large_file_that_does_not_come_counts_like_a_small_one) {
+TEST_F(Ready, AMissingLargeFileCountsLikeASmallFile) {
   start();
   hold_contents();
   farm_.upload(0, "film", std::string(600 * 1024, 'x'));
@@ -91,7 +91,7 @@ TEST_F(Ready, a_large_file_that_does_not_come_counts_like_a_small_one) {
   EXPECT_EQ(of(1).state, State::catching_up);
 }
 
-TEST_F(Ready, a_full_disk_is_told_until_there_is_space) {
+TEST_F(Ready, AFullDiskIsReportedUntilThereIsSpace) {
   start();
   farm_.machines[1].disk->space_left(100);
   farm_.upload(0, "a", std::string(5'000, 'a'));
@@ -107,7 +107,7 @@ TEST_F(Ready, a_full_disk_is_told_until_there_is_space) {
   EXPECT_EQ(of(1).state, State::ready) << of(1).reason;
 }
 
-TEST_F(Ready, is_told_to_balancers_as_it_is_told_to_members) {
+TEST_F(Ready, BalancersAndMembersSeeTheSameState) {
   start();
   farm_.cut(0, 1);
   upload_many(0, 3, 100 * 1024);
@@ -119,7 +119,7 @@ TEST_F(Ready, is_told_to_balancers_as_it_is_told_to_members) {
   EXPECT_EQ(of(1).state, State::catching_up);
 }
 
-TEST_F(Ready, who_asks_puts_no_tick_off) {
+TEST_F(Ready, PollingDoesNotPostponeTheTick) {
   start();
   farm_.upload(0, "a", "x");
   farm_.run();
@@ -134,7 +134,7 @@ TEST_F(Ready, who_asks_puts_no_tick_off) {
   EXPECT_EQ(replica(0).next_tick_ms(), due);
 }
 
-TEST_F(Ready, one_of_two_goes_on_alone_but_does_not_begin_alone) {
+TEST_F(Ready, EitherOfTwoNodesContinuesAloneButDoesNotFirstStartAlone) {
   farm_.feed(1, ScanFinished{1});
   for (int i = 0; i < 10; ++i) farm_.advance(1'000);
   EXPECT_EQ(of(1).state, State::starting);
@@ -147,7 +147,7 @@ TEST_F(Ready, one_of_two_goes_on_alone_but_does_not_begin_alone) {
   EXPECT_EQ(of(1).state, State::ready) << of(1).reason;
 }
 
-TEST_F(Ready, drain_ends_when_another_member_has_everything) {
+TEST_F(Ready, DrainEndsWhenAnotherMemberHasEverything) {
   start();
   farm_.upload(0, "a", "x");
   drain(0);
@@ -162,7 +162,7 @@ TEST_F(Ready, drain_ends_when_another_member_has_everything) {
   EXPECT_EQ(of(1).state, State::ready) << of(1).reason;
 }
 
-TEST_F(Ready, drain_waits_for_contents_with_readers_still_there) {
+TEST_F(Ready, DrainKeepsServingUntilTheContentsAreReplicated) {
   start();
   hold_contents();
   farm_.upload(0, "film", std::string(600 * 1024, 'x'));
@@ -180,7 +180,7 @@ TEST_F(Ready, drain_waits_for_contents_with_readers_still_there) {
   EXPECT_EQ(farm_.shown(1, "film").size(), 600u * 1024);
 }
 
-TEST_F(Ready, drain_waits_for_what_the_lane_refused) {
+TEST_F(Ready, DrainWaitsForRecordsThatAFullLaneRefused) {
   start();
   farm_.held = [](const ReplicaFarm::Packet& p) { return p.is<Entries>(); };
   farm_.upload(0, "p", "refused");
@@ -196,7 +196,7 @@ TEST_F(Ready, drain_waits_for_what_the_lane_refused) {
   EXPECT_EQ(farm_.shown(1, "p"), "refused");
 }
 
-TEST_F(Ready, drain_waits_for_somebody_to_be_there) {
+TEST_F(Ready, DrainWaitsUntilAPeerIsConnected) {
   start();
   farm_.cut(0, 1);
   farm_.upload(0, "a", "x");
@@ -210,7 +210,7 @@ TEST_F(Ready, drain_waits_for_somebody_to_be_there) {
   EXPECT_EQ(farm_.shown(1, "a"), "x");
 }
 
-TEST_F(Ready, resume_ends_it) {
+TEST_F(Ready, ResumeEndsADrain) {
   start();
   drain(0);
   farm_.advance(4'000);
@@ -221,7 +221,7 @@ TEST_F(Ready, resume_ends_it) {
   EXPECT_EQ(of(0).state, State::ready) << of(0).reason;
 }
 
-TEST_F(Ready, drain_is_remembered_over_a_restart) {
+TEST_F(Ready, DrainIsRememberedOverARestart) {
   start();
   drain(0);
   farm_.restart(0);
@@ -242,7 +242,7 @@ class Alone : public Ready {
   Alone() : Ready(1) {}
 };
 
-TEST_F(Alone, has_nobody_to_leave_its_files_with) {
+TEST_F(Alone, ASingleNodeRefusesToDrain) {
   start();
   const Status refused = replica(0).drain(farm_.now());
   ASSERT_FALSE(refused);
@@ -260,7 +260,7 @@ class TwoDataCentres : public Ready {
   TwoDataCentres() : Ready(4) {}
 };
 
-TEST_F(TwoDataCentres, half_of_the_servers_stay_ready_and_fewer_do_not) {
+TEST_F(TwoDataCentres, HalfOfTheServersStayReadyButFewerDoNot) {
   start();
   for (const std::size_t here : {0U, 1U})
     for (const std::size_t there : {2U, 3U}) farm_.cut(here, there);
@@ -274,7 +274,7 @@ TEST_F(TwoDataCentres, half_of_the_servers_stay_ready_and_fewer_do_not) {
   EXPECT_EQ(of(0).state, State::cut_off);
 }
 
-TEST_F(CutOff, the_one_without_a_majority_is_not_ready) {
+TEST_F(CutOff, ANodeWithoutAMajorityIsNotReady) {
   start();
   ASSERT_EQ(of(0).state, State::ready) << of(0).reason;
   farm_.cut(0, 1);
@@ -284,7 +284,7 @@ TEST_F(CutOff, the_one_without_a_majority_is_not_ready) {
 }
 
 // What has passed by a `wait` for all meanwhile counts, however little it is.
-TEST_F(CutOff, one_that_returns_needs_every_file) {
+TEST_F(CutOff, AReturningNodeNeedsEveryFile) {
   start();
   farm_.cut(0, 1);
   farm_.cut(0, 2);
@@ -303,7 +303,7 @@ TEST_F(CutOff, one_that_returns_needs_every_file) {
 }
 
 // The other would confirm uploads without it, for as long as it is not linked.
-TEST_F(CutOff, one_that_returns_looks_for_all_members_first) {
+TEST_F(CutOff, AReturningNodeFirstTriesToReachAllMembers) {
   start();
   farm_.cut(0, 1);
   farm_.cut(0, 2);
@@ -319,7 +319,7 @@ TEST_F(CutOff, one_that_returns_looks_for_all_members_first) {
   EXPECT_EQ(of(0).state, State::ready) << of(0).reason;
 }
 
-TEST_F(CutOff, one_that_returns_waits_for_no_dead_member) {
+TEST_F(CutOff, AReturningNodeDoesNotWaitForADeadMember) {
   start();
   farm_.cut(0, 1);
   farm_.cut(0, 2);
@@ -330,7 +330,7 @@ TEST_F(CutOff, one_that_returns_waits_for_no_dead_member) {
   EXPECT_EQ(of(0).state, State::ready) << of(0).reason;
 }
 
-TEST_F(CutOff, a_member_that_catches_up_can_complete_the_majority_of_a_wait) {
+TEST_F(CutOff, AMemberThatCatchesUpCanCompleteTheMajorityOfAWait) {
   start();
   farm_.cut(0, 2);
   farm_.cut(1, 2);
@@ -346,7 +346,7 @@ TEST_F(CutOff, a_member_that_catches_up_can_complete_the_majority_of_a_wait) {
   EXPECT_TRUE(writer.wait_state(wait).done);
 }
 
-TEST_F(CutOff, what_one_brings_that_takes_no_readers_makes_no_other_unready) {
+TEST_F(CutOff, ChangesFromAnUnreadyNodeMakeNoOtherNodeUnready) {
   start();
   farm_.cut(0, 1);
   farm_.cut(0, 2);
@@ -371,7 +371,7 @@ TEST_F(CutOff, what_one_brings_that_takes_no_readers_makes_no_other_unready) {
 }
 
 // What only a member knew of that is gone now must not age what another one has just written.
-TEST_F(CutOff, what_a_member_took_along_is_not_missing_any_more) {
+TEST_F(CutOff, ChangesOfADisconnectedMemberNoLongerAgeTheBacklog) {
   start();
   farm_.cut(1, 2);
   farm_.cut(0, 2);
@@ -393,7 +393,7 @@ TEST_F(CutOff, what_a_member_took_along_is_not_missing_any_more) {
 }
 
 // A departed member does not count for a majority. Once it knows, it takes no readers or uploads.
-TEST_F(CutOff, who_is_evicted_counts_no_more) {
+TEST_F(CutOff, AnEvictedMemberDoesNotCountForTheMajority) {
   start();
   farm_.upload(0, "a", "x");
   farm_.run();
@@ -416,7 +416,7 @@ TEST_F(CutOff, who_is_evicted_counts_no_more) {
             2u);
 }
 
-TEST_F(CutOff, who_is_evicted_counts_no_more_after_a_thousand_others) {
+TEST_F(CutOff, AnEvictedMemberDoesNotCountEvenAfterAThousandEvictions) {
   start();
   const auto evict = [&](const NodeId& node) {
     replica(0).put_value(departure_path(node),
@@ -436,7 +436,7 @@ TEST_F(CutOff, who_is_evicted_counts_no_more_after_a_thousand_others) {
   EXPECT_EQ(of(0).state, State::ready) << of(0).reason;  // one of two
 }
 
-TEST_F(CutOff, wait_gives_an_unlinked_member_only_the_time_to_reconnect) {
+TEST_F(CutOff, AWaitGivesADisconnectedMemberOnlyTheTimeToReconnect) {
   start();
   farm_.cut(0, 1);
   farm_.cut(1, 2);

@@ -45,7 +45,7 @@ TEST_F(HistoryTest, ARejectSparesOthersWorkAndKeepsTheAlarmIfItFails) {
   EXPECT_EQ(summary().alarms.at(0).writer, farm.node(0));
 }
 
-TEST_F(HistoryTest, ARejectNamesADroppedShortLivedFileAndEndsTheHold) {
+TEST_F(HistoryTest, ARejectReportsADroppedShortLivedFileAndEndsTheHold) {
   start({.max_disk_percent = 0,
          .mass_change = MassChangeMode::hold,
          .mass_change_files = 3,
@@ -88,7 +88,7 @@ TEST_F(HistoryTest, ARewindRemovesATreeOfVeryLongPaths) {
 }
 
 // The peer hears only of the directory's second version. Neither version has a time of its own.
-TEST_F(HistoryTest, ADirectoryThatItsFileHasImpliedIsNoOlderThanThat) {
+TEST_F(HistoryTest, ARewindRemovesANewDirectoryThatWasCreatedForItsFile) {
   start();
   const std::uint64_t before = mark();
   pass(10);
@@ -168,7 +168,7 @@ TEST_F(HistoryTest, DamagedBytesAreNeverRestored) {
 }
 
 // Otherwise it would win over a rewind or a write that its node has not heard of yet.
-TEST_F(HistoryTest, WhatStandsInForLostBytesIsNoNewWrite) {
+TEST_F(HistoryTest, AReplacementForLostBytesGetsNoNewTimestamp) {
   start();
   write("p", 'a');
   const std::uint64_t before = mark();
@@ -182,7 +182,7 @@ TEST_F(HistoryTest, WhatStandsInForLostBytesIsNoNewWrite) {
   EXPECT_EQ(index.get(1, "p")->live->hlc.ms(), began_ms);
 }
 
-TEST_F(HistoryTest, AHardLinkCannotChangeWhatIsKeptEvenWithoutExchange) {
+TEST_F(HistoryTest, AHardLinkCannotChangeAKeptVersionEvenWithoutExchange) {
   disk().without_exchange();
   start();
   write("p", 'a');
@@ -311,7 +311,7 @@ TEST_F(HistoryTest, ARestartDoesNotSaveAPurgedLoser) {
   EXPECT_TRUE(folder.versions().list()->empty());
 }
 
-TEST_F(HistoryTest, ARejectReachesBackOverDamageThatDoesNotCountUntilAPause) {
+TEST_F(HistoryTest, ARejectAlsoUndoesUncountedDamageSinceTheLastPause) {
   start({.mass_change_files = 1, .mass_change_percent = 1});
   farm.upload(0, "empty", "");
   write("optimised", 'a');
@@ -423,7 +423,7 @@ TEST_F(HistoryTest, EndlessPagesDoNotStallARewind) {
   EXPECT_EQ(farm.shown(0, "p"), bytes('a'));
 }
 
-TEST_F(HistoryTest, AFlappingLinkDoesNotStallARewind) {
+TEST_F(HistoryTest, AFlappingConnectionDoesNotStallARewind) {
   start();
   const std::uint64_t before = mark();
   farm.held = [](const auto& packet) {

@@ -71,7 +71,7 @@ class IgnoreTest : public ::testing::Test {
   Farm farm_{3, true};
 };
 
-TEST_F(IgnoreTest, what_others_write_is_recorded_but_neither_made_nor_removed) {
+TEST_F(IgnoreTest, RemoteChangesToIgnoredPathsAreRecordedButNotApplied) {
   for (const std::size_t n : {0u, 1u}) rule(farm_, n, "*.tmp\n");
   upload(farm_, 2, "a.tmp", "theirs");
   upload(farm_, 2, "a.jpg", "picture");
@@ -90,7 +90,7 @@ TEST_F(IgnoreTest, what_others_write_is_recorded_but_neither_made_nor_removed) {
   EXPECT_EQ(farm_.shown(0, "a.tmp"), "mine");
 }
 
-TEST_F(IgnoreTest, what_is_ignored_from_now_on_stays_everywhere) {
+TEST_F(IgnoreTest, NewlyIgnoredFilesStayOnAllNodes) {
   make(farm_, 0, "cache");
   upload(farm_, 0, "cache/x", "bytes");
   upload(farm_, 0, "y", "bytes");
@@ -111,7 +111,7 @@ TEST_F(IgnoreTest, what_is_ignored_from_now_on_stays_everywhere) {
 }
 
 // A hostile member may send what nodes have left behind further down in a folder.
-TEST_F(IgnoreTest, what_is_a_nodes_own_further_down_is_taken_from_nobody) {
+TEST_F(IgnoreTest, ANestedSynclineDirectoryIsNeverApplied) {
   make(farm_, 0, "d");
   farm_.run();
   for (const std::size_t n : {0u, 1u}) rule(farm_, n, "");
@@ -137,7 +137,7 @@ TEST_F(IgnoreTest, what_is_a_nodes_own_further_down_is_taken_from_nobody) {
 }
 
 // When a path stops being ignored, an edit is published but its absence is not.
-TEST_F(IgnoreTest, what_is_ignored_no_more_is_synced_again_and_nothing_is_deleted) {
+TEST_F(IgnoreTest, APathThatIsNoLongerIgnoredSyncsAgainWithoutDeletions) {
   for (const char* path : {"gone", "changed", "same", "theirs"}) upload(farm_, 0, path, "first");
   rule(farm_, 1, "gone\nchanged\nsame\ntheirs\n");
   farm_.machines[1].disk->app_remove("gone");
@@ -156,7 +156,7 @@ TEST_F(IgnoreTest, what_is_ignored_no_more_is_synced_again_and_nothing_is_delete
   }
 }
 
-TEST_F(IgnoreTest, a_directory_deleted_elsewhere_stays_while_something_ignored_is_in_it) {
+TEST_F(IgnoreTest, ADirectoryDeletedElsewhereStaysWhileSomethingIgnoredIsInIt) {
   for (const std::size_t n : {0u, 1u, 2u}) rule(farm_, n, "*.tmp\n");
   make(farm_, 0, "d");
   upload(farm_, 0, "d/a.jpg", "picture");
@@ -180,7 +180,7 @@ TEST_F(IgnoreTest, a_directory_deleted_elsewhere_stays_while_something_ignored_i
 }
 
 // The index orders long paths by hash. A directory deleted before its entries would be recreated.
-TEST_F(IgnoreTest, a_removed_tree_of_long_paths_is_removed_everywhere) {
+TEST_F(IgnoreTest, ARemovedTreeOfLongPathsIsRemovedEverywhere) {
   std::vector<std::string> tree{std::string(200, 'a')};
   tree.push_back(tree.back() + "/" + std::string(250, 'b'));
   for (int i = 0; i < 8; ++i) tree.push_back(tree.back() + "/directory-" + std::to_string(i));
@@ -197,7 +197,7 @@ TEST_F(IgnoreTest, a_removed_tree_of_long_paths_is_removed_everywhere) {
     EXPECT_FALSE(farm_.machines[n].disk->stat(tree.back())) << n;
 }
 
-TEST_F(IgnoreTest, a_removed_directory_takes_its_ignored_entries_with_it_here_only) {
+TEST_F(IgnoreTest, RemovingADirectoryRemovesItsIgnoredEntriesOnlyLocally) {
   make(farm_, 0, "d");
   upload(farm_, 0, "d/a.tmp", "scratch");
   for (const std::size_t n : {0u, 1u, 2u}) rule(farm_, n, "*.tmp\n");
@@ -208,7 +208,7 @@ TEST_F(IgnoreTest, a_removed_directory_takes_its_ignored_entries_with_it_here_on
   EXPECT_EQ(farm_.machines[0].index->get(1, "d/a.tmp")->live->content.kind, Kind::file);
 }
 
-TEST_F(IgnoreTest, nobody_waits_for_a_node_that_ignores_the_path) {
+TEST_F(IgnoreTest, AWaitSkipsANodeThatIgnoresThePath) {
   rule(farm_, 1, "*.tmp\n");
   upload(farm_, 0, "a.tmp", "bytes");
   const auto id = farm_.machines[0].replica->start_wait(1, "a.tmp", {}, farm_.now());
@@ -223,7 +223,7 @@ TEST_F(IgnoreTest, nobody_waits_for_a_node_that_ignores_the_path) {
   EXPECT_THAT(ignored.error().message, HasSubstr("ignored by .synclineignore"));
 }
 
-TEST_F(IgnoreTest, a_reader_of_an_ignored_path_is_told_so_at_once) {
+TEST_F(IgnoreTest, FetchOnMissReportsAnIgnoredPathAsNotFoundAtOnce) {
   rule(farm_, 1, "*.tmp\n");
   upload(farm_, 0, "a.tmp", "bytes");
   const auto find = farm_.find(1, "a.tmp");
@@ -234,7 +234,7 @@ TEST_F(IgnoreTest, a_reader_of_an_ignored_path_is_told_so_at_once) {
   EXPECT_EQ(farm_.state(0, other), FindView::State::nowhere);
 }
 
-TEST_F(IgnoreTest, a_malformed_rule_is_a_problem_and_the_rest_holds) {
+TEST_F(IgnoreTest, AMalformedRuleIsAProblemAndTheRestHolds) {
   rule(farm_, 0, "[a\n*.tmp\n");
   ASSERT_EQ(farm_.machines[0].replica->problems().size(), 1u);
   EXPECT_EQ(farm_.machines[0].replica->problems()[0].path, ".synclineignore");
@@ -243,7 +243,7 @@ TEST_F(IgnoreTest, a_malformed_rule_is_a_problem_and_the_rest_holds) {
   EXPECT_EQ(farm_.shown(0, "a.tmp"), "(nothing)");
 }
 
-TEST_F(IgnoreTest, what_is_ignored_while_its_bytes_travel_is_not_made) {
+TEST_F(IgnoreTest, AFileIgnoredDuringItsDownloadIsNotCreated) {
   farm_.held = [](const Farm::Packet& packet) { return packet.is<Piece>(); };
   upload(farm_, 0, "a.tmp", std::string(300'000, 'x'));
   rule(farm_, 1, "*.tmp\n");
@@ -252,7 +252,7 @@ TEST_F(IgnoreTest, what_is_ignored_while_its_bytes_travel_is_not_made) {
   EXPECT_FALSE(farm_.machines[1].disk->stat("a.tmp"));
 }
 
-TEST_F(IgnoreTest, what_is_ignored_while_its_bytes_are_copied_is_not_made) {
+TEST_F(IgnoreTest, AFileIgnoredDuringItsLocalCopyIsNotCreated) {
   upload(farm_, 0, "original", std::string(300'000, 'x'));
   farm_.machines[1].slow = true;
   upload(farm_, 0, "a.tmp", std::string(300'000, 'x'));
@@ -262,7 +262,7 @@ TEST_F(IgnoreTest, what_is_ignored_while_its_bytes_are_copied_is_not_made) {
   EXPECT_FALSE(farm_.machines[1].disk->stat("a.tmp"));
 }
 
-TEST_F(IgnoreTest, an_ignored_file_that_is_removed_is_no_source_of_its_bytes) {
+TEST_F(IgnoreTest, AnIgnoredFileThatIsRemovedIsNoSourceOfItsBytes) {
   upload(farm_, 0, "a.tmp", "bytes");
   rule(farm_, 1, "*.tmp\n");
   remove(farm_, 1, "a.tmp");
@@ -270,7 +270,7 @@ TEST_F(IgnoreTest, an_ignored_file_that_is_removed_is_no_source_of_its_bytes) {
   EXPECT_THAT(index.paths_with(1, index.get(1, "a.tmp")->live->content.hash, 1), IsEmpty());
 }
 
-TEST_F(IgnoreTest, a_synced_file_keeps_its_directory_where_there_are_rules) {
+TEST_F(IgnoreTest, ASyncedFileKeepsItsDirectoryAliveDespiteIgnoreRules) {
   rule(farm_, 1, "*.tmp\n");
   make(farm_, 0, "d");
   farm_.run();
@@ -280,7 +280,7 @@ TEST_F(IgnoreTest, a_synced_file_keeps_its_directory_where_there_are_rules) {
   EXPECT_EQ(farm_.machines[1].index->get(1, "d")->live->content.kind, Kind::directory);
 }
 
-TEST_F(IgnoreTest, a_kept_directory_stays_kept_when_a_file_takes_its_name_elsewhere) {
+TEST_F(IgnoreTest, ADirectoryWithIgnoredFilesIsNotPendingIfAFileReplacesItElsewhere) {
   rule(farm_, 1, "*.tmp\n");
   make(farm_, 0, "d");
   farm_.run();
@@ -297,7 +297,7 @@ class ReceiveOnly : public ::testing::Test {
   Farm farm_{2, true, {{1, FolderMode::receive_only}}};
 };
 
-TEST_F(ReceiveOnly, changes_here_are_listed_and_never_published) {
+TEST_F(ReceiveOnly, LocalChangesAreListedAndNeverPublished) {
   for (const char* path : {"changed", "removed", "kept"}) upload(farm_, 0, path, "first");
   upload(farm_, 1, "changed", "mine");
   upload(farm_, 1, "new", "mine");
@@ -314,7 +314,7 @@ TEST_F(ReceiveOnly, changes_here_are_listed_and_never_published) {
       << "it has written nothing at all";
 }
 
-TEST_F(ReceiveOnly, attributes_changed_here_hold_back_no_edit_or_deletion) {
+TEST_F(ReceiveOnly, AttributesChangedHereHoldBackNoEditOrDeletion) {
   for (std::size_t n = 0; n < 2; ++n) {
     farm_.machines[n].disk->owned_by(33);
     farm_.machines[n].folder->configure({});
@@ -337,7 +337,7 @@ TEST_F(ReceiveOnly, attributes_changed_here_hold_back_no_edit_or_deletion) {
   EXPECT_THAT(listed(farm_, 1), ElementsAre("left (changed here)"));
 }
 
-TEST_F(ReceiveOnly, a_change_here_is_not_overwritten_from_elsewhere) {
+TEST_F(ReceiveOnly, ALocalChangeIsNotOverwrittenByARemoteChange) {
   upload(farm_, 0, "a", "first");
   upload(farm_, 1, "a", "mine");
   upload(farm_, 0, "a", "second");
@@ -349,7 +349,7 @@ TEST_F(ReceiveOnly, a_change_here_is_not_overwritten_from_elsewhere) {
   EXPECT_EQ(farm_.shown(1, "a"), "third");
 }
 
-TEST_F(ReceiveOnly, a_change_that_is_undone_by_hand_is_none) {
+TEST_F(ReceiveOnly, AChangeUndoneByHandIsNoLongerListed) {
   upload(farm_, 0, "a", "first");
   upload(farm_, 1, "a", "mine");
   upload(farm_, 1, "b", "mine");
@@ -360,7 +360,7 @@ TEST_F(ReceiveOnly, a_change_that_is_undone_by_hand_is_none) {
   EXPECT_FALSE(farm_.machines[1].index->get(1, "b"));
 }
 
-TEST_F(ReceiveOnly, revert_gives_back_what_the_others_have) {
+TEST_F(ReceiveOnly, RevertRestoresTheClustersVersions) {
   for (const char* path : {"changed", "removed"}) upload(farm_, 0, path, "first");
   upload(farm_, 1, "changed", "mine");
   remove(farm_, 1, "removed");
@@ -386,7 +386,7 @@ TEST_F(ReceiveOnly, revert_gives_back_what_the_others_have) {
   EXPECT_EQ(farm_.machines[1].replica->problems().size(), 0u);
 }
 
-TEST_F(ReceiveOnly, a_directory_removed_here_returns_with_its_mode_for_an_upload) {
+TEST_F(ReceiveOnly, ADirectoryRemovedHereReturnsWithItsModeForAnUpload) {
   farm_.machines[0].disk->app_make_directory("d", 0750);
   farm_.observe(0, "d");
   farm_.run();
@@ -402,7 +402,7 @@ class SendOnly : public ::testing::Test {
   Farm farm_{2, true, {{1, FolderMode::send_only}}};
 };
 
-TEST_F(SendOnly, what_others_write_is_listed_and_not_taken_over) {
+TEST_F(SendOnly, RemoteChangesAreListedButNotApplied) {
   upload(farm_, 1, "a", "mine");
   upload(farm_, 1, "b", "mine");
   EXPECT_EQ(farm_.shown(0, "a"), "mine");
@@ -421,7 +421,7 @@ TEST_F(SendOnly, what_others_write_is_listed_and_not_taken_over) {
   EXPECT_EQ(farm_.machines[0].index->counts(1).open_conflicts, 1u);
 }
 
-TEST_F(SendOnly, nobody_waits_for_it) {
+TEST_F(SendOnly, AWaitSkipsTheSendOnlyNode) {
   upload(farm_, 0, "a", "theirs");
   const auto id = farm_.machines[0].replica->start_wait(1, "a", {}, farm_.now());
   ASSERT_TRUE(id);
@@ -430,7 +430,7 @@ TEST_F(SendOnly, nobody_waits_for_it) {
   EXPECT_TRUE(farm_.machines[0].replica->wait_state(*id).done);
 }
 
-TEST_F(SendOnly, a_scan_does_not_publish_what_others_have_replaced) {
+TEST_F(SendOnly, AScanDoesNotRepublishFilesThatPeersHaveReplaced) {
   upload(farm_, 1, "a", "mine");
   upload(farm_, 0, "a", "theirs");
   upload(farm_, 0, "b", "theirs");
@@ -440,7 +440,7 @@ TEST_F(SendOnly, a_scan_does_not_publish_what_others_have_replaced) {
   EXPECT_THAT(listed(farm_, 1), ElementsAre("a", "b"));
 }
 
-TEST_F(SendOnly, a_directory_that_both_have_made_is_not_listed) {
+TEST_F(SendOnly, ADirectoryThatBothHaveMadeIsNotListed) {
   make(farm_, 1, "d");
   farm_.now_ms += 100;
   make(farm_, 0, "d");

@@ -28,7 +28,7 @@ Hash128 collide(Farm& farm, const std::string& path, const std::string& loser,
   return hash;
 }
 
-TEST(KeptTest, WhileTheFolderIsAwayNothingIsTakenForPresent) {
+TEST(KeptTest, ALoserIsNotAssumedPresentWhileTheFolderIsStopped) {
   Farm farm(2);
   for (std::size_t n : {0u, 1u}) farm.feed(n, ScanFinished{1});
   farm.link_all();
@@ -50,7 +50,7 @@ TEST(KeptTest, WhileTheFolderIsAwayNothingIsTakenForPresent) {
   EXPECT_EQ(kept(farm, 1, loser), "the loser");
 }
 
-TEST(KeptTest, AFullDiskIsNotFilledWithoutPause) {
+TEST(KeptTest, ALoserIsFetchedWithBackoffWhileTheDiskIsFull) {
   Farm farm(3);
   for (std::size_t n : {0u, 1u, 2u}) farm.feed(n, ScanFinished{1});
   farm.link(0, 1);
@@ -75,7 +75,7 @@ TEST(KeptTest, AFullDiskIsNotFilledWithoutPause) {
   EXPECT_TRUE(farm.machines[2].replica->problems().empty());
 }
 
-TEST(KeptTest, ALoserIsRestoredOverNothingThatNobodyWouldFindAgain) {
+TEST(KeptTest, RestoringALoserNeverOverwritesUnrecoverableData) {
   Farm farm(2);
   for (std::size_t n : {0u, 1u}) farm.feed(n, ScanFinished{1});
   farm.link_all();
@@ -109,7 +109,7 @@ TEST(KeptTest, ALoserIsRestoredOverNothingThatNobodyWouldFindAgain) {
   EXPECT_EQ(farm.shown(0, "q"), "the loser");
 }
 
-TEST(KeptTest, WhatIsBeingDroppedIsNotFiledAtTheSameTime) {
+TEST(KeptTest, AContentIsNotStoredWhileItIsBeingDropped) {
   Farm farm(2);
   for (std::size_t n : {0u, 1u}) farm.feed(n, ScanFinished{1});
   farm.link_all();

@@ -57,7 +57,7 @@ class HostileMember : public ::testing::Test {
   std::uint8_t made_up_ = 0;
 };
 
-TEST_F(HostileMember, CannotClaimWhatAnotherWillWrite) {
+TEST_F(HostileMember, CannotClaimFutureLogPositionsOfAnother) {
   Entries claim{pushed_.actor, pushed_.upto, 200, {}, {}};
   attack(encode(claim));
   claim.head = pushed_.head;
@@ -81,7 +81,7 @@ TEST_F(HostileMember, CannotAppendToTheLogOfAnother) {
   EXPECT_FALSE(index().get(1, "forged"));
 }
 
-TEST_F(HostileMember, WhatItLeavesOutComesFromTheWriterEvenAfterRestarts) {
+TEST_F(HostileMember, OmittedRecordsComeFromTheWriterEvenAfterRestarts) {
   farm_.cut(kWriter, kVictim);
   upload("left out");
   pushed_.items.clear();
@@ -97,14 +97,14 @@ TEST_F(HostileMember, WhatItLeavesOutComesFromTheWriterEvenAfterRestarts) {
   EXPECT_TRUE(victim().idle());
 }
 
-TEST_F(HostileMember, CanRelayARecordAsItIs) {
+TEST_F(HostileMember, CanRelayAnUnalteredRecord) {
   farm_.cut(kWriter, kVictim);
   upload("real");
   attack(encode(pushed_));
   EXPECT_EQ(farm_.shown(kVictim, "real"), "real");
 }
 
-TEST_F(HostileMember, FindsEveryRecordOfABurstSignedInTheIndex) {
+TEST_F(HostileMember, EveryRecordOfABurstIsSignedInTheIndex) {
   auto& writer = farm_.machines[kWriter];
   for (const int count : {15, 5}) {
     std::vector<Observed> results;
@@ -215,7 +215,7 @@ TEST_F(HostileMember, CannotUndoAStatement) {
   EXPECT_EQ(victim().values("trust")[path], "a checkpoint");
 }
 
-TEST_F(HostileMember, AFloodOfActorsLeavesRoomForHonestOnes) {
+TEST_F(HostileMember, AFloodOfActorsDoesNotLockOutHonestActors) {
   constexpr std::size_t kCapacity = 10;
   ReplicaOptions options = guard_options();
   options.gossip.actors = index().vector().size() + kCapacity;
@@ -233,12 +233,12 @@ TEST_F(HostileMember, AFloodOfActorsLeavesRoomForHonestOnes) {
 
 using OtherRelease = HostileMember;
 
-TEST_F(OtherRelease, ANewMessageIsNoProblem) {
+TEST_F(OtherRelease, AnUnknownMessageIsNoProblem) {
   attack(next_release::new_message());
   EXPECT_TRUE(victim().problems().empty());
 }
 
-TEST_F(OtherRelease, LinksOnlyWithACommonVersion) {
+TEST_F(OtherRelease, ConnectsOnlyWithACommonVersion) {
   const auto links = [this](std::uint32_t oldest, std::uint32_t newest) {
     farm_.cut(kVictim, kAttacker);
     farm_.link(kVictim, kAttacker);

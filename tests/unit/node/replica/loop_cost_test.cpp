@@ -69,7 +69,7 @@ TEST_F(LoopCostTest, ARemovedDirectoryOfIgnoredFilesIsJudgedByItsChildrenAlone) 
   EXPECT_LT(kv_->items, kLevels / 2);
 }
 
-TEST(ConflictCostTest, ARaceReadsNoMoreAfterManyRaces) {
+TEST(ConflictCostTest, IndexReadsPerConflictDoNotGrowWithEarlierConflicts) {
   std::optional<CountingKv> kv;
   ReplicaFarm farm(2, true);
   farm.history = {};

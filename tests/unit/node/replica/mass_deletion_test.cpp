@@ -49,7 +49,7 @@ class MassDeletionTest : public ::testing::Test {
   testing::ReplicaFarm farm_{1};
 };
 
-TEST_F(MassDeletionTest, ItWaitsBehindABurstAndSoDoesItsDirectory) {
+TEST_F(MassDeletionTest, DeletionsAndTheirDirectoryWaitBehindABurst) {
   write_burst();
   report(EventKind::vanished, "site/old/", kFiles);
   farm_.advance(1000);
@@ -57,7 +57,7 @@ TEST_F(MassDeletionTest, ItWaitsBehindABurstAndSoDoesItsDirectory) {
   EXPECT_EQ(begun("site/old"), 0u);
 }
 
-TEST_F(MassDeletionTest, ItGoesOnWaitingIfItsDirectoryIsMadeAgain) {
+TEST_F(MassDeletionTest, DeletionsKeepWaitingIfTheirDirectoryIsRecreated) {
   write_burst();
   report(EventKind::vanished, "site/old/", kFiles);
   report_removal("site/old", true);
@@ -67,7 +67,7 @@ TEST_F(MassDeletionTest, ItGoesOnWaitingIfItsDirectoryIsMadeAgain) {
   EXPECT_EQ(begun("site/old"), 0u);
 }
 
-TEST_F(MassDeletionTest, ALinkInItsDirectorysPlaceWaitsToo) {
+TEST_F(MassDeletionTest, ASymlinkThatReplacesTheDirectoryWaitsToo) {
   write_burst();
   report(EventKind::vanished, "site/old/", kFiles);
   report_removal("site/old", true);
@@ -77,18 +77,18 @@ TEST_F(MassDeletionTest, ALinkInItsDirectorysPlaceWaitsToo) {
   EXPECT_EQ(begun("site/old"), 0u);
 }
 
-TEST_F(MassDeletionTest, ItWaitsForCopiesThatAreTooFewForABurst) {
+TEST_F(MassDeletionTest, DeletionsWaitForCopiesThatAreTooFewForABurst) {
   report(EventKind::closed_write, "site/new/copy", 30);
   report(EventKind::vanished, "site/old/", kFiles);
   EXPECT_EQ(begun("site/old"), 0u);
 }
 
-TEST_F(MassDeletionTest, ItBeginsAtOnceIfNothingElseWaits) {
+TEST_F(MassDeletionTest, DeletionsBeginAtOnceIfNothingElseWaits) {
   report(EventKind::vanished, "site/old/", kFiles);
   EXPECT_EQ(begun("site/old"), kFiles);
 }
 
-TEST_F(MassDeletionTest, ALogoutOvertakesItAndSoDoesAnUploadUnderADeletedName) {
+TEST_F(MassDeletionTest, ALogoutAndAnUploadUnderADeletedNameOvertakeTheDeletions) {
   write_burst();
   report(EventKind::vanished, "site/old/", kFiles);
   report_removal("site/sessions/0");
@@ -145,8 +145,8 @@ struct WaitingDeletionTest : history_cases::HistoryTest {
   }
 };
 
-TEST_F(WaitingDeletionTest, ARewindOnItsOwnServerUndoesIt) { expect_undone_by(0); }
-TEST_F(WaitingDeletionTest, ARewindOnAnotherServerUndoesIt) { expect_undone_by(1); }
+TEST_F(WaitingDeletionTest, IsUndoneByARewindOnItsOwnServer) { expect_undone_by(0); }
+TEST_F(WaitingDeletionTest, IsUndoneByARewindOnAnotherServer) { expect_undone_by(1); }
 
 }  // namespace
 }  // namespace syncline::mass_deletion_cases

@@ -35,7 +35,7 @@ class MoveTest : public ::testing::Test {
   std::uint64_t inode_ = 0;
 };
 
-TEST_F(MoveTest, TheOtherNodeMovesItsFile) {
+TEST_F(MoveTest, ThePeerMovesItsFileInsteadOfFetchingIt) {
   rename("old", "new");
   ASSERT_EQ(farm_.packets.size(), 1u) << "both paths in one message";
   EXPECT_LT(farm_.packets.front().message.size(), 1000u);
@@ -47,7 +47,7 @@ TEST_F(MoveTest, TheOtherNodeMovesItsFile) {
   EXPECT_TRUE(farm_.machines[1].replica->idle());
 }
 
-TEST_F(MoveTest, ThereAndBack) {
+TEST_F(MoveTest, RenamingAFileAndRenamingItBackKeepsTheOldName) {
   rename("old", "new");
   rename("new", "old");
   farm_.run();
@@ -56,7 +56,7 @@ TEST_F(MoveTest, ThereAndBack) {
   EXPECT_EQ(farm_.shown(1, "old"), farm_.shown(0, "old"));
 }
 
-TEST_F(MoveTest, WhatAnApplicationIsWritingThereStays) {
+TEST_F(MoveTest, AFileOpenForWritingIsCopiedInsteadOfMoved) {
   const auto writer = farm_.machines[1].disk->app_open("old");
   rename("old", "new");
   farm_.run();
@@ -65,7 +65,7 @@ TEST_F(MoveTest, WhatAnApplicationIsWritingThereStays) {
 }
 
 // The move waits for the read of the old name.
-TEST_F(MoveTest, AnOldReadBringsNothingBack) {
+TEST_F(MoveTest, AStaleReadDoesNotReviveTheOldName) {
   const Observed before = farm_.begin_read(1, "old");
   rename("old", "new");
   farm_.run();
@@ -78,7 +78,7 @@ TEST_F(MoveTest, AnOldReadBringsNothingBack) {
 }
 
 // So does the apply of another server's version.
-TEST_F(MoveTest, AnOldReadUndoesNothing) {
+TEST_F(MoveTest, AStaleReadDoesNotUndoANewerVersion) {
   farm_.upload(1, "p", "older");
   farm_.run();
   const Observed before = farm_.begin_read(1, "p");
@@ -91,7 +91,7 @@ TEST_F(MoveTest, AnOldReadUndoesNothing) {
   EXPECT_EQ(farm_.shown(1, "p"), "newer");
 }
 
-TEST_F(MoveTest, AStepThatAnotherFollowsSpeaksWithThat) {
+TEST_F(MoveTest, ConsecutiveStepsShareOneMessage) {
   Farm::Machine& m = farm_.machines[0];
   m.disk->app_write("a", "a");
   m.disk->app_write("b", "b");
@@ -148,7 +148,7 @@ TEST_F(MoveTest, ARenameThatAwaitedItsReadsWhenThePauseBeganIsFollowed) {
   EXPECT_EQ(inode("young"), inode_);
 }
 
-TEST_F(MoveTest, TheOldNameGoesWhileTheNewOneIsTaken) {
+TEST_F(MoveTest, TheOldNameIsRemovedEvenIfTheNewNameIsBusy) {
   const auto writer = farm_.machines[1].disk->app_open("new");
   rename("old", "new");
   farm_.run();

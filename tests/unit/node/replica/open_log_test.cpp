@@ -4,7 +4,7 @@
 namespace syncline::testing::open_log_cases {
 namespace {
 
-TEST(OpenLogTest, ARuleEndsTheWaitForTheFilesThatItExcludes) {
+TEST(OpenLogTest, AnIgnoreRuleEndsTheWaitForAnOpenFile) {
   ReplicaFarm farm(1);
   farm.feed(0, ScanFinished{1});
   std::vector<std::unique_ptr<MemoryFileSystem::Writer>> writers;

@@ -69,7 +69,7 @@ TEST_F(PathTableTest, ABusyDirectoryDoesNotStarveItsRemoval) {
   EXPECT_TRUE(table_.begin_apply("d", "", false));
 }
 
-TEST_F(PathTableTest, ADirectoryThatStaysHoldsNothingBelowItBack) {
+TEST_F(PathTableTest, AnApplyThatKeepsADirectoryBlocksNoPathBelowIt) {
   know("d", Kind::directory);
   hear({closed("d/1")});
   begin_reads();
@@ -78,7 +78,7 @@ TEST_F(PathTableTest, ADirectoryThatStaysHoldsNothingBelowItBack) {
   EXPECT_THAT(begin_reads(), ElementsAre("d/2"));
 }
 
-TEST_F(PathTableTest, ANewDirectoryIsReadBeforeItsFilesWhateverItsPriority) {
+TEST_F(PathTableTest, ANewDirectoryIsReadBeforeItsFilesAtAnyPriority) {
   for (const char* path : {"d", "d/e"}) table_.mark({{.path = path}, core::ReadCause::scan});
   hear({closed("d/e/upload")});
   EXPECT_THAT(begin_reads(), ElementsAre("d"));
@@ -86,19 +86,19 @@ TEST_F(PathTableTest, ANewDirectoryIsReadBeforeItsFilesWhateverItsPriority) {
   EXPECT_THAT(read_all(), ElementsAre("d/e", "d/e/upload"));
 }
 
-TEST_F(PathTableTest, AnUploadPassesAnArchiveInTheSameTopLevelDirectory) {
+TEST_F(PathTableTest, AnUploadOvertakesAnUnpackedArchiveInItsTopLevelDirectory) {
   unpack_into("uploads/import");
   hear({closed("uploads/2026/a.jpg")});
   EXPECT_LE(reads_before("uploads/2026/a.jpg"), 32);
 }
 
-TEST_F(PathTableTest, ALargeUploadPassesSmallFilesEvenInTheirOwnDirectory) {
+TEST_F(PathTableTest, ALargeUploadOvertakesSmallFilesEvenInTheirOwnDirectory) {
   for (int n = 0; n < 5000; ++n) hear({closed("uploads/" + std::to_string(n))});
   hear({file(EventKind::created, "uploads/video", 0), closed("uploads/video", 40 << 20)});
   EXPECT_LE(reads_before("uploads/video"), 32);
 }
 
-TEST_F(PathTableTest, AnUploadPassesAScanAChownAndTheirRetries) {
+TEST_F(PathTableTest, AnUploadOvertakesAScanAChownAndTheirRetries) {
   for (int n = 0; n < 1000; ++n) {
     const std::string name = std::to_string(n);
     hear({chmod("chown" + name)});
@@ -112,7 +112,7 @@ TEST_F(PathTableTest, AnUploadPassesAScanAChownAndTheirRetries) {
   EXPECT_THAT(begin_reads(2), ElementsAre("scan900", "d/upload"));
 }
 
-TEST_F(PathTableTest, TheOldNameOfARenameDoesNotPassTheNewOneInABurst) {
+TEST_F(PathTableTest, TheOldNameOfARenameDoesNotOvertakeTheNewNameInABurst) {
   know("old");
   for (int n = 0; n < 100; ++n) hear({closed("d/" + std::to_string(n))});
   hear({moved("old", "d/new")});
@@ -137,7 +137,7 @@ TEST_F(PathTableTest, ManyOldNamesAheadOfTheirNewOnesDoNotBlockTheQueue) {
   for (int n = 0; n < 600; ++n) ASSERT_LT(place_of(name("new/", n)), place_of(name("old/", n)));
 }
 
-TEST_F(PathTableTest, AnUploadPassesFilesThatAreMovedFromManyDirectoriesIntoOne) {
+TEST_F(PathTableTest, AnUploadOvertakesFilesMovedFromManyDirectoriesIntoOne) {
   for (int n = 0; n < 600; ++n) {
     const std::string number = std::to_string(n);
     know(number + "/a.jpg");

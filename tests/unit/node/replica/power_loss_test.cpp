@@ -99,7 +99,7 @@ TEST_F(PowerLossTest, SmallChangesOfFilesAppearBeforeTheDiskIsSynced) {
   EXPECT_FALSE(farm_.machines[1].flushing);
 }
 
-TEST_F(PowerLossTest, WhatCannotBeUndoneWaitsForTheDisk) {
+TEST_F(PowerLossTest, AppliesThatCannotBeUndoneWaitForTheDiskSync) {
   const std::string large(1 << 20, 'x');
   const std::string long_name(200, 'n');
   upload(0, long_name, "first");
@@ -206,7 +206,7 @@ TEST_F(PowerLossTest, ATornWriteLosesToItsOwnForgottenRecord) {
   expect_everywhere("old", "written here", 1);
 }
 
-TEST_F(PowerLossTest, AnEmptiedFileLosesToWhatItHasReplaced) {
+TEST_F(PowerLossTest, AnEmptiedFileLosesToThePreviousVersion) {
   farm_.restart_after_power_loss(1);
   farm_.now_ms += 100;
   disk(1).app_write("old", "");
@@ -214,7 +214,7 @@ TEST_F(PowerLossTest, AnEmptiedFileLosesToWhatItHasReplaced) {
   expect_everywhere("old", "synced", 1);
 }
 
-TEST_F(PowerLossTest, AWriteThatNobodyHadHeardOfIsPublished) {
+TEST_F(PowerLossTest, AnUnpublishedWriteIsPublishedAfterTheRestart) {
   farm_.restart_after_power_loss(1);
   disk(1).app_write("old", "just before the end");
   scan("old");
@@ -362,7 +362,7 @@ TEST_F(PowerLossTest, AnUploadAfterASyncedRemovalIsPublished) {
 }
 
 // The new time may be what is left of a version that the index has forgotten.
-TEST_F(PowerLossTest, AFoundTouchLosesToOneThatTheIndexHadNotKnown) {
+TEST_F(PowerLossTest, ATouchFoundByTheScanLosesToARemoteTouchUnknownToTheIndex) {
   constexpr std::int64_t kToldNs = 5'000'000'000, kFoundNs = 7'000'000'000;
   farm_.restart_after_power_loss(1);
   farm_.advance(1000);
@@ -523,7 +523,7 @@ class ReceiverPowerLossTest : public PowerLossTest {
   ReceiverPowerLossTest() : PowerLossTest(FolderMode::receive_only) {}
 };
 
-TEST_F(ReceiverPowerLossTest, ANewFileWaitsToo) {
+TEST_F(ReceiverPowerLossTest, ANewFileWaitsForTheDiskSync) {
   farm_.machines[1].never_syncs = true;
   upload(0, "new", "new");
   EXPECT_FALSE(disk(1).app_stat("new"));

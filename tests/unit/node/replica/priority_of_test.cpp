@@ -19,7 +19,7 @@ TEST(PriorityOf, AnUploadDuringTheFirstScanIsNotBackgroundWork) {
   EXPECT_EQ(priority_of_found_file(kFoundAtMs - 5), Priority::awaited);
 }
 
-TEST(PriorityOf, WhatTheFirstScanFindsIsBackgroundWork) {
+TEST(PriorityOf, FilesFoundByTheFirstScanAreBackgroundWork) {
   EXPECT_EQ(priority_of_found_file(kFoundAtMs - 30'000), Priority::background);
   EXPECT_EQ(priority_of_found_file(kFoundAtMs + 86'400'000), Priority::background);
 }

@@ -83,28 +83,28 @@ TEST_F(PrivateDirectoryTest, ALaterUploadDoesNotUndoAChmod) {
   expect_private_after_the_split("open");
 }
 
-TEST_F(PrivateDirectoryTest, AnEarlierUploadBringsItBackPrivate) {
+TEST_F(PrivateDirectoryTest, IsRevivedPrivateByAnEarlierUpload) {
   farm_.cut(0, 1);
   upload(1, "closed/new");
   remove(0, "closed");
   expect_private_after_the_split("closed");
 }
 
-TEST_F(PrivateDirectoryTest, ALaterUploadBringsItBackPrivate) {
+TEST_F(PrivateDirectoryTest, IsRevivedPrivateByALaterUpload) {
   farm_.cut(0, 1);
   remove(0, "closed");
   upload(1, "closed/new");
   expect_private_after_the_split("closed");
 }
 
-TEST_F(PrivateDirectoryTest, ItComesBackPrivateThoughItsRemoverKnewItOpen) {
+TEST_F(PrivateDirectoryTest, IsRevivedPrivateEvenIfItsRemoverSawItPublic) {
   farm_.cut(0, 1);
   close_for_an_upload(1);
   remove(0, "open");
   expect_private_after_the_split("open");
 }
 
-TEST_F(PrivateDirectoryTest, ItIsClosedAgainIfItsRemoverHasRevivedItFirst) {
+TEST_F(PrivateDirectoryTest, BecomesPrivateAgainIfItsRemoverRevivedItFirst) {
   farm_.cut(0, 1);
   close_for_an_upload(1);
   remove(0, "open");
@@ -119,7 +119,7 @@ TEST_F(PrivateDirectoryTest, ItIsClosedAgainIfItsRemoverHasRevivedItFirst) {
   expect_private_after_the_split("open");
 }
 
-TEST_F(PrivateDirectoryTest, ItStaysClosedIfItsRemoverUndoesTheRevival) {
+TEST_F(PrivateDirectoryTest, StaysPrivateIfItsRemoverUndoesTheRevival) {
   farm_.cut(0, 1);
   farm_.link(0, 2);
   close_for_an_upload(1);
@@ -134,7 +134,7 @@ TEST_F(PrivateDirectoryTest, ItStaysClosedIfItsRemoverUndoesTheRevival) {
   expect_private_after_the_split("open");
 }
 
-TEST_F(PrivateDirectoryTest, ItsGroupLosesItsRightsIfTheTwoSidesKnewOtherOwners) {
+TEST_F(PrivateDirectoryTest, LosesGroupAccessIfTheTwoSidesHadDifferentOwners) {
   for (std::size_t n = 0; n < 3; ++n) {
     disk(n).owned_by(33);
     farm_.machines[n].folder->configure({});
@@ -150,7 +150,7 @@ TEST_F(PrivateDirectoryTest, ItsGroupLosesItsRightsIfTheTwoSidesKnewOtherOwners)
   expect_private_after_the_split("open");
 }
 
-TEST_F(PrivateDirectoryTest, OnlyAChmodThatHasSeenItClosedOpensIt) {
+TEST_F(PrivateDirectoryTest, OnlyAChmodThatSawThePrivateModeMakesItPublic) {
   farm_.cut(0, 1);
   close_for_an_upload(1);
   disk(0).app_chmod("open", 0751);
@@ -163,7 +163,7 @@ TEST_F(PrivateDirectoryTest, OnlyAChmodThatHasSeenItClosedOpensIt) {
   for (std::size_t n = 0; n < 3; ++n) EXPECT_EQ(disk(n).stat("open")->mode, 0775u) << "node " << n;
 }
 
-TEST_F(PrivateDirectoryTest, ItComesBackPrivateInThePlaceOfAFile) {
+TEST_F(PrivateDirectoryTest, IsRevivedPrivateInThePlaceOfAFile) {
   farm_.cut(0, 1);
   upload(1, "closed/new");
   remove(0, "closed");
@@ -172,14 +172,14 @@ TEST_F(PrivateDirectoryTest, ItComesBackPrivateInThePlaceOfAFile) {
   expect_private_after_the_split("closed");
 }
 
-TEST_F(PrivateDirectoryTest, ItArrivesPrivateWhileItsNodeRecoversFromAPowerLoss) {
+TEST_F(PrivateDirectoryTest, ArrivesPrivateWhileItsNodeRecoversFromAPowerLoss) {
   recover_with_a_new_directory(0700);
   upload(0, "unsynced/new");
   ASSERT_TRUE(disk(1).app_stat("unsynced/new"));
   EXPECT_EQ(disk(1).stat("unsynced")->mode, 0700u);
 }
 
-TEST_F(PrivateDirectoryTest, TheRecoveryDoesNotUndoItsChmod) {
+TEST_F(PrivateDirectoryTest, APowerLossRecoveryDoesNotUndoAChmod) {
   recover_with_a_new_directory(0755);
   disk(0).app_chmod("unsynced", 0700);
   upload(0, "unsynced/new");
@@ -196,7 +196,7 @@ TEST_F(PrivateDirectoryTest, ANewMemberWaitsForTheRecordOfTheDirectory) {
   EXPECT_EQ(disk(2).stat("closed").value_or(FileStat{}).mode, 0700u);
 }
 
-TEST_F(PrivateDirectoryTest, ItWaitsAgainAfterALinkWasLost) {
+TEST_F(PrivateDirectoryTest, ANewMemberKeepsWaitingForTheRecordAfterAReconnect) {
   farm_.upload(0, "closed/secret", "bytes");
   settle();
   join_without_the_record();
@@ -207,7 +207,7 @@ TEST_F(PrivateDirectoryTest, ItWaitsAgainAfterALinkWasLost) {
   EXPECT_EQ(farm_.shown(2, "closed/secret"), "(nothing)");
 }
 
-TEST_F(PrivateDirectoryTest, ItWaitsForNoOtherRecords) {
+TEST_F(PrivateDirectoryTest, ANewMemberWaitsOnlyForTheRecordOfTheDirectory) {
   join_without_the_record();
   disk(0).app_chmod("closed", 0750);
   farm_.observe(0, "closed");

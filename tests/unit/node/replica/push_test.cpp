@@ -10,7 +10,7 @@ namespace {
 
 using Farm = testing::ReplicaFarm;
 
-TEST(PushTest, WhatTheLaneDidNotTakeIsAskedForAsSoonAsItHasCapacity) {
+TEST(PushTest, ARefusedPushIsFetchedAsSoonAsTheLaneHasCapacity) {
   Farm farm(2);
   for (std::size_t n : {0u, 1u}) farm.feed(n, ScanFinished{1});
   farm.link_all();
@@ -53,7 +53,7 @@ struct PaceTest : ::testing::Test {
   Farm farm{3};
 };
 
-TEST_F(PaceTest, AWriterIsAheadUntilItHearsOfWhatHasBeenTaken) {
+TEST_F(PaceTest, AWriterIsAheadUntilItsPeerAcknowledges) {
   farm.held = [](const Farm::Packet& p) { return p.is<Entries>(); };
   EXPECT_LT(upload_until(farm, [&] { return is_ahead(); }), 200u);
   farm.held = nullptr;
@@ -61,14 +61,14 @@ TEST_F(PaceTest, AWriterIsAheadUntilItHearsOfWhatHasBeenTaken) {
   EXPECT_FALSE(is_ahead()) << "after so much of it the peer says at once that it has come";
 }
 
-TEST_F(PaceTest, ASlowPeerHoldsNobodyBack) {
+TEST_F(PaceTest, ASlowPeerHoldsTheWriterBackOnlyBriefly) {
   farm.held = [](const Farm::Packet& p) { return p.is<Entries>(); };
   ASSERT_LT(upload_until(farm, [&] { return is_ahead(); }), 200u);
   farm.now_ms += 600;
   EXPECT_FALSE(is_ahead());
 }
 
-TEST_F(PaceTest, OnePeerThatKeepsUpIsEnough) {
+TEST_F(PaceTest, ASinglePeerThatKeepsUpIsEnough) {
   farm.link(0, 2);
   farm.run();
   farm.held = [](const Farm::Packet& p) { return p.to == 1 && p.is<Entries>(); };
@@ -78,7 +78,7 @@ TEST_F(PaceTest, OnePeerThatKeepsUpIsEnough) {
   EXPECT_EQ(upload_until(farm, [&] { return is_ahead(); }), 200u);
 }
 
-TEST_F(PaceTest, ANodeIsFullWhileItsDiskHasMuchToWrite) {
+TEST_F(PaceTest, ANodeAppliesBackpressureWhileManyWritesAreQueued) {
   farm.machines[1].slow = true;
   const std::size_t count = upload_until(farm, [&] { return farm.machines[1].replica->is_full(); });
   EXPECT_LT(count, 200u);

@@ -48,7 +48,7 @@ TEST(BurstAllowanceTest, TheBurstsOwnDirectoriesLeaveTheUploadsAllowanceAlone) {
   EXPECT_TRUE(allowance.take("2026/02/upload.jpg", false, 1, 1)) << "the next round";
 }
 
-TEST(PushWindowTest, ItGrowsByWhatADistantPeerAcknowledgesInOneRoundTrip) {
+TEST(PushWindowTest, GrowsByTheBytesThatADistantPeerAcknowledgesPerRoundTrip) {
   constexpr std::uint64_t kRttMs = 100;
   core::PushWindow window(kWindowBytes);
   window.add(1, 1, "a", kWindowBytes);
@@ -98,7 +98,7 @@ class BurstTest : public testing::Ready {
   unsigned probes_ = 0;
 };
 
-TEST_F(BurstTest, ItWaitsUnreadUntilAPeerHasAcknowledged) {
+TEST_F(BurstTest, WaitsUnreadUntilAPeerHasAcknowledged) {
   write_thumbnails({1, 2});
   farm_.advance(200);
   EXPECT_TRUE(is_paced());
@@ -107,7 +107,7 @@ TEST_F(BurstTest, ItWaitsUnreadUntilAPeerHasAcknowledged) {
   EXPECT_FALSE(is_paced()) << "compressed files must be acknowledged without a timer, too";
 }
 
-TEST_F(BurstTest, AnUploadIntoItsTopLevelDirectoryOvertakesIt) {
+TEST_F(BurstTest, IsOvertakenByAnUploadIntoItsTopLevelDirectory) {
   for (const char* directory : {"2026", "2026/cache", "2026/01"}) {
     farm_.machines[0].disk->app_make_directory(directory);
     farm_.observe(0, directory);
@@ -120,7 +120,7 @@ TEST_F(BurstTest, AnUploadIntoItsTopLevelDirectoryOvertakesIt) {
   EXPECT_FALSE(farm_.holds_back(0, "2026/01/upload.jpg"));
 }
 
-TEST_F(BurstTest, ItWaitsForTheSlowestPeerWithBarriers) {
+TEST_F(BurstTest, WaitsForTheSlowestPeerWithBarriers) {
   visit(1);
   visit(2);
   write_thumbnails({1});
@@ -132,7 +132,7 @@ TEST_F(BurstTest, ItWaitsForTheSlowestPeerWithBarriers) {
   EXPECT_FALSE(is_paced());
 }
 
-TEST_F(BurstTest, ItWaitsOnlyBrieflyForASlowerPeerWithoutBarriers) {
+TEST_F(BurstTest, WaitsOnlyBrieflyForASlowerPeerWithoutBarriers) {
   write_thumbnails({1});
   EXPECT_TRUE(is_paced());
   for (int i = 0; i < 4; ++i) farm_.advance(50);
@@ -150,7 +150,7 @@ TEST_F(BurstTest, APeerThatWasLeftBehindCountsAgainOnceItHasCaughtUp) {
   EXPECT_TRUE(is_paced());
 }
 
-TEST_F(BurstTest, ItDoesNotWaitForAPeerThatHangs) {
+TEST_F(BurstTest, DoesNotWaitForAHungPeer) {
   visit(1);
   write_thumbnails({1});
   ASSERT_TRUE(is_paced());
@@ -158,7 +158,7 @@ TEST_F(BurstTest, ItDoesNotWaitForAPeerThatHangs) {
   EXPECT_FALSE(is_paced());
 }
 
-TEST_F(BurstTest, ItGoesOnIfAllPeersHang) {
+TEST_F(BurstTest, ContinuesIfAllPeersHang) {
   write_thumbnails({1, 2});
   farm_.advance(core::kRequestTimeoutMs - 1'000);
   ASSERT_TRUE(is_paced()) << "a slow line is no hang";

@@ -116,7 +116,7 @@ TEST_F(RemovedTreeTest, APeerThatHearsOfTheDirectoryFirstLeavesTheFileInItsPlace
 }
 
 // A mount inside the folder counts as an ignore rule.
-TEST_F(RemovedTreeTest, WhatVanishedBeneathAMountIsNotDeletedThoughAnApplyRunsBesideItsRead) {
+TEST_F(RemovedTreeTest, FilesHiddenByAMountAreNotDeletedIfAnApplyRacesTheRead) {
   ignore(0, "/d\n");
   farm_.feed(0, ScanFinished{1});
   disk(0).app_remove("d/f");

@@ -76,7 +76,7 @@ TEST_F(RenameTest, TheOtherNodeRenamesItsDirectory) {
   expect_equal();
 }
 
-TEST_F(RenameTest, ANameThatComesLateIsWaitedFor) {
+TEST_F(RenameTest, TheRenameWaitsForALateRecordOfAFileInside) {
   farm_.machines[0].disk->app_rename("old", "new");
   for (const char* name : {"", "/a", "/below", "/c"}) notice(name);
   Farm::Machine& m = farm_.machines[0];
@@ -106,7 +106,7 @@ TEST_F(RenameTest, TheDirectoryMovesOnlyOnceItsIntentIsDurable) {
 }
 
 // As by `mv old new; mkdir old`.
-TEST_F(RenameTest, WhereTheOldNameLivesOnTheFilesMove) {
+TEST_F(RenameTest, OnlyTheFilesMoveIfTheOldDirectoryIsRecreated) {
   rename();
   farm_.machines[0].disk->app_make_directory("old", 0700);
   farm_.observe(0, "old/below");
@@ -127,7 +127,7 @@ TEST_F(RenameTest, AWriterThatFallsSilentHoldsNothingUp) {
 }
 
 // Its bytes came with its record, and are nowhere else.
-TEST_F(RenameTest, WhatHasComeMeanwhileIsKept) {
+TEST_F(RenameTest, AFileThatArrivesDuringTheRenameIsKept) {
   rename();
   farm_.upload(0, "new/more", "more");
   farm_.run();
@@ -137,7 +137,7 @@ TEST_F(RenameTest, WhatHasComeMeanwhileIsKept) {
   EXPECT_EQ(farm_.shown(1, "new/more"), "more");
 }
 
-TEST_F(RenameTest, AnOldReadBringsNothingBack) {
+TEST_F(RenameTest, AStaleReadDoesNotReviveTheOldName) {
   const Observed before = farm_.begin_read(1, "old");
   rename();
   notice_end();
@@ -148,7 +148,7 @@ TEST_F(RenameTest, AnOldReadBringsNothingBack) {
   expect_equal();
 }
 
-TEST_F(RenameTest, WhatAnApplicationHasPutThereStays) {
+TEST_F(RenameTest, ALocalUploadIntoTheOldDirectoryStays) {
   rename();
   farm_.upload(1, "old/mine", "mine");
   notice_end();
@@ -157,7 +157,7 @@ TEST_F(RenameTest, WhatAnApplicationHasPutThereStays) {
   EXPECT_EQ(farm_.shown(1, "old/mine"), "mine");
 }
 
-TEST_F(RenameTest, AfterAKillItIsFoundDone) {
+TEST_F(RenameTest, ARenameThatFinishedBeforeAKillIsRecognized) {
   farm_.machines[1].slow = true;
   rename();
   notice_end();

@@ -45,7 +45,7 @@ class Repair : public ::testing::Test {
   Observation seen_;
 };
 
-TEST_F(Repair, brings_the_bytes_again) {
+TEST_F(Repair, FetchesTheContentAgainWithoutANewVersion) {
   const Dot dot = farm_.machines[0].index->get(1, "a")->live->dot;
   ASSERT_TRUE(repair());
   farm_.run();
@@ -60,7 +60,7 @@ TEST_F(Repair, brings_the_bytes_again) {
   }
 }
 
-TEST_F(Repair, waits_for_a_member_and_over_a_restart) {
+TEST_F(Repair, WaitsForAPeerAndSurvivesARestart) {
   farm_.cut(0, 1);
   ASSERT_TRUE(repair());
   farm_.run();
@@ -78,7 +78,7 @@ TEST_F(Repair, waits_for_a_member_and_over_a_restart) {
 }
 
 // What the editor had before him was not the version: that is kept.
-TEST_F(Repair, an_edit_meanwhile_wins_and_the_version_is_kept) {
+TEST_F(Repair, AnEditMeanwhileWinsAndTheVersionIsKept) {
   const Hash128 good = farm_.machines[0].index->get(1, "a")->live->content.hash;
   farm_.held = [](const ReplicaFarm::Packet& p) { return p.is<Piece>(); };
   ASSERT_TRUE(repair());
@@ -95,7 +95,7 @@ TEST_F(Repair, an_edit_meanwhile_wins_and_the_version_is_kept) {
   }
 }
 
-TEST_F(Repair, is_refused_for_what_has_changed_meanwhile) {
+TEST_F(Repair, IsRefusedIfTheFileHasChangedMeanwhile) {
   farm_.upload(0, "a", "edited");
   farm_.run();
   EXPECT_FALSE(repair());

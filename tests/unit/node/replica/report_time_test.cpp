@@ -132,7 +132,7 @@ TEST_F(ReportTimeTest, AWriteThatIsReadBeforeItsReportDoesNotGetAnOlderDate) {
   EXPECT_EQ(winner("a"), "last");
 }
 
-TEST_F(ReportTimeTest, AWriteBeatsWhatItReplacedAlthoughItsClockIsBehind) {
+TEST_F(ReportTimeTest, AWriteBeatsTheVersionItReplacedEvenIfItsClockIsBehind) {
   farm_.machines[1].ahead_ms = 30'000;
   write_on_peer("b");
   write_on_peer("a");

@@ -51,7 +51,7 @@ TEST_F(RequestsTest, ALateAnswerFindsTheRequestFailed) {
   EXPECT_EQ(outcomes_, std::vector{"no answer in time"s});
 }
 
-TEST_F(RequestsTest, ALostLinkFailsOnlyItsOwnRequests) {
+TEST_F(RequestsTest, ALostConnectionFailsOnlyItsOwnRequests) {
   const core::Request lost = ping(a_);
   const core::Request other = ping(b_);
   requests_.on_link_down(a_);

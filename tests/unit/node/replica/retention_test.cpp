@@ -31,7 +31,7 @@ TEST_F(HistoryTest, APathWithManyVersionsGivesUpItsOwnFirst) {
   EXPECT_EQ(kept(), "abpqrstuvwxy");
 }
 
-TEST_F(HistoryTest, TwoBadSavesPushOutOlderJunkAndNotTheGoodVersion) {
+TEST_F(HistoryTest, TwoBadSavesPushOutShortLivedFilesButNotTheGoodVersion) {
   set_quota(4);
   start(kNoWarning);
   for (const char junk : {'a', 'b', 'c', 'd'}) {
@@ -88,7 +88,7 @@ TEST_F(HistoryTest, ProtectedVersionsStayBeyondQuotaAndMinFreeUntilRetentionEnds
   EXPECT_TRUE(summary().alarms.empty());
 }
 
-TEST_F(HistoryTest, NoNameModeOrDateMakesAContentYoung) {
+TEST_F(HistoryTest, RenamingTouchingOrCopyingDoesNotEndProtection) {
   start({.max_disk_percent = 0, .mass_change = MassChangeMode::off});
   write_old("abc");
   MemoryFileSystem& theirs = *farm.machines[0].disk;
@@ -110,7 +110,7 @@ TEST_F(HistoryTest, NoNameModeOrDateMakesAContentYoung) {
   EXPECT_EQ(kept(), "abc");
 }
 
-TEST_F(HistoryTest, TouchingKeepsNoContentYoung) {
+TEST_F(HistoryTest, TouchingDoesNotDelayProtection) {
   start({.max_disk_percent = 0, .mass_change = MassChangeMode::off});
   write("p", 'a');
   for (std::int64_t n = 1; n < 5; ++n) {
@@ -123,7 +123,7 @@ TEST_F(HistoryTest, TouchingKeepsNoContentYoung) {
   EXPECT_EQ(kept(), "a");
 }
 
-TEST_F(HistoryTest, WhatAScanHasFoundIsOldAtOnce) {
+TEST_F(HistoryTest, FilesFoundByAScanAreProtectedAtOnce) {
   start({.max_disk_percent = 0, .mass_change = MassChangeMode::off});
   farm.restart(0);
   farm.upload(0, "p", bytes('a'));
@@ -158,7 +158,7 @@ TEST_F(HistoryTest, AnApprovalReleasesItsMassChangeAndNothingBeforeOrAfter) {
   EXPECT_EQ(summary().alarms.size(), 1u);
 }
 
-TEST_F(HistoryTest, AWarningCountsOnAndEndsByItself) {
+TEST_F(HistoryTest, AWarningKeepsCountingAndExpires) {
   start({.mass_change_files = 2});
   write_old("abc");
   remove("p0");
@@ -281,7 +281,7 @@ TEST_F(HistoryTest, ARestartUnderAnAlarmHoldsNothingWhileThereIsSpace) {
   EXPECT_TRUE(farm.shown(1, "upload") == bytes('u'));
 }
 
-TEST_F(HistoryTest, ARestartLetsNoChangeOfAnAlarmsWriterBelowMinFree) {
+TEST_F(HistoryTest, AfterARestartAnAlarmStillHoldsChangesAtMinFree) {
   set_quota(2);
   start(kNoWarning);
   write_old("abc");
@@ -397,7 +397,7 @@ TEST_F(HistoryTest, AnApprovalIsRefusedWhileARewindRuns) {
   EXPECT_TRUE(try_to_approve());
 }
 
-TEST_F(HistoryTest, AllFilesThatLackSpaceShareOneWait) {
+TEST_F(HistoryTest, ARewindWaitsForSpaceOnceAndNotForEachFile) {
   start(kNoWarning);
   write_old("abcdef");
   const std::uint64_t before = mark();
@@ -508,7 +508,7 @@ TEST_F(HistoryTest, ARejectRemovesTheNewFilesThatLeadUpToTheBurst) {
     EXPECT_EQ(farm.shown(1, path), "honest") << path;
 }
 
-TEST_F(HistoryTest, ARejectBringsBackWhatANewDirectoryHasReplaced) {
+TEST_F(HistoryTest, ARejectRestoresFilesThatANewDirectoryReplaced) {
   start({.mass_change_files = 2});
   MemoryFileSystem& site = *farm.machines[0].disk;
   const auto make = [&](const char* path) {

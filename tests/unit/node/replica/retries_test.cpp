@@ -9,7 +9,7 @@ namespace {
 
 using Farm = testing::ReplicaFarm;
 
-TEST(RetriesTest, AnAttemptGivenUpForAVersionThatFoundNoSpaceIsNotTheLast) {
+TEST(RetriesTest, AnApplyIsRetriedAfterItsFolderWasStoppedAndANewVersionCame) {
   Farm farm(2);
   for (std::size_t n : {0u, 1u}) farm.feed(n, ScanFinished{1});
   farm.link_all();

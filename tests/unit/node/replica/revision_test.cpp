@@ -113,21 +113,21 @@ TEST_F(RevisionTest, ChmodsThatSpoilEachOthersAppliesCauseNoRead) {
   EXPECT_TRUE(machines[1].reads.front().request.only_attributes);
 }
 
-TEST_F(RevisionTest, AChmodOpensNoBytesThatItHasNotSeen) {
+TEST_F(RevisionTest, AChmodDoesNotWidenAccessToAConcurrentEdit) {
   share_and_split();
   upload(0, "a", "second");
   chmod(2, "a", 0666);
   expect_after_the_split("second", 0644);
 }
 
-TEST_F(RevisionTest, AChmodClosesAnEarlierEdit) {
+TEST_F(RevisionTest, AChmodRestrictsAnEarlierConcurrentEdit) {
   share_and_split();
   upload(0, "a", "second");
   chmod(2, "a", 0600);
   expect_after_the_split("second", 0600);
 }
 
-TEST_F(RevisionTest, AChmodClosesALaterEditThoughAnotherChmodHasReplacedIt) {
+TEST_F(RevisionTest, AChmodRestrictsALaterEditEvenAfterAnotherChmod) {
   share_and_split();
   chmod(2, "a", 0600);
   chmod(2, "a", 0400);
@@ -143,7 +143,7 @@ TEST_F(RevisionTest, ConcurrentChmodsAreJoined) {
   expect_after_the_split("first", 0720);
 }
 
-TEST_F(RevisionTest, AClosingThatWasSeenDoesNotReturn) {
+TEST_F(RevisionTest, ARestrictionThatWasLiftedDoesNotReturn) {
   link_all();
   upload(0, "a", "first");
   chmod(0, "a", 0600);
@@ -157,7 +157,7 @@ TEST_F(RevisionTest, AClosingThatWasSeenDoesNotReturn) {
   expect_after_the_split("first", 0644);
 }
 
-TEST_F(RevisionTest, BytesThatLoseUnseenAreListedOnceAfterAChmod) {
+TEST_F(RevisionTest, ALosingEditIsListedOnceAfterAChmod) {
   share_and_split();
   upload(2, "a", "second");
   advance(1000);

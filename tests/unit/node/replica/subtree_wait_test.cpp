@@ -49,7 +49,7 @@ class SubtreeWaitTest : public ::testing::Test {
   Farm farm_;
 };
 
-TEST_F(SubtreeWaitTest, AFileThatAPeerLacksIsWaitedFor) {
+TEST_F(SubtreeWaitTest, WaitsForAFileThatIsMissingOnAPeer) {
   upload_slowly(0, "d/video", 1);
   const std::uint64_t root = start(""), directory = start("d");
   EXPECT_FALSE(has(directory, 1));
@@ -59,7 +59,7 @@ TEST_F(SubtreeWaitTest, AFileThatAPeerLacksIsWaitedFor) {
   EXPECT_TRUE(view(root).done) << "a later question does not replace an earlier one";
 }
 
-TEST_F(SubtreeWaitTest, AFileThatThisServerLacksIsWaitedFor) {
+TEST_F(SubtreeWaitTest, WaitsForAFileThatIsMissingOnThisServer) {
   upload_slowly(1, "d/video", 0);
   expect_done_after_arrival(start("d"));
 }
@@ -75,7 +75,7 @@ TEST_F(SubtreeWaitTest, AFileOutsideOfTheDirectoryIsNotWaitedFor) {
   EXPECT_TRUE(view(start("d")).done);
 }
 
-TEST_F(SubtreeWaitTest, LaterUploadsDoNotDelayIt) {
+TEST_F(SubtreeWaitTest, LaterUploadsDoNotDelayTheWait) {
   farm_.machines[1].stalls = true;
   farm_.upload(0, "d/early", "early");
   const std::uint64_t id = start("d");
@@ -121,7 +121,7 @@ class SubtreeWaitWithOddPeersTest : public SubtreeWaitTest {
   SubtreeWaitWithOddPeersTest() : SubtreeWaitTest({{1, FolderMode::send_only}}, {2}) {}
 };
 
-TEST_F(SubtreeWaitWithOddPeersTest, NeitherASenderNorAServerWithoutTheFolderIsACopy) {
+TEST_F(SubtreeWaitWithOddPeersTest, SendOnlyServersAndThoseWithoutTheFolderAreNoCopies) {
   const WaitView waited = view(start(""));
   EXPECT_TRUE(waited.over);
   EXPECT_EQ(waited.have, std::vector{Farm::node(0)});

@@ -77,7 +77,7 @@ class Tombstones : public ::testing::Test {
   testing::ReplicaFarm farm_;
 };
 
-TEST_F(Tombstones, GoAfterThirtyDaysOfSeveralRuns) {
+TEST_F(Tombstones, ExpireAfterThirtyDaysEvenAcrossRestarts) {
   remove_directory();
   pass_days(29);
   EXPECT_EQ(tombstones(0), 2u);
@@ -107,7 +107,7 @@ TEST_F(Tombstones, ANodeKnowsWhichDeletionsItMayHaveForgotten) {
   EXPECT_LT(forgotten_before_ms(), deleted_ms + 2 * 24 * 3'600'000);
 }
 
-TEST_F(Tombstones, ResolvedConflictsGoWithThem) {
+TEST_F(Tombstones, ResolvedConflictsExpireLikeTombstones) {
   make_conflict("open");
   make_conflict("resolved");
   drop_conflict("resolved");
@@ -132,7 +132,7 @@ TEST_F(Tombstones, AnOlderBackupLosesTheConflictsThatWereResolvedSince) {
   for (std::size_t n = 0; n < 3; ++n) EXPECT_EQ(conflicts(n, false), 1u) << n;
 }
 
-TEST_F(Tombstones, WaitForAnAbsentMember) {
+TEST_F(Tombstones, DoNotExpireWhileAMemberIsAway) {
   farm_.cut(2, 0);
   farm_.cut(2, 1);
   remove_directory();
@@ -144,7 +144,7 @@ TEST_F(Tombstones, WaitForAnAbsentMember) {
   expect_deleted_everywhere();
 }
 
-TEST_F(Tombstones, AnOlderBackupLosesWhatWasDeletedSince) {
+TEST_F(Tombstones, AnOlderBackupLosesFilesThatWereDeletedSince) {
   go_back_to_an_old_backup();
   // The backup catches up, and the others restart before they have read its logs.
   farm_.held = [](const auto& packet) { return packet.to == 2 && packet.template is<Need>(); };
@@ -176,7 +176,7 @@ TEST_F(Tombstones, ABootScriptOnAnOlderBackupBringsNothingBack) {
 }
 
 // A log leaves out a version that a chmod has replaced, so the chmod comes to an unknown path.
-TEST_F(Tombstones, ANewIndexTakesTheChmodOfAnOldFile) {
+TEST_F(Tombstones, ANewIndexAcceptsTheChmodOfAnOldFile) {
   pass_days(31);
   disk(1).app_chmod("stays", 0600);
   farm_.observe(1, "stays");
@@ -195,7 +195,7 @@ TEST_F(Tombstones, ANewIndexTakesTheChmodOfAnOldFile) {
 }
 
 // Nodes collect at different times. A node that still has the tombstone must not differ for ever.
-TEST_F(Tombstones, OneThatIsLeftStillBeatsAnOldCopyEverywhere) {
+TEST_F(Tombstones, ARemainingTombstoneStillBeatsAnOldCopyEverywhere) {
   Record copy = *farm_.machines[0].index->get(1, "d/gone")->live;
   farm_.cut(2, 0);
   farm_.cut(2, 1);
@@ -222,7 +222,7 @@ TEST_F(Tombstones, AFalseGcWatermarkIsNotPassedOn) {
   EXPECT_EQ(std::get<Hello>(*decode(farm_.packets.front().message)).gc_watermark, VersionVector{});
 }
 
-TEST_F(Tombstones, AFalseGcWatermarkCollectsNoYoungOne) {
+TEST_F(Tombstones, AFalseGcWatermarkCollectsNoRecentTombstone) {
   remove_directory();
   Hello hello{.name = "n1", .wall_ms = farm_.now().wall_ms, .actor = {}, .vector = {}};
   hello.gc_watermark = farm_.machines[0].index->vector();
@@ -231,7 +231,7 @@ TEST_F(Tombstones, AFalseGcWatermarkCollectsNoYoungOne) {
   EXPECT_EQ(tombstones(0), 2u);
 }
 
-TEST_F(Tombstones, GoThoughNoNodeLivesForAWeek) {
+TEST_F(Tombstones, ExpireEvenIfNoNodeLivesForAWeek) {
   auto pass = [this, next = std::size_t{0}](int days) mutable {
     for (; days > 0; days -= 2, next = (next + 1) % 3) {
       farm_.replace(next);
@@ -256,7 +256,7 @@ TEST_F(Tombstones, GoThoughNoNodeLivesForAWeek) {
   for (std::size_t n = 0; n < 3; ++n) EXPECT_EQ(tombstones(n), 0u) << n;
 }
 
-TEST_F(Tombstones, OfForgottenMembersGoButNoOtherValues) {
+TEST_F(Tombstones, ExpireForForgottenMembersButNotForOtherClusterValues) {
   const std::string member = member_path(farm_.node(7));
   for (const std::string& path : {member, std::string("later/value")}) {
     farm_.machines[0].replica->put_value(path, "value", farm_.now());
@@ -272,7 +272,7 @@ struct SendOnlyTombstones : Tombstones {
   SendOnlyTombstones() : Tombstones(FolderMode::send_only) {}
 };
 
-TEST_F(SendOnlyTombstones, RepeatingOneDeletesNothingHere) {
+TEST_F(SendOnlyTombstones, ARepeatedTombstoneDeletesNothingOnTheSendOnlyNode) {
   farm_.upload(2, "own", "own");
   farm_.run();
   Record copy = *farm_.machines[0].index->get(1, "own")->live;

@@ -48,7 +48,7 @@ class Transfers : public Ready {
   }
 };
 
-TEST_F(Transfers, an_album_comes_from_its_writer_without_a_timer) {
+TEST_F(Transfers, AnAlbumComesFromItsWriterWithoutATimer) {
   std::set<std::size_t> asked;
   farm_.held = [&](const Packet& p) {
     if (p.lane == Lane::control && p.is<Want>()) asked.insert(p.to);
@@ -61,7 +61,7 @@ TEST_F(Transfers, an_album_comes_from_its_writer_without_a_timer) {
   EXPECT_THAT(asked, ::testing::ElementsAre(0));
 }
 
-TEST_F(Transfers, who_lacks_the_bytes_refuses_at_once) {
+TEST_F(Transfers, ANodeWithoutTheContentRefusesAtOnce) {
   farm_.cut(0, 2);
   farm_.held = [](const Packet& p) { return p.from == 0 && p.lane == Lane::bulk; };
   farm_.upload(0, "photo", std::string(kPhotoBytes, 'x'));
@@ -77,21 +77,21 @@ TEST_F(Transfers, who_lacks_the_bytes_refuses_at_once) {
   EXPECT_EQ(farm_.shown(2, "photo").size(), kPhotoBytes);
 }
 
-TEST_F(Transfers, a_miss_passes_the_backlog) {
+TEST_F(Transfers, FetchOnMissOvertakesTheBacklog) {
   fall_behind();
   const std::uint64_t find = farm_.find(1, "f59");
   farm_.run();
   EXPECT_EQ(farm_.state(1, find), FindView::State::here);
 }
 
-TEST_F(Transfers, a_miss_passes_those_that_have_begun) {
+TEST_F(Transfers, FetchOnMissOvertakesRunningTransfers) {
   fall_behind();
   const std::uint64_t find = farm_.find(1, "f30");
   farm_.run();
   EXPECT_EQ(farm_.state(1, find), FindView::State::here);
 }
 
-TEST_F(Transfers, a_miss_does_not_queue_behind_pushed_files) {
+TEST_F(Transfers, AMissDoesNotQueueBehindPushedFiles) {
   fall_behind();
   farm_.held = [](const Packet& p) { return p.lane != Lane::control; };
   Bytes noise(limits::inline_content_bytes, '\0');  // pushes are compressed
@@ -105,7 +105,7 @@ TEST_F(Transfers, a_miss_does_not_queue_behind_pushed_files) {
   EXPECT_EQ(farm_.state(1, find), FindView::State::here);
 }
 
-TEST_F(Transfers, a_wait_passes_the_backlog) {
+TEST_F(Transfers, AWaitOvertakesTheBacklog) {
   fall_behind();
   const auto wait = replica(0).start_wait(1, "f59", {}, farm_.now());
   farm_.feed(0, Tick{});
@@ -113,7 +113,7 @@ TEST_F(Transfers, a_wait_passes_the_backlog) {
   EXPECT_THAT(replica(0).wait_state(*wait).have, ::testing::Contains(farm_.node(1)));
 }
 
-TEST_F(Transfers, a_passive_wait_takes_its_turn) {
+TEST_F(Transfers, APassiveWaitDoesNotOvertakeTheBacklog) {
   fall_behind();
   const auto wait = replica(0).start_wait(1, "f59", {.passive = true}, farm_.now());
   farm_.feed(0, Tick{});
@@ -124,7 +124,7 @@ TEST_F(Transfers, a_passive_wait_takes_its_turn) {
   EXPECT_THAT(replica(0).wait_state(*wait).have, ::testing::Contains(farm_.node(1)));
 }
 
-TEST_F(Transfers, a_fresh_upload_waits_only_for_what_is_on_the_link) {
+TEST_F(Transfers, ANewUploadWaitsOnlyForBytesInFlight) {
   farm_.feed(1, LinkPath{farm_.node(0), 1});
   fall_behind();
   bytes_until("f16");
@@ -133,7 +133,7 @@ TEST_F(Transfers, a_fresh_upload_waits_only_for_what_is_on_the_link) {
   EXPECT_GT(pending(1), kPhotos / 2);
 }
 
-TEST_F(Transfers, a_photo_does_not_wait_for_a_video) {
+TEST_F(Transfers, APhotoDoesNotWaitForAVideo) {
   farm_.feed(1, LinkPath{farm_.node(0), 1});
   farm_.cut(0, 2);
   farm_.cut(1, 2);
@@ -144,7 +144,7 @@ TEST_F(Transfers, a_photo_does_not_wait_for_a_video) {
   EXPECT_LE(bytes_until("photo"), 8u << 20);
 }
 
-TEST_F(Transfers, APhotoPassesAnImportInAnotherDirectory) {
+TEST_F(Transfers, APhotoOvertakesAnImportInAnotherDirectory) {
   farm_.feed(1, LinkPath{farm_.node(0), 1});
   for (const char* directory : {"import", "visitors"}) {
     farm_.machines[0].disk->app_make_directory(directory);
@@ -163,7 +163,7 @@ TEST_F(Transfers, APhotoPassesAnImportInAnotherDirectory) {
   EXPECT_EQ(pending(1), 0u);
 }
 
-TEST_F(Transfers, a_photo_does_not_wait_for_several_videos) {
+TEST_F(Transfers, APhotoDoesNotWaitForSeveralVideos) {
   farm_.feed(1, LinkPath{farm_.node(0), 1});
   farm_.cut(0, 2);
   farm_.cut(1, 2);
@@ -175,7 +175,7 @@ TEST_F(Transfers, a_photo_does_not_wait_for_several_videos) {
   EXPECT_LE(bytes_until("photo"), 12u << 20);
 }
 
-TEST_F(Transfers, a_fresh_video_waits_only_for_what_is_on_the_link) {
+TEST_F(Transfers, ANewVideoWaitsOnlyForBytesInFlight) {
   farm_.feed(1, LinkPath{farm_.node(0), 1});
   fall_behind();
   bytes_until("f16");
@@ -185,7 +185,7 @@ TEST_F(Transfers, a_fresh_video_waits_only_for_what_is_on_the_link) {
 }
 
 // The small files of an archive have taken all tasks, and their jobs fill the workers' queue.
-TEST_F(Transfers, a_photo_passes_a_burst_of_small_files) {
+TEST_F(Transfers, APhotoOvertakesABurstOfSmallFiles) {
   farm_.cut(0, 2);
   farm_.cut(1, 2);
   farm_.machines[1].stalls = true;
@@ -199,7 +199,7 @@ TEST_F(Transfers, a_photo_passes_a_burst_of_small_files) {
   EXPECT_LT(jobs.back().priority, jobs.front().priority);
 }
 
-TEST_F(Transfers, a_deletion_and_a_rename_do_not_wait_for_the_backlog) {
+TEST_F(Transfers, ADeletionAndARenameDoNotWaitForTheBacklog) {
   farm_.upload(0, "secret", "x");
   farm_.upload(0, "old", std::string(kPhotoBytes, 'o'));
   farm_.run();
@@ -213,7 +213,7 @@ TEST_F(Transfers, a_deletion_and_a_rename_do_not_wait_for_the_backlog) {
 }
 
 // Whoever is asked is woken by each message.
-TEST_F(Transfers, a_large_content_is_asked_for_by_the_mebibyte) {
+TEST_F(Transfers, ALargeContentNeedsAtMostOneRequestPerMebibyte) {
   farm_.upload(0, "first", std::string(kVideoBytes + (4 << 20), 'f'));  // the credit grows
   farm_.run();
   std::size_t messages = 0;
@@ -255,7 +255,7 @@ TEST_F(SlowTransfers, LittleOfAVideoIsAheadOfAPhoto) {
   EXPECT_LE(bytes_until("photo"), 3 * kPhotoBytes);
 }
 
-TEST_F(SlowTransfers, a_long_burst_takes_no_server_out) {
+TEST_F(SlowTransfers, ALongBurstMakesNoServerUnready) {
   upload_many(0, 10, kPhotoBytes);
   trickle(20, {1, 2});
   for (const std::size_t n : {1u, 2u}) {
@@ -264,7 +264,7 @@ TEST_F(SlowTransfers, a_long_burst_takes_no_server_out) {
   }
 }
 
-TEST_F(SlowTransfers, the_one_slow_server_leaves_its_readers_to_the_others) {
+TEST_F(SlowTransfers, OnlyTheSlowServerBecomesUnready) {
   upload_many(0, 10, kPhotoBytes);
   trickle(9, {1});
   EXPECT_EQ(of(1).state, State::ready) << of(1).reason;
@@ -273,7 +273,7 @@ TEST_F(SlowTransfers, the_one_slow_server_leaves_its_readers_to_the_others) {
   EXPECT_EQ(of(2).state, State::ready) << of(2).reason;
 }
 
-TEST_F(SlowTransfers, the_age_counts_for_paths_that_have_not_begun) {
+TEST_F(SlowTransfers, TheBacklogsAgeIncludesQueuedTransfers) {
   farm_.cut(0, 2);
   farm_.cut(1, 2);
   upload_many(0, kPhotos, kPhotoBytes);
@@ -284,7 +284,7 @@ TEST_F(SlowTransfers, the_age_counts_for_paths_that_have_not_begun) {
   EXPECT_GE(of(1).folders.at(0).behind_ms, 4'000u);
 }
 
-TEST_F(SlowTransfers, servers_that_all_get_nothing_do_not_all_leave) {
+TEST_F(SlowTransfers, AllServersStayReadyIfAllAreStalled) {
   hold_contents();
   for (std::size_t n = 0; n < 3; ++n)
     farm_.upload(n, "photo" + std::to_string(n), std::string(kPhotoBytes + n, 'x'));

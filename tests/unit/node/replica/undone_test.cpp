@@ -52,7 +52,7 @@ TEST_F(UndoneTest, OnlyTheLastFileThatComesBackEndsTheAlarm) {
   EXPECT_THAT(counts(), Each(0u));
 }
 
-TEST_F(UndoneTest, AnOldRejectionIsNotBlamedForWhatOtherServersHaveReplaced) {
+TEST_F(UndoneTest, ACheckOfAnOldRejectionIgnoresChangesOfOtherServers) {
   start();
   write_old("ab");
   before_ms = mark();
@@ -93,7 +93,7 @@ TEST_F(UndoneTest, TheRewindThatTheAlarmNamesUndoesDeletionsThatArriveOutOfOrder
     EXPECT_TRUE(farm.shown(n, "p0") == bytes('a') && farm.shown(n, "p1") == bytes('b')) << n;
 }
 
-TEST_F(UndoneTest, WhatWasStillUnreadAtARejectRaisesANewAlarm) {
+TEST_F(UndoneTest, ChangesStillUnreadAtARejectRaiseANewAlarm) {
   start({.mass_change = MassChangeMode::hold, .mass_change_files = 2});
   write_old("abcdef");
   std::vector<Observation> absences;

@@ -6,7 +6,7 @@ namespace {
 
 using StayingVisitorTest = BarrierTest;
 
-TEST_F(StayingVisitorTest, ItsRequestsSendNothing) {
+TEST_F(StayingVisitorTest, RequestsCauseNoMessagesToPeers) {
   visit(1, {kAnn, Kind::read});
   for (int minute = 0; minute < 12; ++minute) {
     farm_.advance(60'000);
@@ -17,7 +17,7 @@ TEST_F(StayingVisitorTest, ItsRequestsSendNothing) {
   }
 }
 
-TEST_F(StayingVisitorTest, ItUploadsWhateverHappensElsewhere) {
+TEST_F(StayingVisitorTest, CanUploadEvenIfOtherServersHangOrFail) {
   start_video(0);
   visit(1, {kAnn, Kind::upload});
   freeze(0);
@@ -27,14 +27,14 @@ TEST_F(StayingVisitorTest, ItUploadsWhateverHappensElsewhere) {
   visit(1, {kAnn, Kind::upload});
 }
 
-TEST_F(StayingVisitorTest, ItIsStillRefusedElsewhereIfItsServerDiesWithAChunk) {
+TEST_F(StayingVisitorTest, IsRefusedElsewhereIfItsServerDiesWithAChunk) {
   visit(0, {kAnn, Kind::read});
   visit(0, {kAnn, Kind::upload});
   lose(0);
   EXPECT_EQ(ask(1, {kAnn, Kind::upload}), Outcome::refused);
 }
 
-TEST_F(StayingVisitorTest, ItsFormerServerIsAskedForFiveMinutes) {
+TEST_F(StayingVisitorTest, TheFormerServerIsAskedForFiveMinutes) {
   visit(0, {kAnn, Kind::read});
   for (int minute = 0; minute < 5; ++minute) {
     EXPECT_FALSE(replica(1).pass_without_barrier({kAnn}, farm_.now()));
@@ -47,14 +47,14 @@ TEST_F(StayingVisitorTest, ItsFormerServerIsAskedForFiveMinutes) {
 
 using MovingVisitorTest = BarrierTest;
 
-TEST_F(MovingVisitorTest, ItWaitsOnlyForTheServersThatItHasUsed) {
+TEST_F(MovingVisitorTest, WaitsOnlyForTheServersThatItHasUsed) {
   visit(0, {kAnn, Kind::upload});
   visit(1, {kAnn, Kind::upload});
   freeze(2);
   visit(1, {kAnn, Kind::upload});
 }
 
-TEST_F(MovingVisitorTest, ItsUploadAwaitsNoVideoIfItHasOnlyReadElsewhere) {
+TEST_F(MovingVisitorTest, AnUploadAwaitsNoVideoIfTheVisitorOnlyReadElsewhere) {
   visit(0, {kAnn, Kind::read});
   start_video(0);
   visit(1, {kAnn, Kind::upload});
@@ -72,7 +72,7 @@ TEST_F(MovingVisitorTest, AnUploadersSmallPostCountsAsAChunk) {
   EXPECT_THAT(farm_.machines[1].barriers.at(next).delay, ::testing::HasSubstr("from n0"));
 }
 
-TEST_F(MovingVisitorTest, AVisitBetweenTwoLinksIsFound) {
+TEST_F(MovingVisitorTest, AVisitDuringADisconnectionIsFoundAfterTheReconnect) {
   visit(1, {kAnn, Kind::read});
   farm_.cut(0, 1);
   visit(0, {kAnn, Kind::write});
@@ -91,7 +91,7 @@ TEST_F(MovingVisitorTest, ACrashedServerMayHaveServedAnybody) {
   EXPECT_EQ(ask(1, {kAnn, Kind::read}), std::nullopt);
 }
 
-TEST_F(MovingVisitorTest, AServerThatHadToForgetItDoesNotDenyIt) {
+TEST_F(MovingVisitorTest, AServerWhoseClientTableOverflowedIsStillAwaited) {
   visit(0, {kAnn, Kind::read});
   for (std::uint64_t client = 1000; client < 1000 + limits::barrier_clients; ++client)
     replica(0).step(Received{Farm::node(2), encode(UploadNotice{client})}, farm_.now(), true);
@@ -160,7 +160,7 @@ TEST_F(WithdrawalTest, AStopEndsAlthoughVisitorsKeepComing) {
   EXPECT_EQ(ask(1, {kAnn, Kind::upload}), Outcome::refused) << "its last chunk came too late";
 }
 
-TEST_F(WithdrawalTest, AStoppedServerThatReturnsDuringABarrierRefusesNobody) {
+TEST_F(WithdrawalTest, AStoppedServerThatReturnsDuringABarrierCausesNoRefusal) {
   visit(0, {kAnn, Kind::upload});
   prepare_stop(0);
   pass_time(4);
@@ -207,13 +207,13 @@ class StopWithoutBarrierTest : public testing::Ready {
   std::size_t chunks_ = 0;
 };
 
-TEST_F(StopWithoutBarrierTest, WithoutABalancerItEndsAtOnce) {
+TEST_F(StopWithoutBarrierTest, EndsAtOnceWithoutABalancer) {
   write_chunk(0);
   prepare_stop(false);
   EXPECT_TRUE(may_stop_after(0));
 }
 
-TEST_F(StopWithoutBarrierTest, ItWaitsForTheBalancerButNotForAnotherServersUpload) {
+TEST_F(StopWithoutBarrierTest, WaitsForTheBalancerButNotForAnotherServersUpload) {
   write_chunk(1);
   prepare_stop(true);
   EXPECT_FALSE(of(0).takes_readers());
@@ -221,14 +221,14 @@ TEST_F(StopWithoutBarrierTest, ItWaitsForTheBalancerButNotForAnotherServersUploa
   EXPECT_TRUE(may_stop_after(1));
 }
 
-TEST_F(StopWithoutBarrierTest, ItStaysForTheNextChunkOfAnUpload) {
+TEST_F(StopWithoutBarrierTest, WaitsForTheNextChunkOfAnUpload) {
   write_chunk(0);
   prepare_stop(true);
   EXPECT_FALSE(may_stop_after(14));
   EXPECT_TRUE(may_stop_after(2));
 }
 
-TEST_F(StopWithoutBarrierTest, ItEndsAlthoughChunksKeepComing) {
+TEST_F(StopWithoutBarrierTest, EndsEvenIfChunksKeepComing) {
   prepare_stop(true);
   for (int second = 0; second < 20; ++second) {
     write_chunk(0);
@@ -248,7 +248,7 @@ class QueueWorkerTest : public BarrierTest {
   }
 };
 
-TEST_F(QueueWorkerTest, ItWaitsForAReplacedFileButNotForOthers) {
+TEST_F(QueueWorkerTest, WaitsForAReplacedFileButNotForOtherFiles) {
   for (const char* path : {"video", "photo"}) farm_.upload(0, path, "old");
   farm_.run();
   start_video(0);

@@ -68,7 +68,7 @@ TEST_F(WaitTest, AnEditWhoseDeltaIsBeingMadeIsWaitedFor) {
   EXPECT_EQ(farm_.shown(1, "p"), text);
 }
 
-TEST(WaitForAll, IsInVainWithAMinority) {
+TEST(WaitForAll, FailsIfOnlyAMinorityIsConnected) {
   Farm farm(3, true);
   for (std::size_t n = 0; n < 3; ++n) farm.feed(n, ScanFinished{1});
   farm.link_all();
@@ -93,7 +93,7 @@ TEST(WaitForAll, IsInVainWithAMinority) {
   EXPECT_EQ(view.absent.size(), 2u);
 }
 
-TEST_F(WaitTest, AMemberIsAskedAgainBeforeItForgets) {
+TEST_F(WaitTest, ALongWaitRepeatsItsRequestBeforeThePeerForgetsIt) {
   farm_.machines[1].blind = true;
   farm_.held = [](const Farm::Packet& p) { return p.is<Entries>() || p.is<Need>(); };
   farm_.upload(0, "p", "one");
@@ -126,7 +126,7 @@ TEST_F(WaitTest, NothingIsDurableInAFolderThatHasStopped) {
   EXPECT_EQ(view(*id).absent, std::vector{Farm::node(1)});
 }
 
-TEST_F(WaitTest, AStoppedFolderRefusesIt) {
+TEST_F(WaitTest, AStoppedFolderRefusesAWait) {
   farm_.upload(0, "p", "one");
   farm_.run();
   farm_.feed(0, FolderStopped{1, "unmounted"});

@@ -63,7 +63,7 @@ TEST_F(OldCluster, LogsWithHolesCountOnlyWithTheLogThatOverwroteThem) {
   EXPECT_TRUE(farm_.machines[1].index->metas("claim/").empty());
 }
 
-TEST_F(OldCluster, AJoinGoesOnWithAnotherMemberWhenItsSourceIsLost) {
+TEST_F(OldCluster, AJoinContinuesWithAnotherMemberWhenItsSourceIsLost) {
   limit({.few_logs = 2});
   wear(12);
   start(1);
@@ -95,7 +95,7 @@ TEST_F(OldCluster, ANewcomerKnowsTheNameOfAWriterThatIsNoMember) {
             "n0");
 }
 
-TEST_F(OldCluster, WarnsAtThreeQuartersOfItsActors) {
+TEST_F(OldCluster, WarnsAtThreeQuartersOfTheActorLimit) {
   limit({.actors = 8});
   wear(5);
   EXPECT_TRUE(farm_.machines[0].replica->problems().empty());

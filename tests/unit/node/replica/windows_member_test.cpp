@@ -39,7 +39,7 @@ class WindowsMemberTest : public ::testing::Test, public ReplicaFarm {
   }
 };
 
-TEST_F(WindowsMemberTest, ANameThatItCannotHoldIsNamedAndStaysElsewhere) {
+TEST_F(WindowsMemberTest, AnUnsupportedNameIsReportedAndStaysOnOtherServers) {
   upload(0, "10:42.jpg", "x");
   expect_never_there("10:42.jpg");
   observe(1, "10:42.jpg");
@@ -51,7 +51,7 @@ TEST_F(WindowsMemberTest, ANameThatItCannotHoldIsNamedAndStaysElsewhere) {
   EXPECT_TRUE(machines[1].replica->readiness().takes_readers());
 }
 
-TEST_F(WindowsMemberTest, ACaseTwinWaitsUntilItsNameIsFree) {
+TEST_F(WindowsMemberTest, ANameThatDiffersOnlyInCaseWaitsUntilItIsFree) {
   upload(0, "A.jpg", "first");
   pass(1);
   upload(0, "a.jpg", "second");
@@ -86,7 +86,7 @@ TEST_F(WindowsMemberTest, AllLargeFilesFollowSoonOnceTheNameOfTheirDirectoryIsFr
   for (const char name : names) EXPECT_EQ(shown(1, {'d', '/', name}).size(), 2u << 20) << name;
 }
 
-TEST_F(WindowsMemberTest, ALockedFileIsNamedAndReplacedLater) {
+TEST_F(WindowsMemberTest, ALockedFileIsReportedAndReplacedLater) {
   upload(0, "a", "old");
   pass(1);
   auto lock = disk(1).app_lock("a");

@@ -106,7 +106,7 @@ class ControlServerTest : public ::testing::Test {
   std::unique_ptr<ControlServer> server_;
 };
 
-TEST_F(ControlServerTest, answers_one_line_for_each_line) {
+TEST_F(ControlServerTest, AnswersEachRequestWithOneLine) {
   Client client(path_);
   EXPECT_EQ(decode_reply<StatusReply>(client.ask(StatusRequest{}))->node, "web1");
   EXPECT_TRUE(decode_reply<ReadyReply>(client.ask(ReadyRequest{}))->ready);
@@ -115,13 +115,13 @@ TEST_F(ControlServerTest, answers_one_line_for_each_line) {
   EXPECT_EQ(error.error().message, "no conflict abcd");
 }
 
-TEST_F(ControlServerTest, the_socket_is_private) {
+TEST_F(ControlServerTest, TheSocketIsPrivate) {
   struct stat info {};
   ASSERT_EQ(::stat(path_.c_str(), &info), 0);
   EXPECT_EQ(info.st_mode & 07777, 0600u);
 }
 
-TEST_F(ControlServerTest, requests_sent_ahead_are_answered_in_order) {
+TEST_F(ControlServerTest, RequestsSentAheadAreAnsweredInOrder) {
   Client client(path_);
   std::string many;
   for (int i = 0; i < 50; ++i)
@@ -133,27 +133,27 @@ TEST_F(ControlServerTest, requests_sent_ahead_are_answered_in_order) {
   EXPECT_EQ(client.line(), "");
 }
 
-TEST_F(ControlServerTest, a_request_in_pieces_is_one_request) {
+TEST_F(ControlServerTest, ARequestInPiecesIsOneRequest) {
   Client client(path_);
   for (const char c : encode_request(StatusRequest{}) + "\n") ASSERT_TRUE(client.send({&c, 1}));
   EXPECT_TRUE(decode_reply<StatusReply>(client.line()));
 }
 
-TEST_F(ControlServerTest, rubbish_is_answered_and_the_client_may_go_on) {
+TEST_F(ControlServerTest, AMalformedRequestGetsAnErrorAndTheConnectionStaysOpen) {
   Client client(path_);
   ASSERT_TRUE(client.send("rubbish\n"));
   EXPECT_EQ(decode_reply<StatusReply>(client.line()).error().code, Error::Code::invalid);
   EXPECT_TRUE(decode_reply<StatusReply>(client.ask(StatusRequest{})));
 }
 
-TEST_F(ControlServerTest, a_line_without_end_is_refused_and_hung_up_on) {
+TEST_F(ControlServerTest, AnOverlongLineIsRefusedAndTheConnectionClosed) {
   Client client(path_);
   client.send(std::string(limits::control_request_bytes + 1, 'x'));
   EXPECT_THAT(client.line(), HasSubstr("too long"));
   EXPECT_EQ(client.line(), "");
 }
 
-TEST_F(ControlServerTest, a_late_answer_finds_its_client) {
+TEST_F(ControlServerTest, ALateAnswerReachesTheRightClient) {
   Client client(path_);
   ASSERT_TRUE(client.send(encode_request(WaitRequest{"", "a", {}, false, 1}) + "\n"));
   node_.wait_for_kept(1);
@@ -163,7 +163,7 @@ TEST_F(ControlServerTest, a_late_answer_finds_its_client) {
   EXPECT_TRUE(decode_reply<WaitReply>(client.line())->done);
 }
 
-TEST_F(ControlServerTest, an_answer_for_a_client_or_a_server_that_is_gone_is_dropped) {
+TEST_F(ControlServerTest, AnAnswerForAClientOrAServerThatIsGoneIsDropped) {
   {
     Client client(path_);
     ASSERT_TRUE(client.send(encode_request(WaitRequest{"", "a", {}, false, 1}) + "\n"));
@@ -180,7 +180,7 @@ TEST_F(ControlServerTest, an_answer_for_a_client_or_a_server_that_is_gone_is_dro
   start();
 }
 
-TEST_F(ControlServerTest, clients_are_bounded_and_their_places_come_free) {
+TEST_F(ControlServerTest, TheNumberOfClientsIsLimitedAndSlotsAreReused) {
   std::vector<std::unique_ptr<Client>> clients;
   for (std::size_t i = 0; i < limits::control_clients; ++i) {
     clients.push_back(std::make_unique<Client>(path_));
@@ -196,7 +196,7 @@ TEST_F(ControlServerTest, clients_are_bounded_and_their_places_come_free) {
   EXPECT_NE(Client(path_).ask(ReadyRequest{}), "");
 }
 
-TEST_F(ControlServerTest, a_socket_left_behind_by_a_crash_is_replaced) {
+TEST_F(ControlServerTest, ASocketLeftBehindByACrashIsReplaced) {
   stop();
   {
     const int fd = ::socket(AF_UNIX, SOCK_STREAM, 0);
@@ -211,7 +211,7 @@ TEST_F(ControlServerTest, a_socket_left_behind_by_a_crash_is_replaced) {
   EXPECT_NE(Client(path_).ask(ReadyRequest{}), "");
 }
 
-TEST_F(ControlServerTest, a_file_in_the_way_stays_and_is_named) {
+TEST_F(ControlServerTest, AFileAtTheSocketsPathIsKeptAndReported) {
   stop();
   std::ofstream(path_) << "mine";
   loop_.run([&] {
@@ -224,7 +224,7 @@ TEST_F(ControlServerTest, a_file_in_the_way_stays_and_is_named) {
   start();
 }
 
-TEST_F(ControlServerTest, a_path_too_long_for_a_socket_is_an_error_not_another_path) {
+TEST_F(ControlServerTest, APathTooLongForASocketIsAnErrorNotAnotherPath) {
   loop_.run([&] {
     const auto server = ControlServer::start(loop_.uv(), "/tmp/" + std::string(200, 'x'), node_);
     ASSERT_FALSE(server);

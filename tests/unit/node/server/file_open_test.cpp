@@ -70,7 +70,7 @@ class FileOpenTest : public ::testing::Test {
 constexpr auto kNotFound = Error::Code::not_found;
 constexpr auto kRefused = Error::Code::refused;
 
-TEST_F(FileOpenTest, files_known_or_not) {
+TEST_F(FileOpenTest, OpensFilesWithOrWithoutAnIndexEntry) {
   write("a/b.txt", "new");
   EXPECT_EQ(read("a/b.txt"), "new");
   entries_["a/b.txt"] = known("a/b.txt");
@@ -80,21 +80,21 @@ TEST_F(FileOpenTest, files_known_or_not) {
   EXPECT_EQ(error("a/b.txt/c"), kNotFound);
 }
 
-TEST_F(FileOpenTest, never_outside_nor_the_nodes_own) {
+TEST_F(FileOpenTest, RefusesPathsOutsideTheFolderOrInTheSynclineDirectory) {
   for (const char* path : {"", ".", "..", "../outside", "a/../../outside", "/etc/passwd", "a//b",
                            "a/", "./a", ".syncline", ".syncline/versions/kept",
                            "a/../.syncline/versions/kept", "copy/.syncline/folder"})
     EXPECT_EQ(error(path), kRefused) << path;
 }
 
-TEST_F(FileOpenTest, no_directories_nor_fifos) {
+TEST_F(FileOpenTest, RefusesDirectoriesAndFifos) {
   fs::create_directories(root_ / "dir");
   EXPECT_EQ(error("dir"), kRefused);
   ASSERT_EQ(::mkfifo((root_ / "fifo").c_str(), 0600), 0);
   EXPECT_EQ(error("fifo"), kRefused);
 }
 
-TEST_F(FileOpenTest, links_inside_are_followed) {
+TEST_F(FileOpenTest, FollowsSymlinksInsideTheFolder) {
   write("real/deep/file", "bytes");
   fs::create_symlink("real/deep/file", root_ / "link");
   fs::create_symlink("real", root_ / "d");
@@ -107,7 +107,7 @@ TEST_F(FileOpenTest, links_inside_are_followed) {
   EXPECT_EQ(path, "real/deep/missing");
 }
 
-TEST_F(FileOpenTest, links_that_lead_elsewhere_are_not) {
+TEST_F(FileOpenTest, RefusesSymlinksThatLeaveTheFolder) {
   fs::create_directories(root_ / "sub");
   const std::pair<const char*, fs::path> links[] = {{"up", "../outside"},
                                                     {"sub/up", "../../outside"},
@@ -126,7 +126,7 @@ TEST_F(FileOpenTest, links_that_lead_elsewhere_are_not) {
     EXPECT_EQ(error(path), kRefused) << path;
 }
 
-TEST_F(FileOpenTest, an_older_version_is_not_what_a_reader_wants) {
+TEST_F(FileOpenTest, AnOutdatedFileCountsAsNotFound) {
   write("a", "old");
   PathEntry entry = known("a");
   entry.live->content.size = 7;

@@ -37,7 +37,7 @@ Visit visit_with(std::map<std::string, std::string> headers) {
   return visit_of(request);
 }
 
-TEST(HttpVisit, the_method_and_the_body_give_the_kind) {
+TEST(HttpVisit, TheMethodAndTheBodyDetermineTheKindOfRequest) {
   const auto kind = [](const char* method, const char* type, const char* length) {
     return visit_with(
                {{"syncline-method", method}, {"syncline-type", type}, {"syncline-length", length}})
@@ -54,7 +54,7 @@ TEST(HttpVisit, the_method_and_the_body_give_the_kind) {
     EXPECT_EQ(kind("PATCH", type, "1"), Visit::Kind::write) << type;
 }
 
-TEST(HttpVisit, the_first_address_and_the_agent_name_the_client) {
+TEST(HttpVisit, TheFirstAddressAndTheUserAgentIdentifyTheClient) {
   const std::string_view named = "192.0.2.7\nFirefox";
   for (const char* chain : {"192.0.2.7", "192.0.2.7, 10.0.0.1", "192.0.2.7 ,::1", ", 192.0.2.7",
                             "192.0.2.7:51234, ::1", "::ffff:192.0.2.7"})
@@ -63,7 +63,7 @@ TEST(HttpVisit, the_first_address_and_the_agent_name_the_client) {
         << chain;
 }
 
-TEST(HttpVisit, a_forged_address_is_another_client_but_another_edge_is_not) {
+TEST(HttpVisit, AForgedAddressChangesTheClientButAnotherEdgeProxyDoesNot) {
   const auto client = [](const std::string& forwarded) {
     return visit_with({{"syncline-client", forwarded + ", 10.0.0.1"}}).client;
   };
@@ -72,7 +72,7 @@ TEST(HttpVisit, a_forged_address_is_another_client_but_another_edge_is_not) {
   EXPECT_NE(client("192.0.2.7, 203.0.113.1"), client("192.0.2.7, 198.51.100.9, 203.0.113.1"));
 }
 
-TEST(HttpVisit, the_balancers_header_restores_a_chain_that_was_cut) {
+TEST(HttpVisit, TheBalancersHeaderRestoresATruncatedAddressChain) {
   const auto client = [](const char* chain, const char* at_balancer) {
     return visit_with({{"syncline-client", chain}, {"syncline-forwarded-for", at_balancer}}).client;
   };
@@ -86,7 +86,7 @@ TEST(HttpVisit, the_balancers_header_restores_a_chain_that_was_cut) {
       EXPECT_EQ(client(chain, ""), client(chain, forged)) << chain << " with " << forged;
 }
 
-TEST(HttpVisit, one_header_says_the_same_as_several) {
+TEST(HttpVisit, TheCombinedHeaderEqualsTheSeparateHeaders) {
   for (const std::string& agent :
        {std::string("a|b"), std::string(300, 'a'), std::string("a\xe4")}) {
     const Visit one =
@@ -107,7 +107,7 @@ TEST(HttpVisit, one_header_says_the_same_as_several) {
             visit_with({{"syncline-client", "::2"}}).client);
 }
 
-TEST(HttpVisit, a_client_that_shifts_the_fields_poses_as_nobody) {
+TEST(HttpVisit, AClientCannotImpersonateAnotherByInjectingSeparators) {
   const std::string agent(200, 'a');
   const std::string victim = "|192.0.2.7, 10.0.0.1|" + agent;
   const std::string own = "|198.51.100.9, 10.0.0.1|curl";
@@ -115,7 +115,7 @@ TEST(HttpVisit, a_client_that_shifts_the_fields_poses_as_nobody) {
             visit_with({{"syncline-request", "GET|||" + victim + "|" + own}}).client);
 }
 
-TEST(HttpVisit, without_a_node_the_type_counts_too) {
+TEST(HttpVisit, TheContentTypeAlsoDecidesWhetherARequestNeedsTheNode) {
   http::Request request;
   request.headers = {{"syncline-method", "POST"}, {"syncline-length", "1"}};
   EXPECT_FALSE(needs_the_node(request));
@@ -182,7 +182,7 @@ class HttpBarrierTest : public ::testing::Test {
   std::string at_;
 };
 
-TEST_F(HttpBarrierTest, one_connection_gets_every_outcome) {
+TEST_F(HttpBarrierTest, EveryOutcomeHasItsStatusAndHeaders) {
   start();
   RawClient client(at_);
   for (const auto& [outcome, word] :
@@ -201,7 +201,7 @@ TEST_F(HttpBarrierTest, one_connection_gets_every_outcome) {
                     Not(HasSubstr("X-Accel"))));
 }
 
-TEST_F(HttpBarrierTest, an_auth_hook_gets_a_2xx_only_if_the_request_may_go_on) {
+TEST_F(HttpBarrierTest, AnAuthHookGetsA2xxOnlyIfTheRequestMayGoOn) {
   start();
   RawClient client(at_);
   const std::string told = "Syncline-Request: PUT||||192.0.2.7|";
@@ -217,7 +217,7 @@ TEST_F(HttpBarrierTest, an_auth_hook_gets_a_2xx_only_if_the_request_may_go_on) {
   EXPECT_TRUE(visit_of(second).may_wait_long);
 }
 
-TEST_F(HttpBarrierTest, lb_check_is_refused_and_not_counted) {
+TEST_F(HttpBarrierTest, LbCheckIsRefusedAndNotCounted) {
   start();
   EXPECT_THAT(RawClient(at_).get("/v1/barrier", "Syncline-Agent: syncline-lb-check/refuse 1\r\n"),
               has_status(409));
@@ -225,7 +225,7 @@ TEST_F(HttpBarrierTest, lb_check_is_refused_and_not_counted) {
   EXPECT_EQ(server_->unanswered_barriers().refused, 0u);
 }
 
-TEST_F(HttpBarrierTest, the_health_probe_is_no_visitor_but_its_agent_lets_no_write_through) {
+TEST_F(HttpBarrierTest, TheHealthProbeSkipsTheBarrierButAWriteWithItsAgentDoesNot) {
   start();
   barriers_.outcome = Outcome::refused;
   const std::string agent = "Syncline-Agent: syncline-health\r\n";
@@ -235,7 +235,7 @@ TEST_F(HttpBarrierTest, the_health_probe_is_no_visitor_but_its_agent_lets_no_wri
               has_status(503));
 }
 
-TEST_F(HttpBarrierTest, only_other_machines_need_the_token) {
+TEST_F(HttpBarrierTest, OnlyOtherMachinesNeedTheToken) {
   start("0.0.0.0:0");
   EXPECT_THAT(RawClient(at_).get("/v1/barrier", "Host: shop.example\r\n"), has_status(204));
   RawClient stranger(at_, "127.0.0.6");
@@ -243,7 +243,7 @@ TEST_F(HttpBarrierTest, only_other_machines_need_the_token) {
   EXPECT_THAT(stranger.get("/v1/barrier"), has_status(401));
 }
 
-TEST_F(HttpBarrierTest, a_stalled_node_refuses_only_uploads) {
+TEST_F(HttpBarrierTest, AStalledNodeRefusesOnlyUploads) {
   start();
   std::promise<void> go_on;
   loop_.post([&] { go_on.get_future().wait(); });
@@ -258,7 +258,7 @@ TEST_F(HttpBarrierTest, a_stalled_node_refuses_only_uploads) {
   EXPECT_EQ(server_->unanswered_barriers().refused, 1u);
 }
 
-TEST_F(HttpBarrierTest, a_busy_node_that_answers_late_refuses_no_form) {
+TEST_F(HttpBarrierTest, ABusyNodeThatAnswersLateRefusesNoForm) {
   start();
   barriers_.is_late = true;
   const std::string form =
@@ -271,7 +271,7 @@ TEST_F(HttpBarrierTest, a_busy_node_that_answers_late_refuses_no_form) {
   release_barriers();
 }
 
-TEST_F(HttpBarrierTest, thousands_wait_without_threads) {
+TEST_F(HttpBarrierTest, ThousandsOfRequestsWaitWithoutExtraThreads) {
   start();
   rlimit files{};
   ::getrlimit(RLIMIT_NOFILE, &files);
@@ -286,7 +286,7 @@ TEST_F(HttpBarrierTest, thousands_wait_without_threads) {
   for (RawClient& client : clients) ASSERT_THAT(client.hear(), has_status(204));
 }
 
-TEST_F(HttpBarrierTest, local_callers_cannot_lock_out_health_checks) {
+TEST_F(HttpBarrierTest, LocalCallersCannotLockOutHealthChecks) {
   start("127.0.0.1:0", 144);
   const std::size_t connections = HttpLimits::within(72).trusted;
   std::list<RawClient> waiting;
@@ -303,7 +303,7 @@ TEST_F(HttpBarrierTest, local_callers_cannot_lock_out_health_checks) {
   for (RawClient& client : waiting) EXPECT_THAT(client.hear(), has_status(204));
 }
 
-TEST_F(HttpBarrierTest, one_network_leaves_places_for_others) {
+TEST_F(HttpBarrierTest, OneNetworkCannotTakeAllWaitingSlots) {
   start("127.0.0.1:0", 144);
   barriers_.outcome = Outcome::ask_again;
   const auto upload_of = [](const std::string& chain) {
@@ -325,7 +325,7 @@ TEST_F(HttpBarrierTest, one_network_leaves_places_for_others) {
   EXPECT_THAT(honest.hear(), has_status(204));
 }
 
-TEST_F(HttpBarrierTest, strangers_displace_only_their_like) {
+TEST_F(HttpBarrierTest, UntrustedClientsDisplaceOnlyEachOther) {
   start("0.0.0.0:0", 1152);
   const HttpLimits most = HttpLimits::within(288);
   const char* outside = "127.0.0.2";
@@ -346,7 +346,7 @@ TEST_F(HttpBarrierTest, strangers_displace_only_their_like) {
   EXPECT_LE(entries_of("/proc/self/fd"), files + strangers.size() + 1 + most.strangers);
 }
 
-TEST_F(HttpBarrierTest, a_wildcard_has_a_second_socket_for_loopback_and_no_second_node) {
+TEST_F(HttpBarrierTest, AWildcardAddressAlsoBindsLoopbackAndExcludesASecondNode) {
   start("0.0.0.0:0");
   const sockaddr_in wanted = ipv4_address("127.0.0.1", parse_address(at_)->port);
   int sockets = 0;
@@ -364,7 +364,7 @@ TEST_F(HttpBarrierTest, a_wildcard_has_a_second_socket_for_loopback_and_no_secon
   }
 }
 
-TEST_F(HttpBarrierTest, a_client_that_hangs_up_frees_its_connection) {
+TEST_F(HttpBarrierTest, AClientThatHangsUpFreesItsConnection) {
   start();
   RawClient gone(at_);
   gone.say(kLongBarrier);
@@ -378,7 +378,7 @@ TEST_F(HttpBarrierTest, a_client_that_hangs_up_frees_its_connection) {
   EXPECT_THAT(RawClient(at_).get("/v1/barrier"), has_status(204));
 }
 
-TEST_F(HttpBarrierTest, a_pipelined_request_is_never_answered) {
+TEST_F(HttpBarrierTest, APipelinedRequestIsNeverAnswered) {
   start();
   RawClient at_once(at_);
   at_once.say(kBarrier + kBarrier);
@@ -395,7 +395,7 @@ TEST_F(HttpBarrierTest, a_pipelined_request_is_never_answered) {
   EXPECT_EQ(barriers_.entered, 2u);
 }
 
-TEST_F(HttpBarrierTest, a_connection_goes_on_after_a_long_answer_and_after_head) {
+TEST_F(HttpBarrierTest, AConnectionGoesOnAfterALongAnswerAndAfterHead) {
   start();
   RawClient client(at_);
   std::string answer = client.get("/v1/status");

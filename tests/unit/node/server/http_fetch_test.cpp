@@ -98,7 +98,7 @@ class HttpFetchTest : public ::testing::Test {
   std::unique_ptr<HttpServer> server_;
 };
 
-TEST_F(HttpFetchTest, a_missing_file_is_brought_and_nothing_is_told) {
+TEST_F(HttpFetchTest, FetchesAMissingFileAndRevealsNothingInTheAnswer) {
   source_.put("a b", "secret");
   for (const char* path : {"a%20b", "elsewhere", "nothing", ".syncline/x", "../a", "%zz", ""}) {
     const auto r = get(path);
@@ -108,20 +108,20 @@ TEST_F(HttpFetchTest, a_missing_file_is_brought_and_nothing_is_told) {
   EXPECT_EQ(source_.disk.app_read("elsewhere"), "fetched");
 }
 
-TEST_F(HttpFetchTest, silence_is_not_up_to_date) {
+TEST_F(HttpFetchTest, UnreachableOrSilentPeersGive503Or504) {
   EXPECT_EQ(get("away")->status, 503);
   EXPECT_EQ(get("silent")->status, 504);
   EXPECT_EQ(get("silent")->get_header_value("Cache-Control"), "no-store");
   EXPECT_EQ(client().Get("/v1/fetch/?path=media%2Fsilent")->status, 504);
 }
 
-TEST_F(HttpFetchTest, the_node_serves_no_files) {
+TEST_F(HttpFetchTest, TheNodeServesNoFiles) {
   source_.put("a", "secret");
   for (const char* path : {"/v1/file/a", "/v1/folder/media/a"})
     EXPECT_EQ(client().Get(path)->status, 404) << path;
 }
 
-TEST_F(HttpFetchTest, readers_that_wait_leave_room_for_others) {
+TEST_F(HttpFetchTest, WaitingReadersDoNotBlockOtherRequests) {
   source_.put("a", "x");
   std::atomic<std::size_t> turned_away{0}, done{0};
   std::vector<std::thread> waiting;
@@ -142,7 +142,7 @@ TEST_F(HttpFetchTest, readers_that_wait_leave_room_for_others) {
   EXPECT_EQ(done, limits::http_finds);
 }
 
-TEST_F(HttpFetchTest, one_visitor_leaves_room_for_others) {
+TEST_F(HttpFetchTest, OneVisitorCannotTakeAllWaitingSlots) {
   const std::string at = server_->local_address();
   const std::string greedy = "X-Forwarded-For: 192.0.2.66, 10.0.0.1\r\n";
   std::list<RawClient> waiting;
@@ -156,7 +156,7 @@ TEST_F(HttpFetchTest, one_visitor_leaves_room_for_others) {
               HasSubstr(" 204 "));
 }
 
-TEST_F(HttpFetchTest, a_slow_disk_delays_no_health_check) {
+TEST_F(HttpFetchTest, ASlowDiskDelaysNoHealthCheck) {
   RawClient reader(server_->local_address());
   reader.say("GET /v1/fetch/media/stuck HTTP/1.1\r\n\r\n");
   source_.disk_is_stuck.get_future().wait();
@@ -165,12 +165,12 @@ TEST_F(HttpFetchTest, a_slow_disk_delays_no_health_check) {
   EXPECT_THAT(reader.hear(), HasSubstr(" 204 "));
 }
 
-TEST_F(HttpFetchTest, an_exception_ends_only_its_request) {
+TEST_F(HttpFetchTest, AnExceptionEndsOnlyItsRequest) {
   EXPECT_EQ(get("throws")->status, 500);
   EXPECT_EQ(get("nothing")->status, 204);
 }
 
-TEST_F(HttpFetchTest, requests_are_counted) {
+TEST_F(HttpFetchTest, RequestsAreCounted) {
   source_.put("a", "x");
   get("a");
   get("a");

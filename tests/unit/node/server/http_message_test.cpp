@@ -10,7 +10,7 @@ constexpr std::size_t kBodyBytes = 100;
 
 State parse(const std::string& text) { return RequestParser(kBodyBytes).feed(text); }
 
-TEST(HttpMessage, text_is_decoded_once) {
+TEST(HttpMessage, PercentEncodingIsDecodedOnlyOnce) {
   EXPECT_EQ(*percent_decode("a%20b/%C3%A4+c.jpg"), "a b/\xC3\xA4+c.jpg");
   EXPECT_EQ(*percent_decode("%252e%252e"), "%2e%2e");
   EXPECT_EQ(*percent_decode("%2e%2E%2f"), "../");
@@ -18,7 +18,7 @@ TEST(HttpMessage, text_is_decoded_once) {
     EXPECT_FALSE(percent_decode(bad)) << bad;
 }
 
-TEST(HttpMessage, a_target_has_a_path_and_parameters) {
+TEST(HttpMessage, ATargetHasAPathAndParameters) {
   Request request;
   request.target = "/a%20b?ab=1&a=x+y%2B&&empty=&bad=%&a=again#c=3";
   EXPECT_EQ(request.path(), "/a%20b");
@@ -27,7 +27,7 @@ TEST(HttpMessage, a_target_has_a_path_and_parameters) {
   for (const char* name : {"b", "bad", "c"}) EXPECT_FALSE(request.parameter(name)) << name;
 }
 
-TEST(HttpMessage, a_request_may_come_in_any_pieces) {
+TEST(HttpMessage, ARequestMayComeInAnyPieces) {
   const std::string text =
       "POST /\xC3\xA4?x HTTP/1.1\r\nEmpty:\r\nHOST: a\r\nhost: b\r\nTransfer-Encoding: "
       "chunked\r\n\r\n"
@@ -45,7 +45,7 @@ TEST(HttpMessage, a_request_may_come_in_any_pieces) {
   }
 }
 
-TEST(HttpMessage, only_a_request_with_a_certain_end_keeps_its_connection) {
+TEST(HttpMessage, OnlyARequestWithAnUnambiguousEndKeepsItsConnection) {
   const auto keeps = [](std::string_view text, std::size_t piece) {
     RequestParser parser(kBodyBytes);
     State state = State::in_head;
@@ -69,7 +69,7 @@ TEST(HttpMessage, only_a_request_with_a_certain_end_keeps_its_connection) {
     EXPECT_FALSE(keeps(bad, 1000)) << bad;
 }
 
-TEST(HttpMessage, malformed_and_long_requests_are_refused) {
+TEST(HttpMessage, MalformedAndLongRequestsAreRefused) {
   for (const char* bad : {"nonsense\r\n\r\n", "GET /a b HTTP/1.1\r\n\r\n",
                           "POST / HTTP/1.1\r\nContent-Length: -1\r\n\r\n",
                           "POST / HTTP/1.1\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\n"})

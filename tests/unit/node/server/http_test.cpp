@@ -119,7 +119,7 @@ class HttpServerTest : public ::testing::Test {
   std::unique_ptr<HttpServer> server_;
 };
 
-TEST_F(HttpServerTest, health_and_readiness) {
+TEST_F(HttpServerTest, ReportsHealthAndReadiness) {
   start();
   EXPECT_EQ(client().Get("/healthz")->status, 200);
   const auto not_ready = client().Get("/readyz");
@@ -136,7 +136,7 @@ TEST_F(HttpServerTest, health_and_readiness) {
   EXPECT_THAT(client().Get("/healthz")->body, HasSubstr("the disk is full"));
 }
 
-TEST_F(HttpServerTest, status_and_conflicts_are_those_of_the_command_line) {
+TEST_F(HttpServerTest, ServesStatusAndWithTheTokenConflictsAsJson) {
   start();
   EXPECT_EQ(json(client().Get("/v1/status"))["node"], "web1");
   EXPECT_EQ(client().Get("/v1/conflicts")->status, 401);  // they name private files
@@ -147,7 +147,7 @@ TEST_F(HttpServerTest, status_and_conflicts_are_those_of_the_command_line) {
   EXPECT_TRUE(json(conflicts).is_array());
 }
 
-TEST_F(HttpServerTest, metrics_are_prometheus_text) {
+TEST_F(HttpServerTest, MetricsArePrometheusText) {
   start();
   const auto metrics = client().Get("/metrics");
   EXPECT_THAT(metrics->get_header_value("Content-Type"), HasSubstr("version=0.0.4"));
@@ -169,7 +169,7 @@ TEST_F(HttpServerTest, metrics_are_prometheus_text) {
   }
 }
 
-TEST_F(HttpServerTest, wait_answers_as_the_design_says) {
+TEST_F(HttpServerTest, WaitAnswersWithTheDocumentedStatusCodes) {
   start();
   const auto done = wait(R"({"path":"have","nodes":"all","durable":false,"timeout_ms":2000})");
   EXPECT_EQ(done->status, 200);
@@ -185,7 +185,7 @@ TEST_F(HttpServerTest, wait_answers_as_the_design_says) {
             413);
 }
 
-TEST_F(HttpServerTest, what_is_not_offered_is_not_found) {
+TEST_F(HttpServerTest, UnknownPathsAndMethodsGet404) {
   start();
   EXPECT_EQ(client().Get("/nothing")->status, 404);
   EXPECT_EQ(client().Get("/v1/wait")->status, 404);
@@ -195,7 +195,7 @@ TEST_F(HttpServerTest, what_is_not_offered_is_not_found) {
 }
 
 // Uploads that wait must not make a balancer believe that the node is dead.
-TEST_F(HttpServerTest, waits_leave_room_for_health_checks) {
+TEST_F(HttpServerTest, WaitsDoNotBlockHealthChecks) {
   start();
   std::vector<std::thread> waiting;
   std::atomic<std::size_t> turned_away{0}, done{0};
@@ -214,7 +214,7 @@ TEST_F(HttpServerTest, waits_leave_room_for_health_checks) {
   EXPECT_EQ(done, limits::http_waits);
 }
 
-TEST_F(HttpServerTest, stopping_answers_those_who_wait) {
+TEST_F(HttpServerTest, StoppingEndsPendingWaits) {
   start();
   const auto began = std::chrono::steady_clock::now();
   std::thread waiting([&] {
@@ -229,7 +229,7 @@ TEST_F(HttpServerTest, stopping_answers_those_who_wait) {
   loop_.run([&] { node_.answer_kept(ControlReply(WaitReply{})); });  // harmless
 }
 
-TEST_F(HttpServerTest, another_address_is_an_addition_to_loopback) {
+TEST_F(HttpServerTest, LoopbackIsServedBesideAnotherAddress) {
   const ReservedPort port;  // a port that is free on 127.0.0.2 may be in use on 127.0.0.1
   for (const std::string& listen : {std::string("0.0.0.0:0"), port.on("127.0.0.2")}) {
     start(listen);
@@ -241,7 +241,7 @@ TEST_F(HttpServerTest, another_address_is_an_addition_to_loopback) {
   }
 }
 
-TEST_F(HttpServerTest, strangers_get_health_only) {
+TEST_F(HttpServerTest, RemoteClientsWithoutTheTokenGetOnlyHealthChecks) {
   start("0.0.0.0:0");
   caller_ = "127.0.0.6";
   EXPECT_EQ(client().Get("/healthz")->status, 200);
@@ -265,7 +265,7 @@ TEST_F(HttpServerTest, strangers_get_health_only) {
   EXPECT_EQ(with("Basic s3cret-token-of-the-node"), 401);
 }
 
-TEST_F(HttpServerTest, a_port_in_use_is_one_clear_line) {
+TEST_F(HttpServerTest, APortInUseIsAnErrorThatNamesIt) {
   start();
   const std::string taken = server_->local_address();
   const auto second = HttpServer::start({taken, "t"}, node_, [](auto) {});
@@ -276,7 +276,7 @@ TEST_F(HttpServerTest, a_port_in_use_is_one_clear_line) {
   EXPECT_FALSE(HttpServer::start({"nonsense", "t"}, node_, [](auto) {}));
 }
 
-TEST_F(HttpServerTest, a_failed_accept_is_not_the_end) {
+TEST_F(HttpServerTest, KeepsServingAfterAFailedAccept) {
   const ReservedPort port;  // the server closes its socket for a moment
   const std::string address = port.on("127.0.0.1");
   start(address);  // a port that was asked for by its number stays the socket's own
@@ -287,7 +287,7 @@ TEST_F(HttpServerTest, a_failed_accept_is_not_the_end) {
   EXPECT_LT(refused, 500);
 }
 
-TEST_F(HttpServerTest, nobody_fills_the_memory) {
+TEST_F(HttpServerTest, EndlessRequestsAreCutOff) {
   start("0.0.0.0:0");
   const std::string piece(1 << 20, 'a');
   for (const char* endless :
@@ -304,7 +304,7 @@ TEST_F(HttpServerTest, nobody_fills_the_memory) {
   EXPECT_THAT(without_length.hear(), HasSubstr(" 200 "));
 }
 
-TEST_F(HttpServerTest, ranges_multiply_nothing) {
+TEST_F(HttpServerTest, RangeHeadersAreIgnored) {
   start("0.0.0.0:0");
   for (const char* path : {"/healthz", "/readyz", "/v1/status"}) {
     const auto whole = client().Get(path),
@@ -314,7 +314,7 @@ TEST_F(HttpServerTest, ranges_multiply_nothing) {
   }
 }
 
-TEST_F(HttpServerTest, a_packed_request_is_not_unpacked) {
+TEST_F(HttpServerTest, ACompressedRequestIsRefused) {
   start();
   auto packing = client();
   packing.set_compress(true);
@@ -322,7 +322,7 @@ TEST_F(HttpServerTest, a_packed_request_is_not_unpacked) {
 }
 
 // .NET sends the body only after this answer, or after a delay.
-TEST_F(HttpServerTest, a_client_that_asks_is_told_to_continue) {
+TEST_F(HttpServerTest, AnswersExpect100Continue) {
   start();
   RawClient client(server_->local_address());
   client.say("POST /v1/wait HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 15\r\n\r\n");
@@ -331,7 +331,7 @@ TEST_F(HttpServerTest, a_client_that_asks_is_told_to_continue) {
   EXPECT_THAT(client.hear(), ::testing::StartsWith("HTTP/1.1 200 OK\r\n"));
 }
 
-TEST_F(HttpServerTest, a_trickle_does_not_keep_it_from_stopping) {
+TEST_F(HttpServerTest, ASlowClientDoesNotBlockTheShutdown) {
   start();
   RawClient client(server_->local_address());
   client.say("GET /healthz HTTP/1.1\r\nX: ");
@@ -343,7 +343,7 @@ TEST_F(HttpServerTest, a_trickle_does_not_keep_it_from_stopping) {
   EXPECT_TRUE(cut);
 }
 
-TEST_F(HttpServerTest, a_silent_loop_is_not_healthy) {
+TEST_F(HttpServerTest, AnUnresponsiveEventLoopIsUnhealthy) {
   auto server = HttpServer::start({"127.0.0.1:0", "t"}, node_, [](auto) {});  // posts into the void
   ASSERT_TRUE(server);
   server_ = *std::move(server);

@@ -25,7 +25,7 @@ void round_trip(const Request& request) {
   EXPECT_EQ(*back, ControlRequest(request)) << line;
 }
 
-TEST(ControlRequest, every_request_survives_the_wire) {
+TEST(ControlRequest, EveryRequestRoundTrips) {
   round_trip(StatusRequest{});
   round_trip(ReadyRequest{});
   round_trip(MembersRequest{});
@@ -65,20 +65,20 @@ TEST(ControlRequest, every_request_survives_the_wire) {
 
 // File names are bytes: what is not UTF-8 must arrive byte for byte, and still be shown as
 // something.
-TEST(ControlRequest, a_path_that_is_not_utf8_arrives_exactly) {
+TEST(ControlRequest, APathThatIsNotUtf8ArrivesExactly) {
   const std::string path = "caf\xe9/\xff\x80.jpg";
   round_trip(WaitRequest{"", path, {}, false, 1});
   const auto json = nlohmann::json::parse(encode_request(WaitRequest{"", path, {}, false, 1}));
   EXPECT_EQ(json["path"], "caf\xef\xbf\xbd/\xef\xbf\xbd\xef\xbf\xbd.jpg");
 }
 
-TEST(ControlRequest, unknown_fields_are_ignored_and_missing_ones_have_their_defaults) {
+TEST(ControlRequest, UnknownFieldsAreIgnoredAndMissingOnesHaveTheirDefaults) {
   const auto wait = decode_request(R"({"request":"wait","path":"x","later":{"a":[1,2]}})");
   ASSERT_TRUE(wait);
   EXPECT_EQ(std::get<WaitRequest>(*wait), (WaitRequest{"", "x", {}, false, 5000}));
 }
 
-TEST(ControlRequest, malformed_ones_are_errors) {
+TEST(ControlRequest, MalformedRequestsAreErrors) {
   for (const char* line : {"",
                            "x",
                            "[]",
@@ -112,7 +112,7 @@ TEST(ControlRequest, malformed_ones_are_errors) {
   EXPECT_EQ(decode_request(R"({"request":"fly"})").error().code, Error::Code::unsupported);
 }
 
-TEST(ControlRequest, lengths_are_bounded) {
+TEST(ControlRequest, LengthsAreBounded) {
   const auto wait = [](std::size_t size) {
     return encode_request(WaitRequest{"", std::string(size, 'a'), {}, false, 1});
   };
@@ -122,7 +122,7 @@ TEST(ControlRequest, lengths_are_bounded) {
 }
 
 // The strings and numbers are a contract with scripts: see protocol/CONTROL.md.
-TEST(ControlReply, status_has_the_promised_shape) {
+TEST(ControlReply, StatusHasTheDocumentedShape) {
   StatusReply s;
   s.node = "web1";
   s.ready = true;
@@ -165,7 +165,7 @@ TEST(ControlReply, status_has_the_promised_shape) {
   EXPECT_EQ(*back, s);
 }
 
-TEST(ControlReply, conflicts_print_as_an_array_with_the_promised_fields) {
+TEST(ControlReply, ConflictsPrintAsAnArrayWithThePromisedFields) {
   ConflictsReply reply;
   ConflictEntry c{"0123456789ab", "uploads", "a.jpg", {}, {}, {1000}};
   c.winner = {"web1", {2000}, Kind::file, 5, 0644, {1}, {}, ""};
@@ -187,7 +187,7 @@ TEST(ControlReply, conflicts_print_as_an_array_with_the_promised_fields) {
   EXPECT_EQ(*decode_reply<ConflictShowReply>(encode_reply(ControlReply(show))), show);
 }
 
-TEST(ControlReply, the_others_survive_the_wire) {
+TEST(ControlReply, OtherRepliesRoundTrip) {
   const WaitReply wait{false, {"a"}, {"b", "c"}, {"d"}};
   EXPECT_EQ(*decode_reply<WaitReply>(encode_reply(ControlReply(wait))), wait);
   const InviteReply invite{"syncline-abc", {5000}, 2};
@@ -217,7 +217,7 @@ TEST(ControlReply, the_others_survive_the_wire) {
   EXPECT_TRUE(decode_reply<Done>(encode_reply(ControlReply(Done{}))));
 }
 
-TEST(ControlReply, an_error_keeps_its_code_and_its_one_line) {
+TEST(ControlReply, AnErrorKeepsItsCodeAndItsOneLine) {
   for (const auto code :
        {Error::Code::refused, Error::Code::not_found, Error::Code::timed_out, Error::Code::io}) {
     const auto back =
@@ -228,7 +228,7 @@ TEST(ControlReply, an_error_keeps_its_code_and_its_one_line) {
   }
 }
 
-TEST(ControlReply, malformed_ones_are_errors) {
+TEST(ControlReply, MalformedRepliesAreErrors) {
   for (const char* line :
        {"", "x", "{}", R"({"ok":1})", R"({"ok":true,"peers":{}})", R"({"ok":true,"peers":[1]})",
         R"({"ok":true,"peers":[{"id":"00"}]})", R"({"ok":true,"folders":[{"state":"fine"}]})",
@@ -239,7 +239,7 @@ TEST(ControlReply, malformed_ones_are_errors) {
   }
 }
 
-TEST(ControlReply, one_too_long_to_send_becomes_an_error) {
+TEST(ControlReply, AnOversizedReplyBecomesAnError) {
   ConflictsReply reply;
   ConflictEntry big;
   big.path = std::string(limits::path_bytes, '\x01');  // six characters each as JSON
@@ -249,7 +249,7 @@ TEST(ControlReply, one_too_long_to_send_becomes_an_error) {
   EXPECT_EQ(decode_reply<ConflictsReply>(line).error().code, Error::Code::full);
 }
 
-TEST(ParseWait, reads_the_http_body_of_the_design) {
+TEST(ParseWait, ParsesTheDocumentedHttpBody) {
   const auto wait =
       parse_wait(R"({"path": "a/b.jpg", "nodes": 2, "durable": true, "timeout_ms": 2000})");
   ASSERT_TRUE(wait);
@@ -261,7 +261,7 @@ TEST(ParseWait, reads_the_http_body_of_the_design) {
   EXPECT_FALSE(parse_wait("path=x"));
 }
 
-TEST(ConflictId, names_one_loser_of_one_path_for_ever) {
+TEST(ConflictId, IsStableAndIdentifiesOneLoserOfOnePath) {
   Record loser;
   loser.folder = 1;
   loser.path = "a.jpg";
@@ -281,7 +281,7 @@ TEST(ConflictId, names_one_loser_of_one_path_for_ever) {
   }
 }
 
-TEST(DefaultHome, follows_the_design) {
+TEST(DefaultHome, IsInVarLibForRootAndInTheXdgStateDirectoryOtherwise) {
   EXPECT_EQ(default_home(true, "/x", "/root"), "/var/lib/syncline");
   EXPECT_EQ(default_home(false, "/state", "/home/u"), "/state/syncline");
   EXPECT_EQ(default_home(false, "", "/home/u"), "/home/u/.local/state/syncline");
@@ -289,7 +289,7 @@ TEST(DefaultHome, follows_the_design) {
   EXPECT_EQ(default_home(false, nullptr, nullptr), std::nullopt);
 }
 
-TEST(Address, takes_names_and_both_families) {
+TEST(Address, AcceptsHostNamesIpv4AndIpv6) {
   for (const char* good :
        {"web1:7440", "192.0.2.7:7440", "[2001:db8::7]:7440", "[::]:1", "0.0.0.0:65535",
         "a.b-c.example:0", "[::ffff:192.0.2.1]:9", "[fe80::1%eth0]:5", "[1:2:3:4:5:6:7:8]:5",
@@ -301,7 +301,7 @@ TEST(Address, takes_names_and_both_families) {
   EXPECT_EQ(*parse_address("[::1]:7440"), (Address{"::1", 7440}));
 }
 
-TEST(Address, refuses_the_rest_by_one_line_that_names_it) {
+TEST(Address, RefusesMalformedAddressesWithOneLine) {
   for (const char* bad : {"",
                           "web1",
                           ":7440",
@@ -338,7 +338,7 @@ TEST(Address, refuses_the_rest_by_one_line_that_names_it) {
   EXPECT_FALSE(parse_address(std::string(limits::address_bytes, 'a') + ":1"));
 }
 
-TEST(Address, knows_wildcards_and_loopback) {
+TEST(Address, KnowsWildcardsAndLoopback) {
   for (const char* a : {"0.0.0.0:1", "[::]:1"}) EXPECT_TRUE(parse_address(a)->is_wildcard());
   for (const char* a : {"127.0.0.1:1", "127.9.9.9:1", "[::1]:1", "localhost:1"})
     EXPECT_TRUE(parse_address(a)->is_loopback()) << a;

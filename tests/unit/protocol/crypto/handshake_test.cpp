@@ -111,7 +111,7 @@ const Vector kVectors[] = {
 
 Key32 hex_key(std::string_view hex) { return Key32::from(from_hex(hex).value()); }
 
-TEST_F(Handshake, SpeaksNoiseAsPublished) {
+TEST_F(Handshake, MatchesThePublishedNoiseTestVectors) {
   const auto own =
       noise::dh_keys(hex_key("e61ef9919cde45dd5f82166404bd08e38bceb5dfdfded0a34c8df7ed542214d1"));
   const auto peer =
@@ -137,7 +137,7 @@ TEST_F(Handshake, SpeaksNoiseAsPublished) {
   }
 }
 
-TEST_F(Handshake, BothEndsHoldTheSameKeysCrosswise) {
+TEST_F(Handshake, EachSidesSendKeyIsTheOthersReceiveKey) {
   for (const HandshakeKind kind : {HandshakeKind::member, HandshakeKind::join}) {
     Pair pair(kind);
     auto initiator = pair.start();
@@ -157,7 +157,7 @@ TEST_F(Handshake, BothEndsHoldTheSameKeysCrosswise) {
   }
 }
 
-TEST_F(Handshake, CarriesWhatTheCallerSaid) {
+TEST_F(Handshake, CarriesTheInitiatorsKeyTimestampAndSession) {
   Pair pair;
   pair.call.session = 77;
   auto opened = HandshakeResponder::open(pair.answer, pair.start().message());
@@ -186,7 +186,7 @@ TEST_F(Handshake, TheCipherIsOneThatBothHave) {
   EXPECT_EQ(agree(aes, chacha), std::nullopt);
 }
 
-TEST_F(Handshake, AnotherClusterSecretIsNamed) {
+TEST_F(Handshake, AWrongClusterSecretIsReported) {
   Pair pair;
   auto initiator = pair.start();
   pair.psk = key_of(8);
@@ -216,7 +216,7 @@ TEST_F(Handshake, AnInitForAnotherKeyDoesNotPassTheFirstCheck) {
   EXPECT_FALSE(Mac1Check(pair.responder.public_key)(pair.start().message()));
 }
 
-TEST_F(Handshake, AnotherClusterIsNamed) {
+TEST_F(Handshake, AWrongClusterIsReported) {
   Pair pair;
   pair.call.cluster = cluster_of(8);
   auto initiator = pair.start();
@@ -227,7 +227,7 @@ TEST_F(Handshake, AnotherClusterIsNamed) {
             std::string::npos);
 }
 
-TEST_F(Handshake, AnotherVersionIsNamed) {
+TEST_F(Handshake, AnUnsupportedVersionIsReported) {
   Pair pair;
   auto initiator = pair.start();
   Bytes newer = initiator.message();
@@ -309,7 +309,7 @@ TEST_F(Handshake, AResponseToAnotherInitIsIgnored) {
   EXPECT_FALSE(std::holds_alternative<HandshakeDone>(second.receive(response)));
 }
 
-TEST_F(Handshake, KeysThatAreNoPointsAreRefused) {
+TEST_F(Handshake, InvalidCurvePointsAreRefused) {
   Pair pair;
   pair.call.responder = Key32{};
   EXPECT_FALSE(HandshakeInitiator::start(pair.call, {}).has_value());

@@ -46,7 +46,7 @@ class Channel : public ::testing::TestWithParam<Cipher> {
   SecureChannel caller_, responder_;
 };
 
-TEST_P(Channel, CarriesBothWaysOnceTheCallerHasSpoken) {
+TEST_P(Channel, TheResponderCanSendOnlyAfterTheInitiator) {
   EXPECT_FALSE(responder_.can_send());
   EXPECT_EQ(open(responder_, seal(caller_, "hello")), "hello");
   ASSERT_TRUE(responder_.can_send());
@@ -66,7 +66,7 @@ TEST_P(Channel, NoByteOfADatagramCanBeChanged) {
   EXPECT_EQ(open(responder_, datagram), "a few bytes") << "forgeries must not use up the counter";
 }
 
-TEST_P(Channel, ADatagramCountsOnceInAnyOrder) {
+TEST_P(Channel, EachDatagramIsAcceptedOnceInAnyOrder) {
   std::vector<Bytes> datagrams;
   for (int i = 0; i < 5000; ++i) datagrams.push_back(seal(caller_, std::to_string(i)));
   std::mt19937 random(1);
@@ -75,7 +75,7 @@ TEST_P(Channel, ADatagramCountsOnceInAnyOrder) {
   for (const Bytes& datagram : datagrams) EXPECT_FALSE(open(responder_, datagram));
 }
 
-TEST_P(Channel, WhatIsTooOldIsRefused) {
+TEST_P(Channel, ADatagramOlderThanTheReplayWindowIsRefused) {
   const Bytes old = seal(caller_, "old");
   for (int i = 0; i < 9000; ++i) open(responder_, seal(caller_, ""));
   EXPECT_EQ(open(responder_, old), std::nullopt);
@@ -88,7 +88,7 @@ TEST_P(Channel, OnlyTheNewestDatagramMovesTheAddress) {
   EXPECT_FALSE(responder_.open(first, out, 0)->newest);
 }
 
-TEST_P(Channel, NewKeysLeaveNoGap) {
+TEST_P(Channel, RekeyingLosesNoDatagram) {
   ASSERT_TRUE(open(responder_, seal(caller_, "up")));
   const Bytes late = seal(caller_, "late");
   responder_.install(secrets(2, false, GetParam()), false, 100);

@@ -115,7 +115,7 @@ Case any_case(bool any_filling) {
   return c;
 }
 
-RC_GTEST_PROP(DeltaProperty, PatchedIsTheTarget, ()) {
+RC_GTEST_PROP(DeltaProperty, PatchingGivesTheTarget, ()) {
   const Case c = any_case(true);
   const Signature signature =
       decode_signature(encode_signature(signature_of(c.base, kBlock))).value();
@@ -139,14 +139,14 @@ RC_GTEST_PROP(DeltaProperty, PatchedIsTheTarget, ()) {
 
 // Cost follows change: a run of the base that outlived the edits loses less than a block at either
 // end. An edit cuts content in at most three more runs (a move: out, in, and what it closes).
-RC_GTEST_PROP(DeltaProperty, LiteralsAreTheChangeAndItsEdges, ()) {
+RC_GTEST_PROP(DeltaProperty, LiteralBytesAreBoundedByTheSizeOfTheEdits, ()) {
   const Case c = any_case(false);
   const Made made = make(signature_of(c.base, kBlock), c.target, DeltaSource::of(c.target));
   RC_ASSERT(made.stats.literal_bytes <= c.fresh_bytes + (3 * c.edits + 1) * 2 * kBlock);
   if (c.edits == 0) RC_ASSERT(made.stats.literal_bytes == 0u);
 }
 
-RC_GTEST_PROP(DeltaProperty, BrokenBytesAreNeverTheTarget, ()) {
+RC_GTEST_PROP(DeltaProperty, ACorruptDeltaNeverGivesAWrongResult, ()) {
   const Case c = any_case(true);
   Made made = make(signature_of(c.base, kBlock), c.target, DeltaSource::of(c.target));
   const std::size_t behind_header = *rc::gen::inRange<std::size_t>(0, made.delta.size());

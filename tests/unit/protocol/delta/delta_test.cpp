@@ -30,7 +30,7 @@ void expect_patches(BytesView base, BytesView target, const Made& made) {
   EXPECT_TRUE(*patched == target);
 }
 
-TEST(WeakSum, IsWhatItsHeaderSaysForEveryLength) {
+TEST(WeakSum, MatchesItsDefinitionForEveryLength) {
   const Bytes content = random_bytes(1, 1000);
   for (std::size_t n = 0; n <= content.size(); ++n) {
     std::uint32_t a = 0, b = 0;
@@ -131,14 +131,14 @@ TEST(Signature, SurvivesStorageAndRefusesAnythingElse) {
   }
 }
 
-TEST(Signature, OfTheLargestFileStaysWithinTheLimit) {
+TEST(Signature, StaysWithinTheLimitForTheLargestFile) {
   EXPECT_EQ(signature_block_bytes(100ull << 30), kPage);
   const std::uint64_t largest = signature_block_bytes(limits::file_bytes);
   EXPECT_LE(limits::file_bytes / largest * 20, limits::signature_bytes);
   EXPECT_LE(largest, limits::delta_block_bytes_max);
 }
 
-TEST(Delta, OfEqualContentIsAHeaderAndOneCopy) {
+TEST(Delta, EqualContentGivesAHeaderAndOneCopy) {
   const Bytes base = random_bytes(5, kMiB + 123);
   const Made made = make(base, base);
   EXPECT_LE(made.delta.size(), kDeltaHeaderBytesMax + 8);
@@ -146,7 +146,7 @@ TEST(Delta, OfEqualContentIsAHeaderAndOneCopy) {
   expect_patches(base, base, made);
 }
 
-TEST(Delta, OfOneByteAtTheHeadIsTensOfBytes) {
+TEST(Delta, OneByteInsertedAtTheStartCostsTensOfBytes) {
   const Bytes base = random_bytes(6, 16 * kMiB + 77);
   const Bytes target = "x" + base;
   const Made made = make(base, target);
@@ -155,7 +155,7 @@ TEST(Delta, OfOneByteAtTheHeadIsTensOfBytes) {
   expect_patches(base, target, made);
 }
 
-TEST(Delta, HasNoSeamsBetweenSegments) {
+TEST(Delta, SegmentBoundariesCostNothing) {
   const Bytes base = random_bytes(7, 16 * kMiB + 77);
   const Bytes target = "x" + base;
   DeltaOptions options;
@@ -166,7 +166,7 @@ TEST(Delta, HasNoSeamsBetweenSegments) {
   expect_patches(base, target, made);
 }
 
-TEST(Delta, OfRewrittenPagesHoldsThosePagesAndNoMore) {
+TEST(Delta, RewrittenPagesCostOnlyThosePages) {
   const Bytes base = random_bytes(8, 16 * kMiB);
   for (const std::size_t every : {100u, 2u}) {
     const Bytes target = with_pages_rewritten(base, every);
@@ -180,7 +180,7 @@ TEST(Delta, OfRewrittenPagesHoldsThosePagesAndNoMore) {
   }
 }
 
-TEST(Delta, FindsWhatWasInsertedDeletedMovedAppendedAndCut) {
+TEST(Delta, FindsInsertionsDeletionsMovesAppendsAndTruncations) {
   const Bytes base = random_bytes(9, 2 * kMiB + 1000);
   const BytesView view = base;
   const struct {
@@ -209,7 +209,7 @@ TEST(Delta, FindsWhatWasInsertedDeletedMovedAppendedAndCut) {
   }
 }
 
-TEST(Delta, OfZerosThatGrowIsSmall) {
+TEST(Delta, AGrowingRunOfZerosGivesASmallDelta) {
   const Bytes base(kMiB + 5, '\0');
   for (const std::size_t size : {std::size_t{10}, kMiB / 2, kMiB + 5, 7 * kMiB}) {
     const Bytes target = "\1" + Bytes(size, '\0');
@@ -219,7 +219,7 @@ TEST(Delta, OfZerosThatGrowIsSmall) {
   }
 }
 
-TEST(Delta, OfForeignContentCostsHardlyMoreThanTheContent) {
+TEST(Delta, UnrelatedContentCostsLittleMoreThanItsSize) {
   const Bytes base = random_bytes(12, 4 * kMiB), target = random_bytes(13, 4 * kMiB + 1);
   const Made made = make(base, target);
   EXPECT_EQ(made.stats.literal_bytes, target.size());
@@ -229,7 +229,7 @@ TEST(Delta, OfForeignContentCostsHardlyMoreThanTheContent) {
   expect_patches("tiny", target, make("tiny", target));
 }
 
-TEST(Delta, PacksLiteralsWhereItPays) {
+TEST(Delta, CompressesLiteralsIfThatSavesBytes) {
   Bytes text;
   for (int line = 0; text.size() < kMiB; ++line)
     text += "line " + std::to_string(line) + " of a log\n";
@@ -254,7 +254,7 @@ TEST(Delta, SendsTheSameNewTextOnceHoweverFarApart) {
   expect_patches(between, target, made);
 }
 
-TEST(Delta, StopsAtItsBound) {
+TEST(Delta, StopsAtTheSizeLimit) {
   const Bytes target = random_bytes(14, kMiB);
   Bytes got;
   const DeltaSink sink = [&got](BytesView piece) {
@@ -348,7 +348,7 @@ TEST(BlockIndex, CountsEqualBlocksOnce) {
 }
 
 // Most pages have duplicates, as in a disk image. After a gap, copying must continue in base order.
-TEST(Delta, StaysOnCourseAmongEqualPages) {
+TEST(Delta, CopiesInBaseOrderAmongDuplicatePages) {
   std::mt19937_64 random(31);
   const Bytes kinds[] = {Bytes(kPage, '\0'), random_bytes(32, kPage), random_bytes(33, kPage)};
   Bytes base;
@@ -393,7 +393,7 @@ TEST(DeltaPatch, RefusesADeltaCutShortAnywhere) {
   }
 }
 
-TEST(DeltaPatch, NeverTakesBrokenBytesForTheTarget) {
+TEST(DeltaPatch, AFlippedBitNeverGivesAWrongResult) {
   Bytes base, target;
   const Made whole = small_delta(base, target);
   for (std::size_t bit = 0; bit < 8 * whole.delta.size(); ++bit) {
@@ -484,7 +484,7 @@ TEST(DeltaPatch, ChecksEveryLengthAndOffset) {
   EXPECT_EQ(endless.error(), "malformed delta: operation");
 }
 
-TEST(DeltaPatch, BoundsWhatAPackedLiteralUnpacksTo) {
+TEST(DeltaPatch, BoundsTheDecompressedSizeOfALiteral) {
   Forged same_length;
   same_length.op(DeltaCode::literal_zstd, 100).w.varint(133);
   EXPECT_EQ(same_length.error(), "malformed delta: literal packed to more than its length");
@@ -504,7 +504,7 @@ TEST(DeltaPatch, BoundsWhatAPackedLiteralUnpacksTo) {
 }
 
 // The example of DELTA.md, byte for byte.
-TEST(DeltaPatch, IsTheFormatOfItsPage) {
+TEST(DeltaPatch, MatchesTheDocumentedExample) {
   const Bytes base = "abc", target = "abcabc!";
   const DeltaHeader header{key().hash(base), 3, key().hash(target), 7};
   Writer w;

@@ -5,7 +5,7 @@
 namespace syncline {
 namespace {
 
-TEST(Iso8601, is_exact_both_ways) {
+TEST(Iso8601, FormatsAndParsesExactly) {
   EXPECT_EQ(iso8601({0}), "1970-01-01T00:00:00.000Z");
   EXPECT_EQ(iso8601({951'782'399'999}), "2000-02-28T23:59:59.999Z");
   EXPECT_EQ(iso8601({951'782'400'000}), "2000-02-29T00:00:00.000Z");
@@ -20,7 +20,7 @@ TEST(Iso8601, is_exact_both_ways) {
     EXPECT_FALSE(parse_iso8601(bad)) << bad;
 }
 
-TEST(Utf8, knows_what_rfc_3629_allows) {
+TEST(Utf8, AcceptsOnlySequencesThatRfc3629Allows) {
   for (const char* good : {"", "a", "\xc3\xa9", "\xe2\x82\xac", "\xf0\x9f\x98\x80",
                            "\xf4\x8f\xbf\xbf", "\xed\x9f\xbf", "\xee\x80\x80"})
     EXPECT_TRUE(is_utf8(good)) << good;
@@ -30,7 +30,7 @@ TEST(Utf8, knows_what_rfc_3629_allows) {
     EXPECT_FALSE(is_utf8(bad));
 }
 
-TEST(ShellWord, is_one_word_whatever_is_in_it) {
+TEST(ShellWord, QuotesANameOrReplacesItWithAPlaceholder) {
   EXPECT_EQ(shell_word("web-1.media_x"), "web-1.media_x");
   EXPECT_EQ(shell_word("my média (1)/漢.jpg"), "'my média (1)/漢.jpg'");
   for (const char* name : {"it's", "it’s", "a‛b", "a\"b", "a;b", "a&b", "a|b", "a>b", "$a", "`a`",
@@ -40,7 +40,7 @@ TEST(ShellWord, is_one_word_whatever_is_in_it) {
   EXPECT_EQ(shell_word(""), "''");
 }
 
-TEST(Printable, lets_no_control_character_through) {
+TEST(Printable, LetsNoControlCharacterThrough) {
   EXPECT_EQ(printable("a\x1b[2Jb"), "a\\x1b[2Jb");
   EXPECT_EQ(printable("\xc2\x9b"
                       "31m\x7f\n"),

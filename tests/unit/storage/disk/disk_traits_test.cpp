@@ -7,7 +7,7 @@
 namespace syncline::disk_traits_cases {
 namespace {
 
-TEST(DiskTraits, NamesThatWindowsCannotHold) {
+TEST(DiskTraits, RefusesNamesThatWindowsDoesNotSupport) {
   const Content file{.kind = Kind::file};
   for (const char* path : {"a:b", "a\\b", "what?", "tab\t", "dot.", "space /a", "CON",
                            "d/nul.tar.gz", "Com1 .txt", "lpt²", "latin\xe4"})
@@ -18,7 +18,7 @@ TEST(DiskTraits, NamesThatWindowsCannotHold) {
   EXPECT_EQ(DiskTraits{}.refusal("a:b", file), "");
 }
 
-TEST(DiskTraits, SafeLinksStayInTheFolder) {
+TEST(DiskTraits, SafeSymlinksStayInTheFolder) {
   const auto is_safe = [traits = DiskTraits{}.with({.safe_links = true})](const char* target) {
     return traits.refusal("d/link", {.kind = Kind::symlink, .target = target}).empty();
   };
@@ -28,7 +28,7 @@ TEST(DiskTraits, SafeLinksStayInTheFolder) {
     EXPECT_FALSE(is_safe(target)) << target;
 }
 
-TEST(DiskTraits, NoDiskMakesACopyOfASeal) {
+TEST(DiskTraits, ASymlinkToTheMarkerIsRefused) {
   EXPECT_NE(DiskTraits{}.refusal("d/a", {.kind = Kind::symlink, .target = "../.syncline/folder"}),
             "");
 }

@@ -77,7 +77,7 @@ INSTANTIATE_TEST_SUITE_P(All, FileSystemTest,
                          ::testing::Values(Backend::openat2, Backend::stepwise, Backend::memory),
                          backend_name);
 
-TEST_P(FileSystemTest, SaysWhatIsMissingAndWhatIsInTheWay) {
+TEST_P(FileSystemTest, ReportsMissingPathsAndObstaclesWithTheRightCodes) {
   write("a", "1");
   ASSERT_TRUE(fs_->make_directory("d", 0755));
   write("d/x", "2");
@@ -188,7 +188,7 @@ TEST_P(FileSystemTest, NothingFollowsSymlinks) {
   EXPECT_EQ(items[1].type, FileType::symlink);
 }
 
-TEST_P(FileSystemTest, KnowsWhoWrites) {
+TEST_P(FileSystemTest, DetectsThatAFileIsOpenForWriting) {
   write("a", "1");
   auto reader = std::move(fs_->open("a").value());
   EXPECT_EQ(reader->open_for_writing(), false);
@@ -223,7 +223,7 @@ TEST(PosixFile, AGuardNoticesWritersWithoutHoldingThemBack) {
   std::filesystem::remove_all(root);
 }
 
-TEST(PosixFileSystem, TellsAMovedRoot) {
+TEST(PosixFileSystem, DetectsAMovedRoot) {
   std::string root = (std::filesystem::temp_directory_path() / "syncline-fs-XXXXXX").string();
   root = ::mkdtemp(root.data());
   auto fs = std::move(open_file_system(root).value());
@@ -237,7 +237,7 @@ TEST(PosixFileSystem, TellsAMovedRoot) {
   EXPECT_EQ(open_file_system(root).error().code, Code::not_found);
 }
 
-TEST(PosixFileSystem, TakesNoLackOfDescriptorsForAMovedRoot) {
+TEST(PosixFileSystem, RunningOutOfDescriptorsIsNotMistakenForAMovedRoot) {
   std::string root = (std::filesystem::temp_directory_path() / "syncline-fs-XXXXXX").string();
   ASSERT_TRUE(::mkdtemp(root.data()));
   const auto fs = *open_file_system(root);
@@ -289,7 +289,7 @@ TEST(PosixFileSystem, AHeldDirectoryIsLookedUpOnce) {
 }
 
 // 2262 is the last year that nanoseconds in 64 bits can tell.
-TEST(PosixFileSystem, ATimeBeyondWhatItCanTellStaysAsItIs) {
+TEST(PosixFileSystem, AnMtimeAfterTheYear2262IsPreserved) {
   std::string root = (std::filesystem::temp_directory_path() / "syncline-fs-XXXXXX").string();
   root = ::mkdtemp(root.data());
   const auto fs = std::move(open_file_system(root).value());
@@ -368,7 +368,7 @@ int count_wrong_where_something_is_mounted(const std::string& root, const std::s
   return wrong;
 }
 
-TEST(PosixFileSystem, WhatIsMountedInTheFolderIsNeitherHereNorAbsent) {
+TEST(PosixFileSystem, AMountInsideTheFolderIsNeitherPresentNorAbsent) {
   std::string root = (std::filesystem::temp_directory_path() / "syncline-fs-XXXXXX").string();
   root = ::mkdtemp(root.data());
   const std::string folder = root + "/folder", outside = root + "/outside";

@@ -32,7 +32,7 @@ TEST_P(FolderAttributesTest, OnlyAttributesChange) {
 }
 
 // Its owner is another one elsewhere, perhaps root.
-TEST_P(FolderAttributesTest, TheRightToRunAsItsOwnerStaysWhereAFileIs) {
+TEST_P(FolderAttributesTest, SetUserIdAndSetGroupIdBitsOfFilesAreNotReplicated) {
   world->write("a", "program");
   world->chmod("a", 06755);
   const DiskState seen = known("a");
@@ -55,7 +55,7 @@ TEST_P(FolderAttributesTest, TheRightToRunAsItsOwnerStaysWhereAFileIs) {
 }
 
 // Nothing makes a marker where it is gone: that says that the folder is not what it was.
-TEST_P(FolderAttributesTest, OnlyAMarkerThatIsThereIsRenewed) {
+TEST_P(FolderAttributesTest, OnlyAnExistingMarkerIsRenewed) {
   const Fingerprint before = read_marker(world->fs(), identity)->fingerprint;
   const std::int64_t later_ns = before.mtime_ns + 2'000'000'000;
   ASSERT_TRUE(set_marker_mtime(world->fs(), identity, later_ns));

@@ -12,7 +12,7 @@ namespace syncline::buffer_pool_cases {
 namespace {
 
 // Each keeps some pieces at a time, and lets the oldest go.
-TEST(BufferPool, BelongsToOnePieceAtATime) {
+TEST(BufferPool, ABufferIsNeverSharedByTwoPieces) {
   constexpr std::size_t in_use = 5, sizes[] = {limits::range_bytes, limits::range_bytes / 2, 100,
                                                limits::range_bytes + 1, limits::message_bytes + 1};
   std::vector<std::thread> threads;

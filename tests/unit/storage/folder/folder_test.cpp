@@ -66,7 +66,7 @@ TEST_P(FolderTest, AnEmptiedRootIsRefused) {
   EXPECT_EQ(Folder::open(world->fs(), key, identity).error().code, Error::Code::refused);
 }
 
-TEST_P(FolderTest, ObserveTellsWhatIsThere) {
+TEST_P(FolderTest, ObserveReportsTheStateOfAPath) {
   EXPECT_EQ(folder->observe("a", {}).state, State::absent);
   EXPECT_EQ(folder->observe("no/parent", {}).state, State::absent);
   world->write("a", "hello");
@@ -141,7 +141,7 @@ TEST_P(FolderTest, AContentThatIsStagedTwiceLeavesNoSecondFile) {
   folder->staging().drop(hash);
 }
 
-TEST_P(FolderTest, WhatIsTooDeepIsRefusedUntilItIsGone) {
+TEST_P(FolderTest, ATooDeepPathIsUnsupportedWhileItExists) {
   std::string deepest = "d";
   while (depth_of(deepest) < limits::path_depth) deepest += "/d";
   const std::string beyond = deepest + "/f";
@@ -215,7 +215,7 @@ TEST_P(FolderTest, AFreshFileIsReplacedOnlyIfItsBytesAreThoseExpected) {
   EXPECT_EQ(version(key.hash("old")), "old");
 }
 
-TEST_P(FolderTest, WhatIsNotExpectedIsNotTouched) {
+TEST_P(FolderTest, AnApplyLeavesAnUnexpectedFileUntouched) {
   world->write("a", "mine");
   const DiskState a = known("a");
   EXPECT_EQ(put("a", "theirs").outcome, Outcome::changed) << "expected to be absent";
@@ -265,7 +265,7 @@ TEST_P(FolderTest, DirectoriesAndSymlinks) {
 }
 
 // Every kind in the place of every other.
-TEST_P(FolderTest, KindsReplaceEachOther) {
+TEST_P(FolderTest, EveryFileTypeCanReplaceEveryOther) {
   const std::vector<Content> kinds{Content{},   file("one"),   file("two"),
                                    directory(), symlink("to"), symlink("elsewhere")};
   for (const Content& from : kinds) {
@@ -310,7 +310,7 @@ TEST_P(FolderTest, ALosersBytesAreKept) {
 }
 
 // It can be filed only once nobody can write into it any more: until then it is read where it lies.
-TEST_P(FolderBlindTest, ALoserThatFindsNoSpaceCanBeHad) {
+TEST_P(FolderBlindTest, ALoserStaysReadableOnAFullDisk) {
   world->write("a", "loser");
   const DiskState expected = known("a");
   memory().space_left(0);
@@ -334,7 +334,7 @@ TEST_P(FolderTest, HardLinksAreSeparateFiles) {
 }
 
 // Something else may have taken the place of what was a file a moment ago.
-TEST_P(FolderTest, AReadDoesNotRelyOnAFileToBeOneStill) {
+TEST_P(FolderTest, AReadOfANewFileCopesIfItIsGoneOrNowASymlink) {
   world->write("target", "bytes");
   ASSERT_TRUE(folder->file_system().make_symlink("link", "target"));
   EXPECT_EQ(folder->observe("link", {}, Reading::new_file).disk.content.kind, Kind::symlink);
@@ -342,7 +342,7 @@ TEST_P(FolderTest, AReadDoesNotRelyOnAFileToBeOneStill) {
   EXPECT_EQ(folder->observe("target", {}, Reading::new_file).disk.content.hash, key.hash("bytes"));
 }
 
-TEST_P(FolderTest, BytesThatLieAreRefused) {
+TEST_P(FolderTest, ContentWithTheWrongHashIsRefused) {
   const Content content = file("right");
   ApplyRequest request;
   request.path = "a";
@@ -406,7 +406,7 @@ TEST_P(FolderTest, PiecesMayComeInAnyOrder) {
   EXPECT_EQ(world->read("big"), whole);
 }
 
-TEST_P(FolderTest, WhatCameLongAfterAGapNeedNotComeAgain) {
+TEST_P(FolderTest, StagedPiecesSurviveARestartDespiteAnEarlyGap) {
   const std::string piece(limits::range_bytes, 'x');
   const Hash128 hash = key.hash("never complete");
   const auto put_piece = [&](std::uint64_t i) {
@@ -449,7 +449,7 @@ TEST_P(FolderTest, WrongContentIsDropped) {
   EXPECT_FALSE(folder->versions().has(hash));
 }
 
-TEST_P(FolderTest, ContentComesOutOfVersionsAndDeltas) {
+TEST_P(FolderTest, ContentCanBeStagedFromVersionsAndDeltas) {
   std::string old(200'000, '\0');
   for (std::size_t i = 0; i < old.size(); ++i) old[i] = static_cast<char>(i * 7919 >> 5);
   const std::string changed = "x" + old;
@@ -474,7 +474,7 @@ TEST_P(FolderTest, ContentComesOutOfVersionsAndDeltas) {
   EXPECT_EQ(world->read("d"), changed);
 }
 
-TEST_P(FolderTest, ReadGivesOnlyWhatIsExpected) {
+TEST_P(FolderTest, ReadFailsIfTheFileHasChanged) {
   world->write("a", "0123456789");
   const DiskState a = known("a");
   EXPECT_EQ(BytesView(*folder->read("a", a.fingerprint, 3, 4)), "3456");
@@ -483,7 +483,7 @@ TEST_P(FolderTest, ReadGivesOnlyWhatIsExpected) {
   EXPECT_EQ(folder->read("a", a.fingerprint, 0, 4).error().code, Error::Code::busy);
 }
 
-TEST_P(FolderTest, CleaningKeepsWhatIsWanted) {
+TEST_P(FolderTest, CleaningStagingKeepsWantedContents) {
   const Hash128 wanted = key.hash("wanted"), other = key.hash("other");
   ASSERT_TRUE(folder->staging().write(wanted, 0, std::string(limits::range_bytes, 'x')));
   ASSERT_TRUE(folder->staging().write(other, 0, "y"));
@@ -493,7 +493,7 @@ TEST_P(FolderTest, CleaningKeepsWhatIsWanted) {
   folder->staging().drop(wanted);
 }
 
-TEST_P(FolderFaultTest, AFullDiskIsSaidAndLeavesNothing) {
+TEST_P(FolderFaultTest, AFullDiskIsReportedAndLeavesNoFile) {
   memory().space_left(3);
   EXPECT_EQ(put("a", "more than that").outcome, Outcome::full);
   EXPECT_EQ(folder->staging().write(key.hash("b"), 0, "more than that").error().code,
@@ -513,7 +513,7 @@ TEST_P(FolderFaultTest, DiskErrorsAreOneLine) {
   EXPECT_EQ(failed.problem.find('\n'), std::string::npos);
 }
 
-TEST_P(FolderBlindTest, AWriterThatWasLateIsReported) {
+TEST_P(FolderBlindTest, ALateWriteToAReplacedFileIsReported) {
   world->write("a", "old");
   const DiskState a = known("a");
   auto writer = world->open_writer("a");  // truncates

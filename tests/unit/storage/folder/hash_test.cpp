@@ -36,7 +36,7 @@ TEST_P(LargeHashTest, AFileHasTheHashAndTheSignatureOfItsBytes) {
   EXPECT_EQ(hash_file(*file, content_.size() + 1, key_).error().code, Error::Code::busy);
 }
 
-TEST_P(LargeHashTest, SoHasAStream) {
+TEST_P(LargeHashTest, AStreamHasTheHashAndTheSignatureOfItsBytes) {
   constexpr std::size_t kPieceBytes = 100'003;
   StreamHasher hasher(key_, content_.size(), SignatureFor::overwrite);
   for (std::size_t at = 0; at < content_.size(); at += kPieceBytes)

@@ -73,14 +73,16 @@ class HostileApplication : public ::testing::Test, public Bench {
   }
 };
 
-TEST_F(HostileApplication, RaceToGiveAProgramTheModeOfADirectory) {
+TEST_F(HostileApplication, CannotRaceToGiveAProgramTheModeOfADirectory) {
   world->write("program", "root's");
   race_for_the_mode_of("program");
 }
 
-TEST_F(HostileApplication, RaceToOpenThePrivateDirectory) { race_for_the_mode_of(".syncline"); }
+TEST_F(HostileApplication, CannotRaceToOpenThePrivateDirectory) {
+  race_for_the_mode_of(".syncline");
+}
 
-TEST_F(HostileApplication, RaceInAPlantedStagingDirectory) {
+TEST_F(HostileApplication, CannotRaceInAPlantedStagingDirectory) {
   give_everything_to_the_site();
   std::vector<int> held;  // the application keeps its directories open
   for (unsigned i = 0; i < folder_names::kBuildingDirectories; ++i)
@@ -109,7 +111,7 @@ TEST_F(HostileApplication, RaceInAPlantedStagingDirectory) {
   for (const int fd : held) ::close(fd);
 }
 
-TEST_F(HostileApplication, RaceToBeGivenRootsDirectoryAsAMissingParent) {
+TEST_F(HostileApplication, CannotRaceToGetRootsDirectoryAsAMissingParent) {
   world->make_directory("roots");
   const auto prize = open("roots");
   const auto make_parent = [&] {
@@ -145,7 +147,7 @@ TEST_F(HostileApplication, ADirectorysSetUserIdBitIsNeitherSentNorApplied) {
   EXPECT_EQ(known("d").content.mode, 02755u);
 }
 
-TEST_F(HostileApplication, StagingIsTakenBackBeforeItsNextUse) {
+TEST_F(HostileApplication, OwnerAndModeOfStagingAreRestoredBeforeItsNextUse) {
   ASSERT_TRUE(folder->staging().write(key.hash("a"), 0, "a"));
   give_everything_to_the_site();
   world->chmod(".syncline/staging", 0777);
@@ -154,7 +156,7 @@ TEST_F(HostileApplication, StagingIsTakenBackBeforeItsNextUse) {
   EXPECT_EQ(stat(".syncline/staging").mode, 0700u);
 }
 
-TEST_F(HostileApplication, AStrangersMarkerInAStickyDirectoryIsRefused) {
+TEST_F(HostileApplication, AnotherUsersMarkerInAStickyDirectoryIsRefused) {
   give_everything_to_the_site();
   ASSERT_EQ(::chown(at("").c_str(), 0, 0), 0);
   world->chmod("", 01777);

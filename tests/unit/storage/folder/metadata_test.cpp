@@ -46,7 +46,7 @@ TEST_F(MetadataTest, AMemberCannotMakeAPrivilegedProgram) {
   EXPECT_EQ(xattrs("a"), (Xattrs{{"user.a", "1"}}));
 }
 
-TEST_F(MetadataTest, AnOwnerThatCannotExistIsTheDirectorys) {
+TEST_F(MetadataTest, AnInvalidOwnerFallsBackToTheDirectorysOwner) {
   int n = 0;
   for (const std::string& name : {Bytes("4294967295"), Bytes("4294967296"), Bytes("root\0x", 6)})
     EXPECT_EQ(apply(std::to_string(++n), 0600, {name, name}).uid, 33u) << name;
@@ -77,7 +77,7 @@ TEST_F(MetadataTest, NoOwnerIsChangedThroughAHardLink) {
   EXPECT_EQ(world->fs().stat("passwd")->uid, 0u);
 }
 
-TEST_F(MetadataTest, ASwappedDirectoryIsNotGivenAway) {
+TEST_F(MetadataTest, ASwappedDirectoryKeepsItsOwner) {
   const DiskState made = put("d", with(directory(), {"33", "33"})).disk;
   ASSERT_TRUE(world->fs().rename_new("d", "aside"));
   world->make_directory("d");
@@ -109,7 +109,7 @@ TEST_F(MetadataTest, WithAclsOffTheMaskIsNotPublished) {
   EXPECT_EQ(known("a").content.mode, 0600u);
 }
 
-TEST_F(MetadataTest, AnAclThatAnOlderIndexLacksIsFoundAndNotRemoved) {
+TEST_F(MetadataTest, AnAclMissingFromAnOlderIndexIsFoundAndNotRemoved) {
   world->make_directory("d");
   ASSERT_TRUE((*world->fs().open("d"))->set_extended_attribute(kDefaultAclXattr, acl_for_user_7()));
   DiskState old = known("d");

@@ -36,7 +36,7 @@ INSTANTIATE_TEST_SUITE_P(Disks, FolderTakeTest,
                          ::testing::Values(Disk::real, Disk::memory, Disk::memory_without_exchange),
                          disk_name);
 
-TEST_P(FolderTakeTest, TheFileItselfMoves) {
+TEST_P(FolderTakeTest, TheFileMovesAndKeepsItsInode) {
   const ApplyResult result = take("made/new");
   ASSERT_EQ(result.outcome, Outcome::applied) << result.problem;
   EXPECT_EQ(result.made_parents, std::vector<std::string>{"made"});
@@ -46,22 +46,22 @@ TEST_P(FolderTakeTest, TheFileItselfMoves) {
   EXPECT_EQ(folder->observe("made/new", result.disk).state, Observation::State::unchanged);
 }
 
-TEST_P(FolderTakeTest, AWriterKeepsIt) {
+TEST_P(FolderTakeTest, AFileOpenForWritingIsNotMoved) {
   const auto writer = world->open_writer("old");
   expect_left_alone(take("new"), "");  // it has been emptied
 }
 
-TEST_P(FolderTakeTest, AChangeKeepsIt) {
+TEST_P(FolderTakeTest, AChangedFileIsNotMoved) {
   world->write("old", "other bytes");
   expect_left_alone(take("new"), "other bytes");
 }
 
-TEST_P(FolderTakeTest, ASecondNameKeepsIt) {
+TEST_P(FolderTakeTest, AHardLinkedFileIsNotMoved) {
   world->link("old", "second");
   expect_left_alone(take("new"));
 }
 
-TEST_P(FolderTakeTest, ItGoesBackWhereItsPlaceIsTaken) {
+TEST_P(FolderTakeTest, TheFileMovesBackIfTheTargetExists) {
   world->write("new", "an application's");
   EXPECT_EQ(take("new").outcome, Outcome::changed);
   EXPECT_EQ(world->read("old"), "bytes");
@@ -95,7 +95,7 @@ class FolderTakeDirectoryTest : public ::testing::TestWithParam<Disk>, public Be
 INSTANTIATE_TEST_SUITE_P(Disks, FolderTakeDirectoryTest,
                          ::testing::Values(Disk::real, Disk::memory), disk_name);
 
-TEST_P(FolderTakeDirectoryTest, ItMovesWithAllThatIsInIt) {
+TEST_P(FolderTakeDirectoryTest, MovesWithAllItsContents) {
   const ApplyResult result = take();
   ASSERT_EQ(result.outcome, Outcome::applied) << result.problem;
   EXPECT_EQ(world->paths(), (std::vector<std::string>{"new", "new/below", "new/below/file"}));
@@ -104,29 +104,29 @@ TEST_P(FolderTakeDirectoryTest, ItMovesWithAllThatIsInIt) {
       << "no timestamp of its files has changed";
 }
 
-TEST_P(FolderTakeDirectoryTest, SomethingElseInItKeepsIt) {
+TEST_P(FolderTakeDirectoryTest, IsNotMovedIfItHasAnUnexpectedFile) {
   world->write("old/below/new", "an application's");
   expect_left_alone(take());
 }
 
-TEST_P(FolderTakeDirectoryTest, AChangedFileKeepsIt) {
+TEST_P(FolderTakeDirectoryTest, IsNotMovedIfAFileHasChanged) {
   world->let_timestamps_age();
   world->write("old/below/file", "other bytes");
   expect_left_alone(take());
 }
 
-TEST_P(FolderTakeDirectoryTest, AMissingFileKeepsIt) {
+TEST_P(FolderTakeDirectoryTest, IsNotMovedIfAFileIsMissing) {
   inside_.push_back({"old/more", inside_.back().disk});
   expect_left_alone(take());
 }
 
-TEST_P(FolderTakeDirectoryTest, ItStaysWhereItsPlaceIsTaken) {
+TEST_P(FolderTakeDirectoryTest, IsNotMovedIfTheTargetExists) {
   world->make_directory("new");
   EXPECT_EQ(take().outcome, Outcome::changed);
   EXPECT_TRUE(world->read("old/below/file"));
 }
 
-TEST_P(FolderTakeDirectoryTest, ItStaysWhereThereIsNoDirectoryForIt) {
+TEST_P(FolderTakeDirectoryTest, IsNotMovedIfTheTargetsParentIsMissing) {
   expect_left_alone(take("none/new"));
 }
 
@@ -134,7 +134,7 @@ class FolderTakeBlindTest : public FolderTakeTest {};
 INSTANTIATE_TEST_SUITE_P(Disks, FolderTakeBlindTest, ::testing::Values(Disk::memory_without_leases),
                          disk_name);
 
-TEST_P(FolderTakeBlindTest, WhereNobodyKnowsWhoWritesItIsCopied) { expect_left_alone(take("new")); }
+TEST_P(FolderTakeBlindTest, WithoutLeasesAFileIsNotMoved) { expect_left_alone(take("new")); }
 
 TEST_P(FolderTakeTest, ARenamedFileIsNotRead) {
   world->fs().rename_new("old", "new");

@@ -20,7 +20,7 @@ class PiecePipelineTest : public ::testing::TestWithParam<std::uint64_t> {
   }
 };
 
-TEST_P(PiecePipelineTest, HandsOverEqualPiecesInOrderHoweverTheyCome) {
+TEST_P(PiecePipelineTest, DeliversEqualPiecesInOrderForAnyInputSizes) {
   const Bytes given = content();
   Bytes taken;
   std::vector<std::size_t> sizes;
@@ -50,7 +50,7 @@ TEST_P(PiecePipelineTest, HandsOverEqualPiecesInOrderHoweverTheyCome) {
                           [](std::size_t bytes) { return bytes == limits::range_bytes; }));
 }
 
-TEST_P(PiecePipelineTest, GivesNothingAfterAnErrorAndTellsIt) {
+TEST_P(PiecePipelineTest, StopsAtTheFirstErrorAndReturnsIt) {
   const Bytes given = content();
   int calls = 0;
   PiecePipeline pieces(given.size(), [&](BytesView) -> Status {
@@ -66,7 +66,7 @@ TEST_P(PiecePipelineTest, GivesNothingAfterAnErrorAndTellsIt) {
 INSTANTIATE_TEST_SUITE_P(Sizes, PiecePipelineTest,
                          ::testing::Values(3 * limits::range_bytes + 1, (17 << 20) + 5));
 
-TEST(PiecePipeline, AFullSlotIsNoPieceOfItsOwnAtTheEnd) {
+TEST(PiecePipeline, NoExtraPieceFollowsIfAllSlotsAreFullAtTheEnd) {
   constexpr std::uint64_t enough_for_a_thread = 16 << 20, slots = 8;
   std::atomic<bool> all_added = false;
   std::size_t calls = 0;

@@ -239,7 +239,7 @@ TEST(FolderRace, NothingAnApplicationDoesIsLost) {
   }
 }
 
-TEST(FolderRace, WhereNobodyIsToldOfItAnApplicationsWorkStaysInItsPlace) {
+TEST(FolderRace, AnUnreportedWriteOfAnApplicationStaysInPlace) {
   for (const Disk disk :
        {Disk::memory, Disk::memory_without_exchange, Disk::memory_without_leases}) {
     for (const Act act : {Act::write, Act::replace}) {
@@ -298,7 +298,7 @@ TEST(FolderRace, NothingIsLostWhenTheNodeIsKilledAsWell) {
 // Power loss: what was synced is never harmed. What was not may be torn (visible at once, durable
 // in groups: the index verifies the tail), but then it is the new version, and after sync() it is
 // whole.
-TEST(FolderRace, PowerLossTakesOnlyWhatWasNotSynced) {
+TEST(FolderRace, APowerLossAffectsOnlyUnsyncedData) {
   std::mt19937_64 random(1);
   for (int seed = 0; seed < 500; ++seed) {
     for (const bool synced : {false, true}) {
@@ -324,7 +324,7 @@ TEST(FolderRace, PowerLossTakesOnlyWhatWasNotSynced) {
   }
 }
 
-TEST(FolderRace, TheTwinForgetsUnsyncedOperations) {
+TEST(FolderRace, TheMemoryFileSystemLosesUnsyncedOperationsInACrash) {
   std::int64_t now = 1'700'000'000'000'000'000;
   std::set<std::string> outcomes;
   std::mt19937_64 random(2);

@@ -69,7 +69,7 @@ class Readers {
   std::array<std::thread, 2> threads_;
 };
 
-TEST(FolderReaders, SeeOldOrNewNeverHalf) {
+TEST(FolderReaders, SeeTheOldOrTheNewFileButNeverAPartialFile) {
   Bench bench(Disk::real);
   ApplyResult last = bench.put("p", version_of(0));
   ASSERT_EQ(last.outcome, ApplyResult::Outcome::applied);

@@ -25,7 +25,7 @@ bool has_below(const std::set<std::string>& there, const std::string& directory)
 }
 
 // The index trusts its cache, so the cache must stay correct across evictions.
-TEST(EntryCache, WhatItSaysIsSo) {
+TEST(EntryCache, StaysCorrectAcrossEvictions) {
   constexpr FolderId folder = 1;
   Rng rng(7);
   std::size_t known = 0, leaves = 0;
@@ -61,7 +61,7 @@ TEST(EntryCache, WhatItSaysIsSo) {
 }
 
 // Ten thousand files that come directory by directory are not asked for in the database.
-TEST(EntryCache, KnowsOfNewDirectoriesThatNothingIsInThem) {
+TEST(EntryCache, AnswersLookupsInNewDirectoriesWithoutTheDatabase) {
   EntryCache cache;
   for (int d = 0; d < 100; ++d) {
     cache.put(1, fmt::format("{}", d), PathEntry{});

@@ -30,7 +30,7 @@ TEST(Index, PreorderIsTheOrderOfAWalkThatSortsNames) {
   }
 }
 
-TEST(Index, OnlyATreeThatDoesNotShowTheLiveVersionIsPending) {
+TEST(Index, APathIsPendingOnlyIfTheDiskDiffersFromTheLiveVersion) {
   Record file;
   file.folder = 1;
   file.path = "f";
@@ -196,7 +196,7 @@ TEST(Index, AnEntryTakesNewFields) {
   EXPECT_EQ(must_open(*kv)->get(1, "p"), entry);
 }
 
-TEST(Index, NothingIsDecidedOnAnEntryThatMakesNoSense) {
+TEST(Index, ACommitFailsAfterACorruptEntryWasRead) {
   auto kv = make_memory_kv();
   auto index = must_open(*kv);
   ASSERT_TRUE(kv->apply({{entry_key(Table::live, 1, "p"), "garbage"}}));

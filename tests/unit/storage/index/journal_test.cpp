@@ -53,7 +53,7 @@ TEST_F(JournalTest, ACursorSkipsNothingAfterAPowerLossOrWithAClockSetBack) {
   EXPECT_EQ(items[1].bytes, "with a wrong clock");
 }
 
-TEST_F(JournalTest, DropsTheOldestAndSaysSo) {
+TEST_F(JournalTest, DropsTheOldestRecordsAndReportsItsFloor) {
   for (int run = 0; run < 10; ++run) {
     open(1000, 20'000);
     for (int i = 0; i < 100; ++i) commit(Bytes(91, 'x'));

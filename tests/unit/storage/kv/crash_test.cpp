@@ -10,7 +10,7 @@ namespace {
 
 using namespace kv_test;
 
-TEST(KvLmdb, RecoveryTellsHowTheLastRunEnded) {
+TEST(KvLmdb, RecoveryReportsHowTheLastRunEnded) {
   TempDirectory temp;
   {
     auto kv = must_open(options_for(temp / "index"));
@@ -42,7 +42,7 @@ TEST(KvLmdb, RecoveryTellsHowTheLastRunEnded) {
   EXPECT_TRUE(must_open(after)->recovery().clean);
 }
 
-TEST(KvLmdb, APowerLossHandsOverWhatIsLeftOfTheLog) {
+TEST(KvLmdb, AfterAPowerLossTheRestOfTheLogIsReturnedAsLostChanges) {
   TempDirectory temp;
   ASSERT_TRUE(must_open(options_for(temp / "index"))->apply({{"a", "durable"}}));
   {
@@ -81,7 +81,7 @@ KvOptions in_boot(const char* boot, KvOptions options) {
   return options;
 }
 
-TEST(KvLmdb, ALossOfPowerIsToldUntilABatchIsAppliedUponIt) {
+TEST(KvLmdb, APowerLossIsReportedUntilTheNextBatchIsApplied) {
   TempDirectory temp;
   auto kv = must_open(options_for(temp / "index"));
   ASSERT_TRUE(kv->apply({{"a", "1"}}));
@@ -113,7 +113,7 @@ TEST(KvLmdb, AStartThatFailsAfterALossOfPowerLeavesTheIndexUnverified) {
   }
 }
 
-TEST(KvLmdb, ItCountsAsClosedOnlyOnceTheFilesAreSynced) {
+TEST(KvLmdb, ACloseIsCleanOnlyOnceTheFilesAreSynced) {
   TempDirectory temp;
   KvOptions options = options_for(temp / "index");
   bool works = true;
@@ -126,7 +126,7 @@ TEST(KvLmdb, ItCountsAsClosedOnlyOnceTheFilesAreSynced) {
   EXPECT_TRUE(must_open(in_boot("boot-2", options_for(temp / "index")))->recovery().power_loss);
 }
 
-TEST(KvLmdb, WhatWasReplayedBecomesDurableTogetherWithTheNextBatch) {
+TEST(KvLmdb, ReplayedBatchesBecomeDurableWithTheNextBatch) {
   TempDirectory temp;
   ASSERT_TRUE(must_open(log_only(temp / "index"))->apply({{"a", "1"}}));
   std::mutex mutex;
@@ -175,7 +175,7 @@ TEST(KvLmdb, ATornLogGivesWholeBatchesFromTheBeginning) {
   EXPECT_EQ(best, 5u);
 }
 
-TEST(KvLmdb, AFlippedByteInTheLogEndsIt) {
+TEST(KvLmdb, ReplayStopsAtAFlippedByteInTheLog) {
   TempDirectory temp;
   const std::vector<Model> states = five_in_the_log(temp / "index");
   const auto files = log_files(temp / "index");
@@ -234,7 +234,7 @@ KvOptions one_log_file(const std::string& directory) {
   return options;
 }
 
-TEST(KvLmdb, ALostLogFileHidesTheLaterOnesForGood) {
+TEST(KvLmdb, LogFilesAfterALostFileAreNeverReplayed) {
   TempDirectory temp;
   {
     // Two groups in two files: the first is stuck in its sync while the second gathers.

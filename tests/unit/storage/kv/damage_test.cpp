@@ -127,7 +127,7 @@ class NoMetaPages {
   int fd_ = -1, real_ = -1;
 };
 
-TEST(KvLmdb, AfterAFailedWriteThatLmdbDoesNotGetOverOnlyANewOpenGoesOn) {
+TEST(KvLmdb, AFatalWriteErrorRequiresReopening) {
   TempDirectory temp;
   auto kv = must_open(options_for(temp / "index"));
   ASSERT_TRUE(kv->apply({{"k", "1"}}));
@@ -143,7 +143,7 @@ TEST(KvLmdb, AfterAFailedWriteThatLmdbDoesNotGetOverOnlyANewOpenGoesOn) {
   EXPECT_EQ(must_open(options_for(temp / "index"))->get("k"), "2") << "it is not marked as damaged";
 }
 
-TEST(KvLmdb, NoiseInTheDatabaseIsFoundAtTheOpenOrHarmless) {
+TEST(KvLmdb, CorruptionIsDetectedAtTheOpenOrIsHarmless) {
   TempDirectory temp;
   std::mt19937_64 rng(21);
   Model model;

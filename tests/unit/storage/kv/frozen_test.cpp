@@ -13,7 +13,7 @@ constexpr std::string_view kLogOfFormat1 =
     "1700000084d7ba2750c412d2ac0202046b657074010576616c756505656d7074790100"
     "0900000068c3cf116e6d2bd4ad020104676f6e6500";
 
-TEST(FrozenLog, ThatOfFormat1IsReplayed) {
+TEST(FrozenLog, ALogOfFormat1IsReplayed) {
   TempDirectory temp;
   fs::create_directory(temp / "index");
   write_whole(temp / "index/wal-000000000000012c", from_hex(kLogOfFormat1).value());

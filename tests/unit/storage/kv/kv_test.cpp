@@ -121,7 +121,7 @@ TYPED_TEST(KvTest, FlushMakesEverythingDurable) {
   EXPECT_EQ(kv.durable(), 3u);
 }
 
-TYPED_TEST(KvTest, TheLastChangeOfAKeyInABatchStands) {
+TYPED_TEST(KvTest, TheLastChangeOfAKeyInABatchWins) {
   Kv& kv = *this->world.kv;
   ASSERT_TRUE(kv.apply(
       {{"k", "1"}, {"k", std::nullopt}, {"k", "2"}, {"gone", "x"}, {"gone", std::nullopt}}));
@@ -146,7 +146,7 @@ TYPED_TEST(KvTest, NothingIsAppliedAfterDamageWasReported) {
   EXPECT_EQ(kv.get("k"), std::nullopt);
 }
 
-TEST(KvMemory, ACrashKeepsADurableBeginning) {
+TEST(KvMemory, ACrashKeepsAllDurableBatches) {
   auto kv = make_memory_kv();
   std::vector<Model> states{{}};
   std::mt19937_64 rng(7);
@@ -249,7 +249,7 @@ TEST(KvLmdb, AGroupWhoseSyncHasFailedBecomesDurableOnlyWithTheLaterBatches) {
   EXPECT_EQ(all_of(*must_open(options_for(temp / "index"))), expected);
 }
 
-TEST(KvLmdb, NobodyWaitsForASlowSync) {
+TEST(KvLmdb, ASlowSyncMakesWritesFailAsBusyInsteadOfBlocking) {
   TempDirectory temp;
   std::promise<void> go;
   KvOptions options = options_for(temp / "index");
@@ -282,7 +282,7 @@ TEST(KvLmdb, AFailedGroupIsTriedAgainWithoutBeingAsked) {
   EXPECT_EQ(attempts, 3);
 }
 
-TEST(KvLmdb, AFullMapIsFullNotBroken) {
+TEST(KvLmdb, AFullMapIsReportedAndLosesNoData) {
   TempDirectory temp;
   KvOptions options = options_for(temp / "index");
   options.map_bytes = 1 << 20;
@@ -298,7 +298,7 @@ TEST(KvLmdb, AFullMapIsFullNotBroken) {
       << "a larger map takes it";
 }
 
-TEST(KvLmdb, AGroupStartsWhenNothingMoreComes) {
+TEST(KvLmdb, AGroupCommitStartsAfterAQuietPeriod) {
   TempDirectory temp;
   KvOptions options = options_for(temp / "index");
   options.group_ms_quiet = 5;

@@ -24,7 +24,7 @@ std::size_t resident_kib(const std::string& file) {
   return sum;
 }
 
-TEST(KvLmdbMemory, IsGivenBackAndReadAgain) {
+TEST(KvLmdbMemory, MappedPagesAreReleasedAndCanBeReadAgain) {
   const TempDirectory temp;
   const std::string directory = temp / "kv";
   ASSERT_TRUE(make_private_directory(directory));

@@ -92,7 +92,7 @@ TEST(KvLmdb, AFullDiskChangesNothingAndWorkGoesOnOnceThereIsSpace) {
   }
 }
 
-TEST(KvLmdb, KilledAtAnyMomentItKeepsWhatItAcknowledged) {
+TEST(KvLmdb, AKillAtAnyMomentLosesNoAcknowledgedBatch) {
   TempDirectory temp;
   std::mt19937_64 rng(11);
   for (int round = 0; round < 15; ++round) {

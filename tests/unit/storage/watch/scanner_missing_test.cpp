@@ -23,7 +23,7 @@ std::vector<std::string> lose_most(World& world) {
 }
 
 // It was ignored until now: nobody has deleted it.
-TEST(Scanner, WhatWasIgnoredIsNoMassDelete) {
+TEST(Scanner, FormerlyIgnoredPathsAreNoMassDelete) {
   World world;
   for (const std::string& path : lose_most(world)) {
     PathEntry entry = *world.index->get(kFolder, path);
@@ -34,7 +34,7 @@ TEST(Scanner, WhatWasIgnoredIsNoMassDelete) {
   EXPECT_THAT(world.scan().absent, SizeIs(200));
 }
 
-TEST(Scanner, TombstonesAndWhatIsStillToComeAreNotMissing) {
+TEST(Scanner, TombstonesAndPendingPathsAreNotMissing) {
   World world;
   world.write("here");
   world.learn_all();
@@ -46,7 +46,7 @@ TEST(Scanner, TombstonesAndWhatIsStillToComeAreNotMissing) {
   EXPECT_THAT(world.scan().reads, IsEmpty());
 }
 
-TEST(Scanner, NothingIsConcludedOfWhatCannotBeRead) {
+TEST(Scanner, UnreadablePathsAreNotReportedAsAbsent) {
   World world;
   for (const char* file : {"locked/deep/1", "locked/2", "locked.txt", "broken/3", "gone"})
     world.write(file);
@@ -67,7 +67,7 @@ TEST(Scanner, NothingIsConcludedOfWhatCannotBeRead) {
   EXPECT_EQ(world.scan().state, State::refused) << "not even the root";
 }
 
-TEST(Scanner, AnEmptiedRootIsBelievedOnlyWithItsMarker) {
+TEST(Scanner, AnEmptiedRootIsAcceptedOnlyWithItsMarker) {
   World world;
   world.write("d/file");
   world.learn_all();
@@ -101,7 +101,7 @@ TEST(Scanner, ReportedDeletionsDoNotCountAsMissing) {
   EXPECT_THAT(world.scan(options).absent, SizeIs(250));
 }
 
-TEST(Scanner, AMassDeleteIsNotBelieved) {
+TEST(Scanner, AMassDeleteIsRefused) {
   World world;
   for (int i = 0; i < 250; ++i) world.write("f" + std::to_string(i));
   world.learn_all();
@@ -148,7 +148,7 @@ TEST(MissingContents, EstimatesFromASampleOfMany) {
 }
 
 // A node that was killed while it took them away, or moved them, finds that done.
-TEST(Scanner, WhatWasToGoMayBeMissing) {
+TEST(Scanner, PathsWithAPendingDeletionMayBeMissing) {
   World world;
   for (const std::string& path : lose_most(world)) {
     world.doom(path);
@@ -157,7 +157,7 @@ TEST(Scanner, WhatWasToGoMayBeMissing) {
 }
 
 // More is missing than is held back: it is counted to the end before any of it is said.
-TEST(Scanner, AMassDeleteLargerThanWhatIsHeldBackIsNotBelieved) {
+TEST(Scanner, AMassDeleteLargerThanTheBufferOfAbsencesIsRefused) {
   World world;
   for (std::size_t i = 0; i < limits::scan_held_absences + 10; ++i)
     world.write("a" + std::to_string(i));
@@ -178,13 +178,13 @@ TEST(Scanner, AMassDeleteLargerThanWhatIsHeldBackIsNotBelieved) {
   EXPECT_THAT(refused.absent, IsEmpty());
 }
 
-TEST(Scanner, AnEmptyRootOfWhichNothingIsKnownIsNothingSpecial) {
+TEST(Scanner, AnEmptyRootIsAcceptedIfNoFileWasOnTheDisk) {
   World world;
   world.put("still/to/come", std::nullopt);
   EXPECT_EQ(world.scan().state, State::done);
 }
 
-TEST(Scanner, NoAbsenceIsBelievedWithoutTheMarker) {
+TEST(Scanner, NoAbsenceIsReportedWithoutTheMarker) {
   World world;
   for (const char* file : {"stays", "gone"}) world.write(file);
   world.learn_all();

@@ -16,7 +16,7 @@ using ::testing::IsEmpty;
 using ::testing::SizeIs;
 using ::testing::UnorderedElementsAre;
 
-TEST(Scanner, WhatIsEqualCostsOneStatAndOneListingPerDirectory) {
+TEST(Scanner, AnUnchangedTreeCostsOneStatPerPathAndOneListingPerDirectory) {
   World world;
   for (const char* file : {"a/b/1", "a/b/2", "a.txt", "c/3"}) world.write(file);
   world.fs.app_symlink("link", "a");
@@ -62,7 +62,7 @@ TEST(Scanner, DifferencesAreFound) {
   EXPECT_EQ(found.totals.absent, 3u);
 }
 
-TEST(Scanner, IgnoredPathsAreNeitherEnteredNorMissed) {
+TEST(Scanner, IgnoredPathsAreNeitherEnteredNorReportedAsMissing) {
   World world;
   for (const char* file : {"cache/a", "cache/b/c", "d/x.tmp", "d/x.jpg", "gone.tmp", "gone.jpg"})
     world.write(file);
@@ -80,14 +80,14 @@ TEST(Scanner, IgnoredPathsAreNeitherEnteredNorMissed) {
   EXPECT_THAT(world.scan(with).reads, IsEmpty());
 }
 
-TEST(Scanner, WhatNodesKeepForThemselvesIsNotReadAnywhere) {
+TEST(Scanner, NestedSynclineDirectoriesAreNotRead) {
   World world;
   for (const char* file : {"copy/a", "copy/.syncline/folder", "copy/.syncline/versions/x"})
     world.write(file);
   EXPECT_THAT(world.scan().changed, ElementsAre("copy", "copy/a"));
 }
 
-TEST(Scanner, ADirectorysChangeTimeAndSizeAreNobodysBusiness) {
+TEST(Scanner, ADirectorysCtimeAndSizeAreIgnored) {
   World world;
   world.write("d/1");
   const std::int64_t mtime = world.fs.stat("d")->fingerprint.mtime_ns;
@@ -134,7 +134,7 @@ TEST(Scanner, AModeThatIsNotSyncedIsNoDifference) {
   EXPECT_THAT(world.scan().reads, IsEmpty());
 }
 
-TEST(Scanner, WhatIsOnAnotherFileSystemIsNeitherEnteredNorMissed) {
+TEST(Scanner, AnotherFileSystemIsNeitherEnteredNorReportedAsMissing) {
   World world;
   for (const char* file : {"disk/1", "disk/2", "picture"}) world.write(file);
   world.learn_all();
@@ -164,7 +164,7 @@ TEST(Scanner, ASubtreeIsScannedAlone) {
   EXPECT_THAT(world.scan(options).reads, IsEmpty());
 }
 
-TEST(Scanner, OfARenamedSubtreeEveryPathSaysWhereItWas) {
+TEST(Scanner, EveryPathOfARenamedSubtreeHasItsOldPath) {
   World world;
   world.write("new/name/d/file");
   ScanOptions options = world.options();
@@ -177,7 +177,7 @@ TEST(Scanner, OfARenamedSubtreeEveryPathSaysWhereItWas) {
   EXPECT_EQ(found.reads[2].moved_from, "old/d/file");
 }
 
-TEST(Scanner, ManyAbsencesAreNotAllHeldBack) {
+TEST(Scanner, AbsencesBeyondTheBufferAreAllReported) {
   World world;
   OnDisk disk;
   disk.state.content.kind = Kind::file;
@@ -202,7 +202,7 @@ TEST(Scanner, ManyAbsencesAreNotAllHeldBack) {
       std::is_sorted(found.absent.rend() - limits::scan_held_absences, found.absent.rend()));
 }
 
-TEST(Scanner, WhatCannotBeSyncedIsReported) {
+TEST(Scanner, AnUnsupportedFileTypeIsReported) {
   std::string pattern = (std::filesystem::temp_directory_path() / "syncline-scan-XXXXXX").string();
   const std::string root = mkdtemp(pattern.data());
   ASSERT_EQ(mkfifo((root + "/fifo").c_str(), 0600), 0);
@@ -259,7 +259,7 @@ class ScannerModel : public ::testing::TestWithParam<unsigned> {
   World world_;
 };
 
-TEST_P(ScannerModel, FindsTheDifferenceOfTheTwoSets) {
+TEST_P(ScannerModel, FindsExactlyTheDifferencesBetweenDiskAndIndex) {
   grow(40);
   world_.learn_all();
   grow(10);

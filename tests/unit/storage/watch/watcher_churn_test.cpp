@@ -185,7 +185,7 @@ void expect_tree_known(WatchedFolder& folder, Believer& believer) {
 
 class WatcherChurn : public ::testing::TestWithParam<unsigned> {};
 
-TEST_P(WatcherChurn, WhoeverReadsWhatTheEventsNameKnowsTheTreeInTheEnd) {
+TEST_P(WatcherChurn, ReadingTheReportedPathsGivesTheFinalTree) {
   WatchedFolder folder;
   folder.open();
   ASSERT_EQ(folder.events.size(), 1u);  // the first rescan, of nothing
@@ -271,7 +271,7 @@ TEST(WatcherGap, ADirectoryThatWasMetUnderTwoNamesIsNoSecondMount) {
 }
 
 // Whoever scans below a renamed directory sees what is in new ones before they are watched.
-TEST(WatcherGap, WhatWentBeforeItsDirectoryWasWatchedIsReadAgain) {
+TEST(WatcherGap, APathRemovedBeforeItsDirectoryWasWatchedIsReadAgain) {
   WatchedFolder folder;
   folder.make("a");
   folder.open();

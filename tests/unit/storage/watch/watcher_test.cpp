@@ -17,7 +17,7 @@ namespace {
 namespace fs = std::filesystem;
 using EventKind = WatchEvent::Kind;
 
-TEST(Watcher, WhatIsThereAtTheStartIsLeftToTheFirstScan) {
+TEST(Watcher, ExistingFilesAreLeftToTheFirstScan) {
   WatchedFolder folder;
   folder.make("a/b");
   folder.write("a/b/file");
@@ -147,7 +147,7 @@ TEST(Watcher, ADirectoryMovedOutIsNotWatchedAnyMore) {
   EXPECT_TRUE(folder.events.empty());
 }
 
-TEST(Watcher, WhatNodesKeepForThemselvesIsNotWatchedAnywhere) {
+TEST(Watcher, NestedSynclineDirectoriesAreNotWatched) {
   WatchedFolder folder;
   folder.make("before/.syncline/staging");
   folder.open();
@@ -264,7 +264,7 @@ TEST(Watcher, SymlinksAreNotFollowedAndTheNodesOwnDirectoryIsNotSeen) {
   EXPECT_TRUE(folder.has(EventKind::arrived, "applied"));
 }
 
-TEST(Watcher, EveryFileOfATreeMadeInAHurryIsMentioned) {
+TEST(Watcher, EveryFileOfAQuicklyCreatedTreeIsReported) {
   WatchedFolder folder;
   folder.open();
   std::vector<std::string> files;
@@ -341,7 +341,7 @@ class LimitedInotify final : public InotifyCalls {
   std::map<int, int> watches_;
 };
 
-TEST(Watcher, TooFewWatchesAreSaidAndHealedOnceThereAreMore) {
+TEST(Watcher, TooFewWatchesAreReportedAndAddedOnceTheLimitRises) {
   WatchedFolder folder;
   folder.make("a/b/c");
   std::size_t limit = 2;
@@ -417,7 +417,7 @@ TEST(Watcher, ADirectoryIsTriedAgainWhenItsPermissionsChange) {
   folder.expect_all_watched();
 }
 
-TEST(Watcher, NotEvenOneWatchIsAnError) {
+TEST(Watcher, OpeningFailsIfNoWatchIsAvailable) {
   std::size_t limit = 0;
   WatchedFolder folder;
   const auto opened = open_watcher_with(folder.path(""), std::make_unique<LimitedInotify>(limit));
@@ -426,7 +426,7 @@ TEST(Watcher, NotEvenOneWatchIsAnError) {
   EXPECT_EQ(open_watcher(folder.outside("nothing")).error().code, Error::Code::not_found);
 }
 
-TEST(Watcher, ALostRootIsSaid) {
+TEST(Watcher, ALostRootIsReported) {
   WatchedFolder deleted;
   deleted.make("a");
   deleted.open();

@@ -6,14 +6,14 @@
 
 namespace syncline {
 
-TEST(Batch, yields_only_rsync_commands_with_their_variables) {
+TEST(Batch, ExtractsOnlyRsyncCommandsAndExpandsVariables) {
   EXPECT_THAT(rsync_lines_of_batch("@ECHO OFF\r\nREM rsync -a old::x y\r\n:: rsync -a old::x y\r\n"
                                    "SET Home=%PROGRAMFILES%\\rsync\r\nset \"TO=/cygdrive/d/up\"\r\n"
                                    "cd %HOME%\r\n@%home%\\rsync.exe -a ^\r\napp1::up %to%\r\n"),
               testing::ElementsAre("%PROGRAMFILES%\\rsync\\rsync.exe -a app1::up /cygdrive/d/up"));
 }
 
-TEST(Batch, a_mixed_farm_gets_the_commands_of_each_system) {
+TEST(Batch, AMixedFarmGetsTheCommandsOfEachSystem) {
   const auto result = import_rsync("hosts allow = 192.0.2.0/24\n[up]\npath = /srv/up\n", "f",
                                    {"rsync -a --exclude=a^&b app1::up/ /cygdrive/d/up/"});
   EXPECT_THAT(import_commands(result),
@@ -25,7 +25,7 @@ TEST(Batch, a_mixed_farm_gets_the_commands_of_each_system) {
                    R"(syncline cluster join - "D:\up"   & rem paste the token)"}));
 }
 
-TEST(Batch, only_a_windows_source_writes_the_rules_because_its_line_ends_differ) {
+TEST(Batch, OnlyAWindowsSourceWritesTheIgnoreFileBecauseLineEndsDiffer) {
   const auto result =
       import_rsync("", "f", {"rsync -a --exclude=a^&b /cygdrive/d/up/ app2:/srv/up/"});
   EXPECT_THAT(import_commands(result),

@@ -35,14 +35,14 @@ Verdict verdict(const ImportResult& result, const std::string& option) {
   return found ? found->verdict : Verdict::unknown;
 }
 
-TEST(Import, only_a_windows_folder_points_to_the_guide_for_whole_sites) {
+TEST(Import, OnlyAWindowsFolderPointsToTheGuideForWholeSites) {
   EXPECT_THAT(render(import_rsync("[bbs]\npath = /cygdrive/d/sites/bbs\n", "rsyncd.conf", {})),
               HasSubstr("windows-site.md"));
   EXPECT_THAT(render(import_rsync("[bbs]\npath = /srv/bbs\n", "rsyncd.conf", {})),
               Not(HasSubstr("windows-site.md")));
 }
 
-TEST(Import, netmasks_become_prefix_lengths) {
+TEST(Import, NetmasksBecomePrefixLengths) {
   const std::string text =
       render(import_rsync("[up]\npath = /srv/up\nhosts allow = 192.168.18.0/255.255.255.0 "
                           "10.0.0.0/255.0.255.0 10.0.0.0/33\n",
@@ -51,7 +51,7 @@ TEST(Import, netmasks_become_prefix_lengths) {
   EXPECT_THAT(text, HasSubstr(", 10.0.0.0/255.0.255.0, 10.0.0.0/33\n"));
 }
 
-TEST(Import, a_line_with_typographic_quotes_is_named_and_not_read) {
+TEST(Import, ALineWithTypographicQuotesIsNamedAndNotRead) {
   const ImportResult result = client("rsync -a “/srv/my uploads/” web2:/up");
   EXPECT_TRUE(result.folders.empty());
   EXPECT_THAT(render(result), HasSubstr("copied from a web page?"));
@@ -112,7 +112,7 @@ const char* const kWithValue[] = {
     "include-from",  "filter",         "log-file",   "port",    "contimeout", "chmod",
     "modify-window", "compress-level", "address"};
 
-TEST(Import, every_option_of_the_common_set_is_answered) {
+TEST(Import, EveryCommonOptionIsRecognized) {
   for (const char* c = kShort; *c != 0; ++c)
     EXPECT_NE(verdict(client(std::string("rsync -") + *c + " a b"), std::string("-") + *c),
               Verdict::unknown)
@@ -135,7 +135,7 @@ TEST(Import, every_option_of_the_common_set_is_answered) {
     }
 }
 
-TEST(Import, every_row_of_the_tables_is_reached_and_says_something) {
+TEST(Import, EveryKnownOptionIsRecognizedAndExplained) {
   std::set<std::string> names;
   std::set<char> letters;
   for (const RsyncOption& option : rsync_options()) {
@@ -164,7 +164,7 @@ TEST(Import, every_row_of_the_tables_is_reached_and_says_something) {
   }
 }
 
-TEST(Import, short_options_may_be_combined_and_the_last_may_bring_its_value) {
+TEST(Import, ShortOptionsMayBeCombinedAndTheLastMayHaveAValue) {
   for (const char* line :
        {"rsync -avze ssh a b:c", "rsync -avzessh a b:c", "rsync -az -v -e 'ssh -p 22' a b:c"}) {
     const ImportResult result = client(line);
@@ -178,7 +178,7 @@ TEST(Import, short_options_may_be_combined_and_the_last_may_bring_its_value) {
   EXPECT_EQ(answer(client("rsync -f '- *.tmp' a b"), "-f")->value, "- *.tmp");
 }
 
-TEST(Import, what_is_not_known_gets_an_honest_line) {
+TEST(Import, UnknownOptionsAreReportedAsUnknown) {
   const ImportResult result = client("rsync -a? --frobnicate=7 --no-such a b");
   for (const char* option : {"-?", "--frobnicate", "--no-such"})
     EXPECT_EQ(verdict(result, option), Verdict::unknown);
@@ -187,7 +187,7 @@ TEST(Import, what_is_not_known_gets_an_honest_line) {
   EXPECT_EQ(verdict(import_rsync("[m]\nnonsense\n", "f", {}), "(a line)"), Verdict::unknown);
 }
 
-TEST(Import, an_option_is_taken_over_only_if_syncline_does_the_same) {
+TEST(Import, ReportsOptionsForWhichSynclineBehavesDifferently) {
   for (const std::string option : {"--no-perms", "--no-owner", "--numeric-ids", "--backup",
                                    "--hard-links", "--xattrs", "--fsync", "--delete"})
     EXPECT_EQ(verdict(client("rsync -a " + option + " a b"), option), Verdict::differs);
@@ -204,7 +204,7 @@ void expect_no_commands(const ImportResult& result, const std::string& why) {
   EXPECT_THAT(import_commands(result), ElementsAre()) << why;
 }
 
-TEST(Import, a_job_that_is_not_understood_gets_a_reason_and_no_command) {
+TEST(Import, AJobThatIsNotUnderstoodGetsAReasonAndNoCommand) {
   for (const auto& [line, why] : std::map<std::string, std::string>{
            {"* * * * * rsync -a /srv/up/* web2:/srv/up/", "leaves out hidden files"},
            {"rsync -a 'web1:/srv/up/*' /srv/up/", "leaves out hidden files"},
@@ -243,7 +243,7 @@ TEST(Import, a_job_that_is_not_understood_gets_a_reason_and_no_command) {
   }
 }
 
-TEST(Import, a_module_that_is_not_understood_gets_a_reason_and_no_command) {
+TEST(Import, AModuleThatIsNotUnderstoodGetsAReasonAndNoCommand) {
   expect_no_commands(import_rsync("[w]\npath = /w\n[up]\npath = /w/up\n", "f", {}), "share files");
   expect_no_commands(import_rsync("[m]\npath = /home/%RSYNC_USER_NAME%\n", "f", {}), "variable");
   expect_no_commands(import_rsync("&merge /etc/more\n[m]\npath = /m\n", "f", {}), "&merge");
@@ -253,7 +253,7 @@ TEST(Import, a_module_that_is_not_understood_gets_a_reason_and_no_command) {
               ElementsAre());
 }
 
-TEST(Import, rsync_is_found_behind_what_starts_it) {
+TEST(Import, FindsRsyncBehindCronFieldsAndWrapperCommands) {
   for (const std::string start :
        {"*/5 8-18 * jan mon-fri", "@hourly www-data", "* * * * * root A=1 nice -n 5 ionice -c 3",
         "sudo -u www-data timeout -s KILL 50", "flock -w 9 /run/lock/rsync", "pgrep rsync ||",
@@ -268,7 +268,7 @@ TEST(Import, rsync_is_found_behind_what_starts_it) {
         << start;
 }
 
-TEST(Import, a_refusal_gives_its_reason) {
+TEST(Import, AnUnsupportedOptionGetsAReason) {
   const std::pair<std::string, const char*> refusals[] = {
       {"-L", "runs as root"},
       {"--copy-unsafe-links", "runs as root"},
@@ -280,7 +280,7 @@ TEST(Import, a_refusal_gives_its_reason) {
   }
 }
 
-TEST(Import, no_secret_is_printed) {
+TEST(Import, NoSecretIsPrinted) {
   const char* const conf =
       "auth users = hunter2a:rw\n[m]\npath = /srv/m\nfrob = "
       "hunter2b\nalice:hunter2c\nbob:hunter2d=x\n"
@@ -300,7 +300,7 @@ TEST(Import, no_secret_is_printed) {
   EXPECT_TRUE(answer(result, "--rsync-path") && answer(result, "DEST")) << "both lines were read";
 }
 
-TEST(Import, modules_become_folders) {
+TEST(Import, ModulesBecomeFolders) {
   const ImportResult result = import_rsync(
       "# global\nhosts allow = 192.0.2.0/24\nexclude = *.bak\n\n[uploads]\n  PATH = /srv/up "
       "\\\nloads\n"
@@ -331,7 +331,7 @@ TEST(Import, modules_become_folders) {
   EXPECT_THAT(result.notes, ::testing::Contains(HasSubstr("--exclude=/.syncline/")));
 }
 
-TEST(Import, jobs_that_copy_one_tree_make_one_folder) {
+TEST(Import, JobsThatCopyOneTreeMakeOneFolder) {
   const ImportResult result =
       import_rsync("", "f",
                    {"rsync -a /a/up/ web2:/b/up/", "rsync -a /a/up joe@[2001:db8::3]:/c",
@@ -342,7 +342,7 @@ TEST(Import, jobs_that_copy_one_tree_make_one_folder) {
   EXPECT_EQ(result.folders[1].name, "up-2");
 }
 
-TEST(Import, windows_paths_get_windows_commands) {
+TEST(Import, WindowsPathsGetWindowsCommands) {
   for (const char* path : {"/cygdrive/c/inetpub/uploads/", "\"/cygdrive/C/inetpub/uploads\"",
                            "C:\\inetpub\\uploads", "c:/inetpub/uploads"})
     EXPECT_THAT(
@@ -354,7 +354,7 @@ TEST(Import, windows_paths_get_windows_commands) {
   EXPECT_EQ(place_of("./a:b").host, "");
 }
 
-TEST(Import, words_are_split_as_a_shell_or_cmd_would) {
+TEST(Import, WordsAreSplitAsAShellOrCmdWould) {
   EXPECT_THAT(split_words(R"(a "b c" 'd e' f\ g C:\x\y "" "say \"hi\"")"),
               ElementsAre("a", "b c", "d e", "f g", "C:\\x\\y", "", "say \"hi\""));
   EXPECT_THAT(split_words(R"(a\b 'c\d' "e\f\$" >out g # h)"),
@@ -362,7 +362,7 @@ TEST(Import, words_are_split_as_a_shell_or_cmd_would) {
   EXPECT_THAT(split_words(" \t"), ElementsAre());
 }
 
-TEST(Import, a_path_cannot_break_out_of_a_command) {
+TEST(Import, APathCannotBreakOutOfACommand) {
   const ImportResult result = import_rsync("[m]\npath = /srv/a'; rm -rf x\n", "f", {});
   EXPECT_THAT(import_commands(result),
               ::testing::Contains(HasSubstr("syncline init '/srv/a'\\''; rm -rf x'")));

@@ -9,7 +9,7 @@
 namespace syncline::rsync_jobs_cases {
 namespace {
 
-TEST(RsyncJobs, are_found_in_cron_tables_and_modules) {
+TEST(RsyncJobs, AreFoundInCronTablesAndModules) {
   std::string root = ::testing::TempDir() + "syncline-jobs-XXXXXX";
   ASSERT_TRUE(::mkdtemp(root.data()));
   std::filesystem::create_directories(root + "/etc/cron.d");
@@ -29,7 +29,7 @@ TEST(RsyncJobs, are_found_in_cron_tables_and_modules) {
   std::filesystem::remove_all(root);
 }
 
-TEST(RsyncJobs, include_a_running_lsyncd_or_unison) {
+TEST(RsyncJobs, IncludeARunningLsyncdOrUnison) {
   std::string root = ::testing::TempDir() + "syncline-jobs-XXXXXX";
   ASSERT_TRUE(::mkdtemp(root.data()));
   const auto run = [&](const std::string& pid, const std::vector<std::string>& words) {

@@ -42,7 +42,7 @@ std::string bad_lines(const LbObservation& seen) {
   return out;
 }
 
-TEST(LbCheck, a_good_balancer_has_no_problem_and_what_cannot_be_told_is_said) {
+TEST(LbCheck, AGoodBalancerHasNoProblemAndUnclearChecksAreReported) {
   EXPECT_EQ(bad_lines(healthy()), "");
   const std::string text = render(judge({}, healthy()));
   EXPECT_THAT(text, HasSubstr("no method pinning: POST went to web1 2, web2 2, web3 2"));
@@ -50,7 +50,7 @@ TEST(LbCheck, a_good_balancer_has_no_problem_and_what_cannot_be_told_is_said) {
               HasSubstr("unclear  health checks: cannot tell from here; run this check as root"));
 }
 
-TEST(LbCheck, writes_that_all_land_on_one_server_are_pinned) {
+TEST(LbCheck, DetectsThatAllPostsArePinnedToOneServer) {
   LbObservation seen = healthy();
   for (LbProbe& p : seen.probes) p.taken_by = "web1";
   EXPECT_THAT(bad_lines(seen), HasSubstr("method pinning: every POST went to web1 (6 times)"));
@@ -74,7 +74,7 @@ TEST(LbCheck, writes_that_all_land_on_one_server_are_pinned) {
               HasSubstr("unclear  method pinning: cannot tell which server handles a POST"));
 }
 
-TEST(LbCheck, missing_and_stale_reads_are_problems) {
+TEST(LbCheck, MissingAndStaleReadsAreProblems) {
   LbObservation seen = healthy();
   seen.probes[1].first_right = false;
   seen.probes[1].first_read = 404;
@@ -89,7 +89,7 @@ TEST(LbCheck, missing_and_stale_reads_are_problems) {
   EXPECT_THAT(bad_lines(seen), HasSubstr("web2 was still missing 1 of 6 uploads"));
 }
 
-TEST(LbCheck, a_server_that_is_not_ready_must_get_nothing) {
+TEST(LbCheck, AServerThatIsNotReadyMustGetNothing) {
   LbObservation seen = healthy();
   seen.servers[2].ready = 503;
   EXPECT_THAT(bad_lines(seen),
@@ -104,7 +104,7 @@ TEST(LbCheck, a_server_that_is_not_ready_must_get_nothing) {
   EXPECT_EQ(bad_lines(seen), "") << "a web server need not pass health checks on";
 }
 
-TEST(LbCheck, the_advice_names_the_prefix_under_which_uploads_are_read) {
+TEST(LbCheck, TheAdviceNamesThePrefixUnderWhichUploadsAreRead) {
   LbObservation seen = healthy();
   seen.probes[1].first_right = false;
   seen.probes[1].first_read = 404;
@@ -121,7 +121,7 @@ TEST(LbCheck, the_advice_names_the_prefix_under_which_uploads_are_read) {
   EXPECT_THAT(render(judge(options, seen)), HasSubstr("--uri /data/media/2026/,"));
 }
 
-TEST(LbCheck, off_a_member_every_named_server_must_get_requests) {
+TEST(LbCheck, OnANonMemberEveryNamedServerMustGetRequests) {
   LbObservation seen = healthy();
   seen.readers = {"web1", "web2"};
   EXPECT_THAT(bad_lines(seen), HasSubstr("requests reached only 2 of the 3 ready servers"));
@@ -130,7 +130,7 @@ TEST(LbCheck, off_a_member_every_named_server_must_get_requests) {
   EXPECT_THAT(render(judge(options, seen)), ::testing::Not(HasSubstr("reached only")));
 }
 
-TEST(LbCheck, failed_uploads_are_counted_by_their_status_and_leftovers_named) {
+TEST(LbCheck, FailedUploadsAreCountedByTheirStatusAndLeftoversNamed) {
   LbObservation seen = healthy();
   seen.probes[0].upload_status = 502;
   seen.probes[1].upload_status = -1;
@@ -161,12 +161,12 @@ class LbCheckOnAMember : public ::testing::Test {
   LbObservation seen;
 };
 
-TEST_F(LbCheckOnAMember, a_correct_farm_leaves_nothing_unclear) {
+TEST_F(LbCheckOnAMember, ACorrectFarmLeavesNothingUnclear) {
   EXPECT_THAT(report(), HasSubstr("ok       health checks: web1 got no request while it was dra"));
   EXPECT_THAT(report(), ::testing::Not(::testing::ContainsRegex("unclear|problem")));
 }
 
-TEST_F(LbCheckOnAMember, a_drain_must_take_the_server_out_and_the_site_must_stay_up) {
+TEST_F(LbCheckOnAMember, ADrainMustTakeTheServerOutAndTheSiteMustStayUp) {
   seen.rotation.drained->others[503] = 2;
   EXPECT_THAT(report(),
               HasSubstr("problem  health checks: requests failed while web1 was drained"));
@@ -176,7 +176,7 @@ TEST_F(LbCheckOnAMember, a_drain_must_take_the_server_out_and_the_site_must_stay
   EXPECT_THAT(report(), HasSubstr("problem  web1 is still drained (no answer); run: syncline res"));
 }
 
-TEST_F(LbCheckOnAMember, a_server_that_is_out_already_proves_as_much) {
+TEST_F(LbCheckOnAMember, AnAlreadyUnreadyServerTestsHealthChecksWithoutADrain) {
   options.member->status.ready = false;
   seen.rotation.drained.reset();
   EXPECT_THAT(report(), HasSubstr("problem  health checks: web1 got requests while it was not"));
@@ -184,7 +184,7 @@ TEST_F(LbCheckOnAMember, a_server_that_is_out_already_proves_as_much) {
   EXPECT_THAT(report(), HasSubstr("ok       health checks: web1 got no request while it was not"));
 }
 
-TEST_F(LbCheckOnAMember, an_unused_server_is_the_one_diagnosis) {
+TEST_F(LbCheckOnAMember, AnUnusedReadyServerIsTheOnlyDiagnosis) {
   seen.misses_reach_node = false;
   seen.rotation.gets.nodes.erase("web1");
   EXPECT_THAT(report(), HasSubstr("problem  health checks: web1 is ready, but all requests went"));
@@ -193,21 +193,21 @@ TEST_F(LbCheckOnAMember, an_unused_server_is_the_one_diagnosis) {
   EXPECT_THAT(report(), HasSubstr("answers for /syncline-healthz did not name their server"));
 }
 
-TEST_F(LbCheckOnAMember, another_ready_server_without_requests_is_a_problem) {
+TEST_F(LbCheckOnAMember, AnotherReadyServerWithoutRequestsIsAProblem) {
   seen.rotation.gets.nodes.erase("web2");
   EXPECT_THAT(report(), HasSubstr("problem  health checks: web2 is ready, but all requests went"));
   options.not_web_servers = {"web2"};
   EXPECT_THAT(report(), ::testing::Not(HasSubstr("web2 is ready")));
 }
 
-TEST_F(LbCheckOnAMember, a_missing_upload_must_get_404_unless_it_is_fetched) {
+TEST_F(LbCheckOnAMember, AMissingUploadMustGet404UnlessItIsFetched) {
   seen.missing_status = 301;
   EXPECT_THAT(report(), ::testing::Not(HasSubstr("a missing upload")));
   seen.misses_reach_node = false;
   EXPECT_THAT(report(), HasSubstr("unclear  a missing upload gets status 301"));
 }
 
-TEST_F(LbCheckOnAMember, answers_without_a_name_are_a_problem_only_if_they_are_failures) {
+TEST_F(LbCheckOnAMember, AnswersWithoutAServerNameAreAProblemOnlyIfTheyFail) {
   seen.rotation.gets = seen.rotation.posts = LbTurns{{}, {{401, 24}}};
   seen.misses_reach_node = false;
   seen.barriers = {{"", 401, {{401, 24}}}};
@@ -216,7 +216,7 @@ TEST_F(LbCheckOnAMember, answers_without_a_name_are_a_problem_only_if_they_are_f
   EXPECT_THAT(report(), HasSubstr("problem  requests for /syncline-healthz failed"));
 }
 
-TEST_F(LbCheckOnAMember, files_that_are_not_served_are_a_problem_only_with_further_evidence) {
+TEST_F(LbCheckOnAMember, FilesThatAreNotServedAreAProblemOnlyWithFurtherEvidence) {
   seen.is_served = false;
   seen.servers = {{"http://web1", "web1", 200}};
   LbProbe& probe = seen.probes.emplace_back();
@@ -232,7 +232,7 @@ TEST_F(LbCheckOnAMember, files_that_are_not_served_are_a_problem_only_with_furth
   EXPECT_THAT(report(), HasSubstr("although a web server does"));
 }
 
-TEST_F(LbCheckOnAMember, opaque_cookies_are_counted) {
+TEST_F(LbCheckOnAMember, OpaqueCookiesAreCounted) {
   seen.rotation.gets.nodes = {{"5f3a", 12}, {"77c1", 12}};
   seen.rotation.drained->nodes = {{"77c1", 24}};
   EXPECT_THAT(report(), ::testing::Not(::testing::ContainsRegex("unclear|problem")));
@@ -242,7 +242,7 @@ TEST_F(LbCheckOnAMember, opaque_cookies_are_counted) {
   EXPECT_THAT(report(), HasSubstr("problem  health checks: web1, web2 are ready, but all"));
 }
 
-TEST_F(LbCheckOnAMember, the_optional_steps_may_be_missing_but_not_half_installed) {
+TEST_F(LbCheckOnAMember, TheOptionalStepsMayBeMissingButNotHalfInstalled) {
   seen.misses_reach_node = false;
   seen.barriers = {{"", 200, {{200, 24}}}};
   EXPECT_THAT(report(), ::testing::Not(::testing::ContainsRegex("unclear|problem")));
@@ -267,14 +267,14 @@ TEST_F(LbCheckOnAMember, ABarrierIsMentionedOnlyIfItIsThereOrAskedFor) {
   EXPECT_THAT(report(), HasSubstr("ok       barrier"));
 }
 
-TEST(LbCheck, off_a_member_a_renamed_upload_is_no_problem) {
+TEST(LbCheck, OnANonMemberARenamedUploadIsNoProblem) {
   LbObservation seen;
   seen.renamed.emplace().upload_status = 200;
   EXPECT_EQ(bad_lines(seen), "");
   EXPECT_THAT(render(judge({}, seen)), HasSubstr("may have stored it under another name"));
 }
 
-TEST(LbCheck, a_read_or_removal_follows_no_link_out_of_the_folder) {
+TEST(LbCheck, AReadOrRemovalFollowsNoSymlinkOutOfTheFolder) {
   namespace fs = std::filesystem;
   const fs::path top =
       fs::path(::testing::TempDir()) / fmt::format("lb-{}", std::random_device{}());
@@ -293,7 +293,7 @@ TEST(LbCheck, a_read_or_removal_follows_no_link_out_of_the_folder) {
   fs::remove_all(top);
 }
 
-TEST(LbCheck, urls_are_checked_before_anything_is_sent) {
+TEST(LbCheck, UrlsAreCheckedBeforeAnythingIsSent) {
   for (const char* url : {"ftp://x/", "http://", "http://a b/", "http://x/?q"}) {
     LbCheckOptions o;
     o.url = url;

@@ -56,7 +56,7 @@ LbOptions with(const std::function<void(LbOptions&)>& change) {
 
 std::string text(const LbOptions& options) { return render(make_lb_parts(plan(options))); }
 
-TEST(Lb, members_become_servers_by_the_address_that_others_reach) {
+TEST(Lb, MembersBecomeServersWithTheirReachableAddresses) {
   const LbPlan p = plan();
   ASSERT_EQ(p.servers.size(), 3u) << "who left is none";
   EXPECT_EQ(p.servers[0].address(), "10.0.0.1:80");
@@ -67,7 +67,7 @@ TEST(Lb, members_become_servers_by_the_address_that_others_reach) {
   EXPECT_EQ(p.options.folders[0].path, "/srv/uploads");
 }
 
-TEST(Lb, an_archive_is_a_server_only_if_it_is_named) {
+TEST(Lb, AnArchiveIsAServerOnlyIfItIsNamed) {
   MembersReply members = three();
   members.members.push_back(member("vault", {}));
   members.members.back().archive = true;
@@ -77,7 +77,7 @@ TEST(Lb, an_archive_is_a_server_only_if_it_is_named) {
   EXPECT_EQ(plan(named, members).servers.size(), 4u);
 }
 
-TEST(Lb, options_say_what_the_node_cannot_know) {
+TEST(Lb, OptionsSetPortsAndServerAddresses) {
   LbOptions o;
   o.app_port = 8080;
   o.http_port = 7000;
@@ -88,7 +88,7 @@ TEST(Lb, options_say_what_the_node_cannot_know) {
   EXPECT_EQ(p.servers[0].node, "127.0.0.1:7000");
 }
 
-TEST(Lb, the_node_is_asked_on_loopback_at_its_port) {
+TEST(Lb, TheNodeIsAskedOnLoopbackAtItsPort) {
   const MembersReply members{{member("a", {"10.0.0.1:7440"}, ""),
                               member("b", {"10.0.0.2:7440"}, "0.0.0.0:7555"),
                               member("c", {"10.0.0.3:7440"}, "10.1.0.3:7441")}};
@@ -98,7 +98,7 @@ TEST(Lb, the_node_is_asked_on_loopback_at_its_port) {
   EXPECT_EQ(p.servers[2].node, "127.0.0.1:7441");
 }
 
-TEST(Lb, bad_options_are_refused_with_a_line_that_says_what_to_do) {
+TEST(Lb, BadOptionsAreRefusedWithAdvice) {
   EXPECT_THAT(refusal(with([](auto& o) { o.uris = {"uploads"}; })), HasSubstr("/uploads/"));
   EXPECT_THAT(refusal(with([](auto& o) { o.uris = {"/up loads/"}; })), HasSubstr("--uri"));
   EXPECT_THAT(refusal(with([](auto& o) { o.uris = {"/;}/"}; })), HasSubstr("--uri"));
@@ -140,7 +140,7 @@ std::vector<std::string> shown(const LbOptions& options) {
   return out;
 }
 
-TEST(Lb, every_folder_has_a_prefix_and_a_bare_option_is_about_the_first_alone) {
+TEST(Lb, EveryFolderHasAPrefixAndAnOptionWithoutANameSelectsTheFirstFolder) {
   using ::testing::ElementsAre;
   EXPECT_THAT(shown({}),
               ElementsAre("uploads /uploads/ /srv/uploads", "avatars /avatars/ /srv/avatars"));
@@ -163,7 +163,7 @@ TEST(Lb, every_folder_has_a_prefix_and_a_bare_option_is_about_the_first_alone) {
               ElementsAre(HasSubstr("would both serve /uploads/small/")));
 }
 
-TEST(Lb, nothing_pins_a_method_and_everything_is_filled_in) {
+TEST(Lb, OutputPinsNoHttpMethodAndHasNoUnfilledPlaceholder) {
   for (std::size_t i = 0; i < std::size(kLbPrograms); ++i) {
     for (const bool has_options : {false, true}) {
       LbOptions o;
@@ -185,7 +185,7 @@ TEST(Lb, nothing_pins_a_method_and_everything_is_filled_in) {
   }
 }
 
-TEST(Lb, checks_go_to_the_health_port_if_the_balancer_can_ask_it) {
+TEST(Lb, ChecksGoToTheHealthPortIfTheBalancerCanAskIt) {
   using enum LbProgram;
   for (const LbProgram program : {nginx, haproxy, apache, caddy, traefik, iis}) {
     LbOptions o;
@@ -199,7 +199,7 @@ TEST(Lb, checks_go_to_the_health_port_if_the_balancer_can_ask_it) {
   }
 }
 
-TEST(Lb, checks_go_through_the_web_servers_where_the_ports_do_not_allow_more) {
+TEST(Lb, ChecksUseTheWebServersIfTheHealthPortsCannotBeUsed) {
   const MembersReply uneven{{member("a", {"10.0.0.1:7440"}), member("b", {"10.0.0.2:7450"})}};
   LbOptions o;
   o.balancer = LbProgram::haproxy;
@@ -231,7 +231,7 @@ TEST(Lb, DirectChecksGoToTheHealthPortEvenIfTheHttpPortIsOpen) {
   EXPECT_THAT(refusal(o, members), HasSubstr("checks the same port on every server"));
 }
 
-TEST(Lb, the_health_port_is_asked_for_only_while_the_balancer_misses_something) {
+TEST(Lb, AdvisesSettingTheHealthPortOnlyIfTheBalancerNeedsIt) {
   LbOptions o;
   EXPECT_THAT(text(o), Not(HasSubstr("health_port"))) << "nginx asks nobody";
   EXPECT_THAT(text(o), HasSubstr("drained or behind still gets requests"));
@@ -251,7 +251,7 @@ TEST(Lb, the_health_port_is_asked_for_only_while_the_balancer_misses_something) 
   EXPECT_THAT(text(o), Not(HasSubstr("config set")));
 }
 
-TEST(Lb, a_script_may_send_the_files_of_several_folders) {
+TEST(Lb, SeveralFoldersMayShareADownloadScript) {
   LbOptions o;
   o.uris = {"/download.php", "avatars=/download.php"};
   const auto all = render(make_lb_parts(make_lb_plan(o, three(), two_folders()).value()));
@@ -263,18 +263,18 @@ TEST(Lb, a_script_may_send_the_files_of_several_folders) {
   EXPECT_THAT(refusal(o), HasSubstr("leave out --fetch-on-miss"));
 }
 
-TEST(Lb, the_name_of_the_backend_cannot_carry_a_directive) {
+TEST(Lb, TheNameOfTheBackendCannotCarryADirective) {
   EXPECT_THAT(refusal(with([](auto& o) { o.backend = "a; }"; })), HasSubstr("--backend"));
 }
 
-TEST(Lb, the_output_says_who_needs_the_barrier_unless_it_is_there) {
+TEST(Lb, RecommendsTheBarrierOnlyIfItIsOff) {
   EXPECT_THAT(text({}), HasSubstr("can be stored short"));
   const LbOptions in_turn = with([](auto& o) { o.no_affinity = true; });
   EXPECT_TRUE(plan(in_turn).options.barrier);
   EXPECT_THAT(text(in_turn), Not(HasSubstr("Add --barrier")));
 }
 
-TEST(Lb, a_missing_upload_is_asked_for_on_five_servers_at_most) {
+TEST(Lb, AMissingUploadIsRetriedOnAtMostFiveServers) {
   MembersReply members;
   for (const char last : std::string("1234567"))
     members.members.push_back(
@@ -285,7 +285,7 @@ TEST(Lb, a_missing_upload_is_asked_for_on_five_servers_at_most) {
   EXPECT_THAT(all, HasSubstr("Only 5 servers are asked"));
 }
 
-TEST(Lb, json_has_every_part) {
+TEST(Lb, JsonHasEveryPart) {
   const LbPlan p = plan(with([](auto& o) { o.fetch_on_miss = true; }));
   const auto json = nlohmann::json::parse(lb_json(p, make_lb_parts(p)));
   EXPECT_EQ(json["balancer"], "nginx");
@@ -295,7 +295,7 @@ TEST(Lb, json_has_every_part) {
   EXPECT_EQ(json["parts"][2]["nodes"], (std::vector<std::string>{"web1", "web2", "web3"}));
 }
 
-TEST(Lb, the_prefix_is_guessed_from_common_layouts_and_the_guess_is_told) {
+TEST(Lb, GuessesThePrefixFromCommonLayoutsAndPrintsTheGuess) {
   for (const auto& [path, uri] : {std::pair{"/srv/www/wp-content/uploads", "/wp-content/uploads/"},
                                   {"/srv/web/sites/default/files/", "/sites/default/files/"},
                                   {"/srv/shop/storage/app/public", "/storage/"},
@@ -309,7 +309,7 @@ TEST(Lb, the_prefix_is_guessed_from_common_layouts_and_the_guess_is_told) {
   }
 }
 
-TEST(Lb, the_port_is_taken_from_the_health_check_and_the_guess_is_told) {
+TEST(Lb, GuessesThePortFromTheHealthCheckAndPrintsTheGuess) {
   for (const auto& [setting, port] : {std::pair{"open", 80},
                                       {"open+web:3000", 3000},
                                       {"open+web:http://site:5000/a:1", 5000},
@@ -326,7 +326,7 @@ TEST(Lb, the_port_is_taken_from_the_health_check_and_the_guess_is_told) {
   }
 }
 
-TEST(Lb, traefik_is_told_that_it_cannot_check_a_second_application) {
+TEST(Lb, WarnsThatTraefikCannotCheckASecondApplication) {
   LbOptions o;
   o.balancer = LbProgram::traefik;
   o.health_port = "open+web:http://first:5000/";
@@ -335,7 +335,7 @@ TEST(Lb, traefik_is_told_that_it_cannot_check_a_second_application) {
   EXPECT_THAT(text(o), HasSubstr("does not notice a dead application on 3000"));
 }
 
-TEST(Lb, a_folder_of_keys_or_sessions_gets_a_url_only_on_request) {
+TEST(Lb, AFolderOfKeysOrSessionsGetsAUrlOnlyOnRequest) {
   for (const std::string path :
        {"/srv/keys", "/srv/DataProtection-Keys", "/var/lib/php/sessions"}) {
     StatusReply folders = two_folders();
@@ -353,7 +353,7 @@ TEST(Lb, a_folder_of_keys_or_sessions_gets_a_url_only_on_request) {
   }
 }
 
-TEST(Lb, only_the_503_of_apache_and_iis_takes_a_server_out_of_nginx) {
+TEST(Lb, NginxTreats503AsAFailureOnlyForApacheAndIis) {
   using enum LbProgram;
   for (const LbProgram web_server : {nginx, caddy, apache, iis}) {
     LbOptions o;
@@ -363,7 +363,7 @@ TEST(Lb, only_the_503_of_apache_and_iis_takes_a_server_out_of_nginx) {
   }
 }
 
-TEST(Lb, a_folder_is_accepted_as_a_node_on_windows_reports_it) {
+TEST(Lb, AFolderIsAcceptedAsANodeOnWindowsReportsIt) {
   using enum LbProgram;
   StatusReply on_windows = status();
   on_windows.folders.front().path = "C:/inetpub/my site/uploads";
@@ -375,7 +375,7 @@ TEST(Lb, a_folder_is_accepted_as_a_node_on_windows_reports_it) {
   }
 }
 
-TEST(Lb, only_the_parts_for_iis_can_hold_a_backslash) {
+TEST(Lb, OnlyThePartsForIisCanHoldABackslash) {
   LbOptions o;
   o.paths = {"C:\\inetpub\\uploads"};
   o.fetch_on_miss = true;
@@ -384,12 +384,12 @@ TEST(Lb, only_the_parts_for_iis_can_hold_a_backslash) {
   EXPECT_THAT(text(o), HasSubstr("@\"C:\\inetpub\\uploads/\""));
 }
 
-TEST(Lb, a_skipped_section_leaves_no_blank_line) {
+TEST(Lb, ASkippedSectionLeavesNoBlankLine) {
   EXPECT_THAT(text(with([](auto& o) { o.listen = 80; })),
               HasSubstr("    listen 80;\n    client_max_body_size 0;\n"));
 }
 
-TEST(Lb, no_part_is_named_like_a_file_of_the_farm_unless_a_whole_one_is_asked_for) {
+TEST(Lb, NoPartReplacesAnExistingConfigFileUnlessAWholeFileIsRequested) {
   for (std::size_t i = 0; i < std::size(kLbPrograms); ++i) {
     LbOptions o;
     o.balancer = static_cast<LbProgram>(i);

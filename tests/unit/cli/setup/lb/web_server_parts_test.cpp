@@ -50,7 +50,7 @@ std::size_t lines_of(const LbPlan& plan) {
   return count;
 }
 
-TEST(WebServerParts, by_default_a_web_server_gets_nothing) {
+TEST(WebServerParts, ByDefaultAWebServerNeedsNoConfiguration) {
   for (const LbProgram program : kWebServers) {
     LbPlan plan = plan_for(program, false, false);
     EXPECT_THAT(names_of(plan), IsEmpty());
@@ -61,13 +61,13 @@ TEST(WebServerParts, by_default_a_web_server_gets_nothing) {
   }
 }
 
-TEST(WebServerParts, the_optional_steps_stay_short_enough_to_read) {
+TEST(WebServerParts, TheOptionalStepsStayShortEnoughToRead) {
   EXPECT_LE(lines_of(plan_for(LbProgram::nginx, true, false)), 30u);
   EXPECT_LE(lines_of(plan_for(LbProgram::caddy, true, false)), 30u);
   EXPECT_LE(lines_of(plan_for(LbProgram::nginx, false, true)), 100u);
 }
 
-TEST(WebServerParts, each_step_comes_without_the_other) {
+TEST(WebServerParts, BarrierAndFetchOnMissAreIndependent) {
   for (const LbProgram program : {LbProgram::nginx, LbProgram::apache, LbProgram::caddy}) {
     EXPECT_THAT(text_of(plan_for(program, true, false)), Not(HasSubstr("/v1/fetch")));
     EXPECT_THAT(text_of(plan_for(program, false, true)), Not(HasSubstr("barrier")));
@@ -78,7 +78,7 @@ TEST(WebServerParts, each_step_comes_without_the_other) {
   EXPECT_THAT(text_of(plan_for(LbProgram::iis, false, true)), HasSubstr("UsesBarrier = false;"));
 }
 
-TEST(WebServerParts, servers_share_their_parts_unless_their_nodes_differ) {
+TEST(WebServerParts, ServersShareTheirPartsUnlessTheirNodesDiffer) {
   LbPlan plan = plan_for(LbProgram::nginx, false, true);
   EXPECT_THAT(text_of(plan), HasSubstr("For every app server: web1, web2, web3 (nginx)"));
   plan.servers[1].node = "localhost:7555";
@@ -86,7 +86,7 @@ TEST(WebServerParts, servers_share_their_parts_unless_their_nodes_differ) {
   EXPECT_THAT(text_of(plan), HasSubstr("proxy_pass http://127.0.0.1:7555$syncline_fetch;"));
 }
 
-TEST(WebServerParts, fetch_on_miss_names_each_folder_and_everything_is_filled_in) {
+TEST(WebServerParts, FetchOnMissNamesEachFolderAndEverythingIsFilledIn) {
   for (const LbProgram program : kWebServers) {
     LbPlan plan = plan_for(program, true, true);
     plan.options.folders.push_back({"avatars", "/avatars/", "/srv/avatars", true});

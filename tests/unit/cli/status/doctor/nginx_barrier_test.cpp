@@ -31,19 +31,19 @@ std::string verdict(const std::string& site) {
 
 std::string in_server(const std::string& lines) { return "server { " + kFirst + lines + " }"; }
 
-TEST(NginxBarrier, locations_beside_the_application_may_have_any_rules) {
+TEST(NginxBarrier, LocationsBesideTheApplicationMayHaveAnyRules) {
   EXPECT_EQ(verdict(in_server("set $a 1; location / { " + kAsk + R"( location /a { deny all; } }
       location /b { satisfy any; auth_request /check; })")),
             "");
 }
 
-TEST(NginxBarrier, satisfy_any_inside_the_application_is_open) {
+TEST(NginxBarrier, SatisfyAnyInsideTheApplicationIsReported) {
   const std::string inner = "location / { " + kAsk + " location /a { location /a/b {\nsatisfy any;";
   EXPECT_THAT(verdict(in_server(inner + "} } }")), StartsWith("bad site:2: this `satisfy any`"));
   EXPECT_EQ(verdict(in_server(inner + "auth_request off; } } }")), "") << "the advice works";
 }
 
-TEST(NginxBarrier, the_rules_around_the_application_must_not_be_overridden) {
+TEST(NginxBarrier, TheRulesAroundTheApplicationMustNotBeOverridden) {
   const std::string inner = " location ~ [.]py$ { " + kAsk + " } }";
   EXPECT_THAT(verdict(in_server("location / {\nauth_request /check;" + inner)),
               StartsWith("bad site:2: the barrier replaces"));
@@ -52,12 +52,12 @@ TEST(NginxBarrier, the_rules_around_the_application_must_not_be_overridden) {
   EXPECT_EQ(verdict(in_server("location / { auth_request off;" + inner)), "");
 }
 
-TEST(NginxBarrier, an_auth_request_inside_the_application_skips_the_barrier) {
+TEST(NginxBarrier, AnAuthRequestInsideTheApplicationSkipsTheBarrier) {
   EXPECT_THAT(verdict(in_server("location / { " + kAsk + " location /a { auth_request /b; } }")),
               StartsWith("note site:1: this auth_request replaces the barrier"));
 }
 
-TEST(NginxBarrier, each_server_block_needs_both_includes_in_their_places) {
+TEST(NginxBarrier, EachServerBlockNeedsBothIncludesInTheirPlaces) {
   const std::string application = " location / { " + kAsk + " }";
   EXPECT_THAT(verdict(in_server(application) + "\nserver {" + application + "}"),
               StartsWith("bad site:2: this server block has only one"));
@@ -66,7 +66,7 @@ TEST(NginxBarrier, each_server_block_needs_both_includes_in_their_places) {
   EXPECT_THAT(verdict(in_server("")), StartsWith("note site:1: no location"));
 }
 
-TEST(NginxBarrier, braces_in_quotes_comments_and_variables_end_no_block) {
+TEST(NginxBarrier, BracesInQuotesCommentsAndVariablesEndNoBlock) {
   for (const std::string odd :
        {"add_header A \"}\";", "add_header A 'b\\'}';", "# }\n", "set $a ${b}c;", "set $a b#c;"}) {
     EXPECT_THAT(verdict(in_server("location / { " + kAsk + odd + "location /a { satisfy any; } }")),
@@ -75,7 +75,7 @@ TEST(NginxBarrier, braces_in_quotes_comments_and_variables_end_no_block) {
   }
 }
 
-TEST(NginxBarrier, endless_nesting_is_reported_and_not_followed) {
+TEST(NginxBarrier, EndlessNestingIsReportedAndNotFollowed) {
   for (const std::string& text : {std::string("include site;"), std::string(100'000, '{')})
     EXPECT_THAT(verdict(text), StartsWith("note nginx.conf: too large"));
 }

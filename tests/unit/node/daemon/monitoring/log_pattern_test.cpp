@@ -9,7 +9,7 @@
 namespace syncline {
 namespace {
 
-TEST(LogPatternTest, ItMatchesTheLogsOfOtherDaysButNotTheirNeighbours) {
+TEST(LogPatternTest, MatchesLogsOfOtherDaysButNotNeighbouringFiles) {
   const std::string hash(32, 'a'), other_hash(32, '7');
   const std::array<std::string, 3> cases[] = {
       {"logs/laravel-2026-05-04.log", "logs/laravel-2027-01-31.log", "logs/laravel-manual.log"},
@@ -29,7 +29,7 @@ TEST(LogPatternTest, ItMatchesTheLogsOfOtherDaysButNotTheirNeighbours) {
   }
 }
 
-TEST(LogPatternTest, OtherNumbersAndTheDirectoriesOfUploadsStay) {
+TEST(LogPatternTest, LeavesOtherNumbersAndUploadDirectoriesUnchanged) {
   for (const char* path : {"error_log", "2026/05/logo.png", "2026/05/12.jpg", "php8.2.log",
                            "report-2026.pdf", "order-20269901.pdf"})
     EXPECT_EQ(log_pattern(path), std::string("/") + path);

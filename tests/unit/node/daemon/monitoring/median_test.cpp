@@ -7,7 +7,7 @@
 namespace syncline {
 namespace {
 
-TEST(Median, is_of_all_cases_and_not_of_the_measurements) {
+TEST(Median, WeighsEachSampleByItsNumberOfCases) {
   Median hour, busy;
   EXPECT_EQ(hour.get(), 0u);
   for (const std::uint64_t value : {500u, 600u, 707u, 800u, 900u}) busy.add(value, 1);
@@ -20,7 +20,7 @@ TEST(Median, is_of_all_cases_and_not_of_the_measurements) {
 }
 
 // The burst is written within a tenth of a second, and its file number n takes n milliseconds.
-TEST(Median, of_sampled_uploads_is_that_of_a_burst_among_quiet_seconds) {
+TEST(Median, OfSampledUploadsReflectsABurstAmongQuietSeconds) {
   using namespace std::chrono_literals;
   for (const std::uint64_t files : {200u, 1'000u, 7'000u, 100'000u}) {
     UploadSampler sampler;

@@ -11,7 +11,7 @@ void delete_old_files(DeletionSeries& series, std::uint64_t count, std::uint64_t
   for (std::uint64_t i = 0; i < count; ++i) series.add(kLongAgo, from_ms + i);
 }
 
-TEST(DeletionSeries, ManyDeletionsOutlastAPauseButOneDoesNot) {
+TEST(DeletionSeries, ASeriesSpansAPauseOnlyAfterManyDeletions) {
   DeletionSeries series;
   delete_old_files(series, 1, kNoon - kMinute);
   EXPECT_FALSE(series.undo(kNoon));
@@ -22,7 +22,7 @@ TEST(DeletionSeries, ManyDeletionsOutlastAPauseButOneDoesNot) {
   EXPECT_FALSE(series.undo(kNoon + 16 * kMinute));
 }
 
-TEST(DeletionSeries, TemporaryFilesDoNotMoveTheTimeBack) {
+TEST(DeletionSeries, TemporaryFilesDoNotMoveTheRewindTimeBack) {
   DeletionSeries series;
   for (std::uint64_t ms = kNoon - 60 * kMinute; ms < kNoon; ms += 2000) series.add(ms - 100, ms);
   delete_old_files(series, 50, kNoon);

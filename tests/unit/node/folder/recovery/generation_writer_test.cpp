@@ -104,7 +104,7 @@ TEST_F(GenerationWriterTest, APeriodicScanAddsNoSecondGeneration) {
   EXPECT_EQ(origin_after_a_kill(), TreeOrigin::known);
 }
 
-TEST_F(GenerationWriterTest, ARedatedOrLostMarkerGetsNoUncommittedGeneration) {
+TEST_F(GenerationWriterTest, ATouchedOrLostMarkerGetsNoUncommittedGeneration) {
   const std::int64_t last_ns = generation_ns();
   ASSERT_TRUE(set_marker_mtime(*disk_, {}, last_ns + 3600 * to_ns(kRsyncTime)));
   ASSERT_TRUE(mark_tree_known(*index_, *disk_, context_.options));
@@ -115,7 +115,7 @@ TEST_F(GenerationWriterTest, ARedatedOrLostMarkerGetsNoUncommittedGeneration) {
   EXPECT_EQ(origin_after_a_kill(), TreeOrigin::known);
 }
 
-TEST_F(GenerationWriterTest, ALateWorkerDatesNoMarkerBack) {
+TEST_F(GenerationWriterTest, ALateWorkerDoesNotSetTheMarkerBack) {
   ASSERT_TRUE(index_->commit());
   const CommittedGeneration late = CommittedGeneration::take(*index_, 1).value();
   for (int i = 0; i < 2; ++i) {
@@ -126,7 +126,7 @@ TEST_F(GenerationWriterTest, ALateWorkerDatesNoMarkerBack) {
   EXPECT_EQ(origin_after_a_kill(), TreeOrigin::known);
 }
 
-TEST_F(GenerationWriterTest, NoJobVerifiesAnOlderMarker) {
+TEST_F(GenerationWriterTest, AnOlderOrMissingMarkerLeavesTheTreeUnverified) {
   const auto origin = [&] { return tree_origin(*index_, *disk_, context_.options).value(); };
   ASSERT_TRUE(set_marker_mtime(*disk_, {}, generation_ns() - to_ns(kRsyncTime)));
   EXPECT_EQ(origin(), TreeOrigin::unverified);

@@ -15,12 +15,12 @@ bool is_backup(std::int64_t mtime_ms, std::int64_t ctime_ms, std::uint64_t inode
   return is_reset_by_backup(marker, {7, 100'700 * kMs, 100'701 * kMs});
 }
 
-TEST(Generations, ABackupMayCutOrResetTheMarkersTime) {
+TEST(Generations, ABackupMayTruncateOrResetTheMarkersMtime) {
   EXPECT_TRUE(is_backup(100'000, 500'000)) << "cut to whole seconds";
   EXPECT_TRUE(is_backup(100'650, 100'760)) << "the generation advanced while it was read";
 }
 
-TEST(Generations, ARestoreIsNoBackup) {
+TEST(Generations, ARestoreIsNotMistakenForABackup) {
   EXPECT_FALSE(is_backup(99'000, 500'000)) << "tar, from an earlier second";
   EXPECT_FALSE(is_backup(100'650, 500'000)) << "cp -a, from the same second";
   EXPECT_FALSE(is_backup(100'000, 500'000, 8)) << "another file";

@@ -8,7 +8,7 @@
 namespace syncline::tree_origin_cases {
 namespace {
 
-TEST(TreeOriginTest, AfterABackupHasCutTheTimesOnlyARecentFileIsFetchedAgain) {
+TEST(TreeOriginTest, AfterABackupTruncatedMtimesOnlyARecentFileIsFetchedAgain) {
   constexpr std::uint64_t kNowMs = 1'700'000'000'500, kOldMs = kNowMs - 60'000;
   std::int64_t now_ns = kNowMs * 1'000'000;
   MemoryFileSystem disk([&] { return now_ns; });
