@@ -1,5 +1,6 @@
 # Checks of the source tree. They need no build: each script also runs alone.
-foreach(check asserts commas documents format includes layers messages paths references rules)
+foreach(check asserts commas documents format includes layers messages paths references rules
+              test_names)
   add_test(NAME lint.${check} COMMAND ${SYNCLINE_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${check}.py)
   set_tests_properties(lint.${check} PROPERTIES LABELS lint TIMEOUT 180)
 endforeach()
