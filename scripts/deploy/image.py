@@ -32,8 +32,13 @@ SETTINGS = {
     "Cmd": ["run"],
     "Volumes": {"/data": {}},
     "ExposedPorts": {"7440/udp": {}},
-    "Healthcheck": {"Test": ["CMD", "syncline", "ready"], "Interval": 5 * SECOND,
-                    "Timeout": 5 * SECOND, "StartPeriod": 3600 * SECOND, "Retries": 3},
+    "Healthcheck": {
+        "Test": ["CMD", "syncline", "ready"],
+        "Interval": 5 * SECOND,
+        "Timeout": 5 * SECOND,
+        "StartPeriod": 3600 * SECOND,
+        "Retries": 3,
+    },
 }
 
 
@@ -76,6 +81,7 @@ def add_system_files(tree):
 
 def layer_of(tree):
     """Returns a tar file that depends on neither the time nor the user of the build."""
+
     def neutral(entry):
         entry.uid = entry.gid = USER if entry.name == "data" else 0
         entry.uname = entry.gname = ""
@@ -100,8 +106,11 @@ def write_archive(path, name, tree, settings):
         return "blobs/" + described["digest"].replace(":", "/")
 
     def blob(kind, data):
-        described = {"mediaType": f"application/vnd.oci.image.{kind}", "digest": digest(data),
-                     "size": len(data)}
+        described = {
+            "mediaType": f"application/vnd.oci.image.{kind}",
+            "digest": digest(data),
+            "size": len(data),
+        }
         files[place(described)] = data
         return described
 
@@ -110,19 +119,39 @@ def write_archive(path, name, tree, settings):
 
     plain = layer_of(tree)
     layer = blob("layer.v1.tar+gzip", gzip.compress(plain, compresslevel=6, mtime=0))
-    config = blob("config.v1+json", encoded({
-        "architecture": output("dpkg", "--print-architecture"), "os": "linux", "config": settings,
-        "created": "1970-01-01T00:00:00Z", "history": [{"created": "1970-01-01T00:00:00Z"}],
-        "rootfs": {"type": "layers", "diff_ids": [digest(plain)]}}))
-    manifest = blob("manifest.v1+json", encoded({
-        "schemaVersion": 2, "mediaType": "application/vnd.oci.image.manifest.v1+json",
-        "config": config, "layers": [layer]}))
-    manifest["annotations"] = {"org.opencontainers.image.ref.name": name,
-                               "io.containerd.image.name": name}
+    config = blob(
+        "config.v1+json",
+        encoded(
+            {
+                "architecture": output("dpkg", "--print-architecture"),
+                "os": "linux",
+                "config": settings,
+                "created": "1970-01-01T00:00:00Z",
+                "history": [{"created": "1970-01-01T00:00:00Z"}],
+                "rootfs": {"type": "layers", "diff_ids": [digest(plain)]},
+            }
+        ),
+    )
+    manifest = blob(
+        "manifest.v1+json",
+        encoded(
+            {
+                "schemaVersion": 2,
+                "mediaType": "application/vnd.oci.image.manifest.v1+json",
+                "config": config,
+                "layers": [layer],
+            }
+        ),
+    )
+    manifest["annotations"] = {
+        "org.opencontainers.image.ref.name": name,
+        "io.containerd.image.name": name,
+    }
     files["oci-layout"] = encoded({"imageLayoutVersion": "1.0.0"})
     files["index.json"] = encoded({"schemaVersion": 2, "manifests": [manifest]})
     files["manifest.json"] = encoded(
-        [{"Config": place(config), "RepoTags": [name], "Layers": [place(layer)]}])
+        [{"Config": place(config), "RepoTags": [name], "Layers": [place(layer)]}]
+    )
     with tarfile.open(path, "w") as archive:
         for file, data in files.items():
             entry = tarfile.TarInfo(file)

@@ -22,8 +22,11 @@ def wait_for_all(path, timeout_ms=2000):
         urllib.request.urlopen(request, timeout=timeout_ms / 1000 + 1).close()
         return 201
     except urllib.error.HTTPError as error:  # the body of a 504 says who lacks it
-        print(f"upload {path}: "
-              f"syncline says {error.code} {error.read().decode(errors='replace').strip()}", file=sys.stderr)
+        print(
+            f"upload {path}: "
+            f"syncline says {error.code} {error.read().decode(errors='replace').strip()}",
+            file=sys.stderr,
+        )
         return {404: 500, 409: 409}.get(error.code, 202)
     except OSError as error:
         print(f"upload {path}: syncline does not answer: {error}", file=sys.stderr)

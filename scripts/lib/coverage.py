@@ -5,7 +5,9 @@ import re
 import subprocess
 import sys
 
-SUBJECT = re.compile(r"(node/replica/.+|storage/folder/.+|protocol/(merge|version_vector|hlc))\.(cpp|h)$")
+SUBJECT = re.compile(
+    r"(node/replica/.+|storage/folder/.+|protocol/(merge|version_vector|hlc))\.(cpp|h)$"
+)
 
 
 def source_of(note, tree):
@@ -18,12 +20,26 @@ def counted(tree, root):
     lines = {}
     # A unit that the simulator never calls has no counts. Its lines count as not reached.
     reached = {data.with_suffix("") for data in tree.rglob("*.gcda")}
-    notes = [note for note in tree.rglob("*.gcno") if note.with_suffix("") not in reached and SUBJECT.match(source_of(note, tree))]
+    notes = [
+        note
+        for note in tree.rglob("*.gcno")
+        if note.with_suffix("") not in reached and SUBJECT.match(source_of(note, tree))
+    ]
     for data in [*tree.rglob("*.gcda"), *notes]:
-        done = subprocess.run(["gcov", "--json-format", "--stdout", data], capture_output=True, text=True, check=True, cwd=data.parent)
+        done = subprocess.run(
+            ["gcov", "--json-format", "--stdout", data],
+            capture_output=True,
+            text=True,
+            check=True,
+            cwd=data.parent,
+        )
         for unit in done.stdout.splitlines():
             for file in json.loads(unit)["files"]:
-                path = (data.parent / file["file"]) if not file["file"].startswith("/") else pathlib.Path(file["file"])
+                path = (
+                    (data.parent / file["file"])
+                    if not file["file"].startswith("/")
+                    else pathlib.Path(file["file"])
+                )
                 try:
                     name = str(path.resolve().relative_to(root))
                 except ValueError:

@@ -77,12 +77,26 @@ class Demo:
 
     def start_app(self, node):
         self.apps[node.name] = subprocess.Popen(
-            [sys.executable, "-B", HERE / "demo_app.py", "--name", node.name, "--folder", node.folder,
-             "--port", str(self.app_ports[node.name])], start_new_session=True, preexec_fn=die_with_parent)
+            [
+                sys.executable,
+                "-B",
+                HERE / "demo_app.py",
+                "--name",
+                node.name,
+                "--folder",
+                node.folder,
+                "--port",
+                str(self.app_ports[node.name]),
+            ],
+            start_new_session=True,
+            preexec_fn=die_with_parent,
+        )
 
     def start(self):
-        say("Starting three nodes on loopback. The first founds a cluster, "
-            "two join with a token each.")
+        say(
+            "Starting three nodes on loopback. The first founds a cluster, "
+            "two join with a token each."
+        )
         nodes = self.farm.form(SERVERS)
         self.app_ports = {node.name: free_port() for node in nodes}
         for node in nodes:
@@ -94,14 +108,18 @@ class Demo:
             wait_until(self.balancer_answers, "the balancer and its servers answer", 15)
         self.arrivals = {node.name: Arrivals(node.folder) for node in nodes}
         say("Each server runs an upload application that knows nothing of Syncline.")
-        say(f"nginx balances on port {self.port}, with the lines of "
-            "`syncline lb nginx --subrequest`.\n")
+        say(
+            f"nginx balances on port {self.port}, with the lines of "
+            "`syncline lb nginx --subrequest`.\n"
+        )
 
     def start_balancer(self):
         first = self.farm.nodes[0]
         first.command("config", "set", "health_port", "open")
         servers = [f"--server={name}=127.0.0.1:{port}" for name, port in self.app_ports.items()]
-        generated = first.json("lb", "nginx", "--subrequest", "--uri", "/upload/", "--listen", self.port, *servers)
+        generated = first.json(
+            "lb", "nginx", "--subrequest", "--uri", "/upload/", "--listen", self.port, *servers
+        )
         self.balancer = WebServer("nginx", self.farm.directory / "balancer", parts_of(generated))
         self.balancer.start()
         for port in (*self.app_ports.values(), *(node.port for node in self.farm.nodes)):
@@ -139,21 +157,28 @@ class Demo:
         digest, taker = self.digests[name]
         status, server, body = self.client.request("GET", f"/upload/{name}")
         if status != 200 or hashlib.blake2b(body).digest() != digest:
-            raise Failed(f"{name}, uploaded to {taker}: {server} answers {status} with {len(body)} bytes")
+            raise Failed(
+                f"{name}, uploaded to {taker}: {server} answers {status} with {len(body)} bytes"
+            )
         return server
 
     def measure(self, name, server, started):
         """Waits until every running node shows the upload."""
         closed = self.arrivals[server].wait(name, 10, after=started)
-        seen = [self.arrivals[node.name].wait(name, 30, after=started)
-                for node in self.farm.nodes if node.name != server and node.running()]
+        seen = [
+            self.arrivals[node.name].wait(name, 30, after=started)
+            for node in self.farm.nodes
+            if node.name != server and node.running()
+        ]
         if closed is None or None in seen:
             raise Failed(f"{name}, uploaded to {server}, was not visible everywhere within 30 s")
         self.delays.append(max(seen) - closed)
 
     def show_uploads(self):
-        say(f"Uploading {self.uploads} pictures through the balancer. "
-            "Another visitor reads each at once ...")
+        say(
+            f"Uploading {self.uploads} pictures through the balancer. "
+            "Another visitor reads each at once ..."
+        )
         started = time.perf_counter()
         for i in range(self.uploads):
             name = f"picture-{i:04d}.jpg"
@@ -162,12 +187,18 @@ class Demo:
         for _, server in self.digests.values():
             taken[server] = taken.get(server, 0) + 1
         shares = ", ".join(f"{server} took {count}" for server, count in sorted(taken.items()))
-        say(f"  {self.payload_bytes / 2**20:.0f} MiB in {time.perf_counter() - started:.1f} s; "
-            f"{shares}.")
-        say(f"  Every reader got the picture, {self.read_elsewhere} of them from another server "
-            "than the uploader's.")
-        say(f"  From close() on one server to visible on all: p50 {self.delay(50)}, "
-            f"p99 {self.delay(99)}.\n")
+        say(
+            f"  {self.payload_bytes / 2**20:.0f} MiB in {time.perf_counter() - started:.1f} s; "
+            f"{shares}."
+        )
+        say(
+            f"  Every reader got the picture, {self.read_elsewhere} of them from another server "
+            "than the uploader's."
+        )
+        say(
+            f"  From close() on one server to visible on all: p50 {self.delay(50)}, "
+            f"p99 {self.delay(99)}.\n"
+        )
 
     def show_reading_back(self, names):
         """Every picture is read through the balancer until each server that did not take it has
@@ -189,14 +220,18 @@ class Demo:
         name = "prices.txt"
         (first.folder / name).write_text("coffee 2.00\n")
         first.command("wait", name)
-        say(f"Pausing the sync on {first.name}, and editing {name} on {first.name} and on "
-            f"{second.name} meanwhile.")
+        say(
+            f"Pausing the sync on {first.name}, and editing {name} on {first.name} and on "
+            f"{second.name} meanwhile."
+        )
         first.command("folder", "pause", first.folder.name)
         texts = {first: "coffee 2.20\n", second: "coffee 1.90\n"}
         for node, text in texts.items():
             (node.folder / name).write_text(text)
-        say(f"  {first.name} says: {texts[first].strip()}    {second.name} says: "
-            f"{texts[second].strip()}")
+        say(
+            f"  {first.name} says: {texts[first].strip()}    {second.name} says: "
+            f"{texts[second].strip()}"
+        )
         first.command("folder", "resume", first.folder.name)
         say(f"The sync goes on. {third.name}, which edited nothing, lists the conflict:\n")
         wait_until(third.conflicts, "the conflict is known on the third node", 30)
@@ -205,19 +240,31 @@ class Demo:
         say(indent(f"$ syncline conflicts\n{third.command('conflicts')}"))
         winner = (third.folder / name).read_text()
         (loser,) = set(texts.values()) - {winner}
-        say(f"Live everywhere: {winner.strip()!r}. The other version is kept; "
-            f"{third.name} restores it:\n")
-        say(indent(f"$ syncline conflicts restore {conflict['id']}\n"
-                   f"{third.command('conflicts', 'restore', conflict['id'])}"))
-        wait_until(lambda: all((node.folder / name).read_text() == loser for node in self.farm.nodes)
-                   and not any(node.conflicts() for node in self.farm.nodes), "the restored version is live everywhere", 30)
+        say(
+            f"Live everywhere: {winner.strip()!r}. The other version is kept; "
+            f"{third.name} restores it:\n"
+        )
+        say(
+            indent(
+                f"$ syncline conflicts restore {conflict['id']}\n"
+                f"{third.command('conflicts', 'restore', conflict['id'])}"
+            )
+        )
+        wait_until(
+            lambda: all((node.folder / name).read_text() == loser for node in self.farm.nodes)
+            and not any(node.conflicts() for node in self.farm.nodes),
+            "the restored version is live everywhere",
+            30,
+        )
         say(f"Live on all three now: {loser.strip()!r}. No conflict is left.\n")
 
     def show_kill(self):
         victim = self.farm.nodes[1]
         more = max(3, self.uploads // 10)
-        say(f"{victim.name} dies, both its node and its application. "
-            f"{more} more uploads through the balancer ...")
+        say(
+            f"{victim.name} dies, both its node and its application. "
+            f"{more} more uploads through the balancer ..."
+        )
         self.sent_before_kill = victim.wire_bytes()[0]
         victim.kill9()
         self.apps[victim.name].kill()
@@ -231,19 +278,30 @@ class Demo:
         victim.wait_ready(60)
         caught_up = time.perf_counter() - started
         for name in names:
-            if hashlib.blake2b((victim.folder / name).read_bytes()).digest() != self.digests[name][0]:
+            if (
+                hashlib.blake2b((victim.folder / name).read_bytes()).digest()
+                != self.digests[name][0]
+            ):
                 raise Failed(f"{victim.name} says it is ready, but {name} differs")
         self.start_app(victim)
-        wait_until(lambda: self.client.request("GET", "/")[1] == victim.name, f"the balancer uses {victim.name} again", 15)
-        say(f"  {victim.name} is back: ready {caught_up:.2f} s after its start, "
-            "with everything it missed.\n")
+        wait_until(
+            lambda: self.client.request("GET", "/")[1] == victim.name,
+            f"the balancer uses {victim.name} again",
+            15,
+        )
+        say(
+            f"  {victim.name} is back: ready {caught_up:.2f} s after its start, "
+            "with everything it missed.\n"
+        )
         self.show_reading_back(names)
 
     def run(self):
         self.start()
         self.show_uploads()
-        say("Reading every picture back through the balancer, "
-            "from the two servers that did not take it ...")
+        say(
+            "Reading every picture back through the balancer, "
+            "from the two servers that did not take it ..."
+        )
         self.show_reading_back(list(self.digests))
         say("  all there, byte for byte.\n")
         self.show_conflict()
@@ -264,8 +322,11 @@ class Demo:
             ("visible everywhere, p50", self.delay(50)),
             ("visible everywhere, p99", self.delay(99)),
             ("conflicts", f"{self.conflicts_seen}, restored {self.conflicts_seen}"),
-            ("bytes on the wire", f"{wire / 2**20:.0f} MiB ({wire / copies:.3f} x what {SERVERS - 1} copies "
-                                  "of each weigh)"),
+            (
+                "bytes on the wire",
+                f"{wire / 2**20:.0f} MiB ({wire / copies:.3f} x what {SERVERS - 1} copies "
+                "of each weigh)",
+            ),
         ]
         width = max(len(name) for name, _ in rows)
         for name, value in rows:
@@ -274,12 +335,16 @@ class Demo:
 
     def stay(self):
         say("Everything stays up until Ctrl-C. To try:")
-        say(f"  balancer        http://127.0.0.1:{self.port}/   curl -T FILE "
-            f"http://127.0.0.1:{self.port}/upload/NAME")
+        say(
+            f"  balancer        http://127.0.0.1:{self.port}/   curl -T FILE "
+            f"http://127.0.0.1:{self.port}/upload/NAME"
+        )
         for node in self.farm.nodes:
-            say(f"  {node.name}            http://127.0.0.1:{self.app_ports[node.name]}/   "
+            say(
+                f"  {node.name}            http://127.0.0.1:{self.app_ports[node.name]}/   "
                 "status http://127.0.0.1:"
-                f"{node.http_port}/v1/status   folder {node.folder}")
+                f"{node.http_port}/v1/status   folder {node.folder}"
+            )
         node = self.farm.nodes[0]
         say(f"  command line    {self.farm.binaries}/syncline status --watch --home {node.home}")
         try:
@@ -296,7 +361,9 @@ def indent(text):
 def main():
     parser = argparse.ArgumentParser(prog="scripts/demo", description=__doc__)
     parser.add_argument("--binaries", required=True, help=argparse.SUPPRESS)
-    parser.add_argument("--once", action="store_true", help="end when everything was shown, also on a terminal")
+    parser.add_argument(
+        "--once", action="store_true", help="end when everything was shown, also on a terminal"
+    )
     parser.add_argument("--uploads", type=int, default=300, help="pictures to upload (300)")
     arguments = parser.parse_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))

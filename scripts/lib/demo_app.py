@@ -31,7 +31,11 @@ class Application(http.server.BaseHTTPRequestHandler):
         """The file that the URL names, or None: no separators, no leading dot."""
         path = urllib.parse.unquote(urllib.parse.urlsplit(self.path).path)
         prefix, _, name = path.rpartition("/")
-        return os.path.join(self.folder, name) if prefix == "/upload" and NAME.fullmatch(name) else None
+        return (
+            os.path.join(self.folder, name)
+            if prefix == "/upload" and NAME.fullmatch(name)
+            else None
+        )
 
     def reply(self, code, body=b"", content_type="text/plain; charset=utf-8", length=None):
         self.send_response(code)
@@ -59,13 +63,18 @@ class Application(http.server.BaseHTTPRequestHandler):
                     raise ConnectionError("the client went away")
                 file.write(piece)
                 left -= len(piece)
-        self.reply(201 if self.wait_at is None or self.everybody_has(os.path.basename(path)) else 202, b"stored\n")
+        self.reply(
+            201 if self.wait_at is None or self.everybody_has(os.path.basename(path)) else 202,
+            b"stored\n",
+        )
 
     do_PUT = do_POST
 
     def everybody_has(self, name):
         body = json.dumps({"path": name, "nodes": "all", "timeout_ms": 2000}).encode()
-        request = urllib.request.Request(self.wait_at + "/v1/wait", body, {"Content-Type": "application/json"})
+        request = urllib.request.Request(
+            self.wait_at + "/v1/wait", body, {"Content-Type": "application/json"}
+        )
         try:
             urllib.request.urlopen(request, timeout=3).close()
             return True
@@ -99,9 +108,13 @@ class Application(http.server.BaseHTTPRequestHandler):
 
     def listing(self):
         names = sorted(name for name in os.listdir(self.folder) if NAME.fullmatch(name))
-        rows = "".join(f'<li><a href="/upload/{urllib.parse.quote(n)}">{html.escape(n)}</a>' for n in names)
-        return (f"<!doctype html><title>{self.name}</title><h1>{len(names)} uploads, "
-                f"seen by {self.name}</h1><ul>{rows}").encode()
+        rows = "".join(
+            f'<li><a href="/upload/{urllib.parse.quote(n)}">{html.escape(n)}</a>' for n in names
+        )
+        return (
+            f"<!doctype html><title>{self.name}</title><h1>{len(names)} uploads, "
+            f"seen by {self.name}</h1><ul>{rows}"
+        ).encode()
 
     def log_message(self, *_):
         pass
@@ -124,7 +137,11 @@ def main():
     parser.add_argument("--port", type=int, required=True)
     parser.add_argument("--wait-at", metavar="URL")
     arguments = parser.parse_args()
-    Application.folder, Application.name, Application.wait_at = arguments.folder, arguments.name, arguments.wait_at
+    Application.folder, Application.name, Application.wait_at = (
+        arguments.folder,
+        arguments.name,
+        arguments.wait_at,
+    )
     try:
         Server(("127.0.0.1", arguments.port), Application).serve_forever()
     except KeyboardInterrupt:

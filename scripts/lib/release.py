@@ -39,7 +39,9 @@ AFTER_BACKGROUND = ("sanitizers", "sanitized-unit-tests", "fuzz")
 
 def digest_of_files():
     """Returns a hash of the files that git tracks or would add, as they are on the disk."""
-    listed = subprocess.check_output(["git", "ls-files", "-zco", "--exclude-standard"], cwd=ROOT, text=True)
+    listed = subprocess.check_output(
+        ["git", "ls-files", "-zco", "--exclude-standard"], cwd=ROOT, text=True
+    )
     digest = hashlib.sha256()
     for name in sorted(listed.split("\0")):
         if (ROOT / name).is_file():
@@ -79,9 +81,18 @@ class Record:
         started = time.monotonic()
         with open(self._directory / f"{name}.log", "wb") as log:
             print(f"== {command}; its output is in {log.name}", flush=True)
-            status = subprocess.call(["nice", "-n", str(niceness), "sh", "-c", command], cwd=ROOT,
-                                     stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        saved.write_text(json.dumps({"status": status, "files": self._files, "seconds": time.monotonic() - started}))
+            status = subprocess.call(
+                ["nice", "-n", str(niceness), "sh", "-c", command],
+                cwd=ROOT,
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+            )
+        saved.write_text(
+            json.dumps(
+                {"status": status, "files": self._files, "seconds": time.monotonic() - started}
+            )
+        )
         return status
 
 

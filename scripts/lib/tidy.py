@@ -34,14 +34,28 @@ def product_units(build):
 def check(unit):
     ours = f"^{re.escape(str(ROOT))}/({'|'.join(LAYERS)})/"
     return subprocess.run(
-        ["clang-tidy-16", "--quiet", f"--config-file={ROOT}/.clang-tidy", f"--header-filter={ours}",
-         unit["file"], "--", "-w", *flags_of(unit["command"])],
-        capture_output=True, text=True, check=False)
+        [
+            "clang-tidy-16",
+            "--quiet",
+            f"--config-file={ROOT}/.clang-tidy",
+            f"--header-filter={ours}",
+            unit["file"],
+            "--",
+            "-w",
+            *flags_of(unit["command"]),
+        ],
+        capture_output=True,
+        text=True,
+        check=False,
+    )
 
 
 def main(build, *parts):
-    units = [unit for unit in product_units(pathlib.Path(build).resolve())
-             if not parts or any(part in unit["file"] for part in parts)]
+    units = [
+        unit
+        for unit in product_units(pathlib.Path(build).resolve())
+        if not parts or any(part in unit["file"] for part in parts)
+    ]
     failed = 0
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         for result in pool.map(check, units):

@@ -43,9 +43,21 @@ from inputs import Inputs  # noqa: E402
 from rows import Sizes  # noqa: E402
 from stages import CONTESTANTS, Stages  # noqa: E402
 
-ROWS = (*rows_limits.ROWS, *rows_upload.ROWS[:2], *rows_wait.ROWS, *rows_files.ROWS, *rows_versions.ROWS, *rows_links.ROWS,
-        *rows_site.ROWS, *rows_upload.ROWS[2:], *rows_burst.ROWS, *rows_deploy.ROWS, *rows_barrier.ROWS,
-        *rows_barrier_trouble.ROWS, *rows_million.ROWS)
+ROWS = (
+    *rows_limits.ROWS,
+    *rows_upload.ROWS[:2],
+    *rows_wait.ROWS,
+    *rows_files.ROWS,
+    *rows_versions.ROWS,
+    *rows_links.ROWS,
+    *rows_site.ROWS,
+    *rows_upload.ROWS[2:],
+    *rows_burst.ROWS,
+    *rows_deploy.ROWS,
+    *rows_barrier.ROWS,
+    *rows_barrier_trouble.ROWS,
+    *rows_million.ROWS,
+)
 START_S = 1800  # for a million files on both sides
 GRACE_S = 60  # beyond the patience of a row: copying what it publishes, and hashing
 EXPECTED = (Failed, AssertionError, OSError, subprocess.SubprocessError)
@@ -58,6 +70,7 @@ class TimeOver(Failed):
 @contextlib.contextmanager
 def time_limit(seconds, what):
     """Raises TimeOver inside when it takes longer. May be nested. For the main thread."""
+
     def over(*_):
         raise TimeOver(f"{what} took longer than {seconds:.0f} s")
 
@@ -95,7 +108,9 @@ class Bench:
     def run_row(self, row):
         results = report.Results(row)
         self.stages.stop(keep=lambda _, stage: stage in (row.stage, row.beside))
-        chosen = [name for name in row.contestants if not self.quick or name in row.quick_contestants]
+        chosen = [
+            name for name in row.contestants if not self.quick or name in row.quick_contestants
+        ]
         names = [name for name in chosen if name in self.peers]
         for run in range(self.sizes.runs):
             # Alternates the order, because it affects the results.
@@ -138,7 +153,13 @@ class Bench:
 
 def versions():
     """Returns the version line of each program."""
-    for command in ("rsync --version", "ssh -V", "lsyncd --version", "syncthing --version", "unison -version"):
+    for command in (
+        "rsync --version",
+        "ssh -V",
+        "lsyncd --version",
+        "syncthing --version",
+        "unison -version",
+    ):
         command = command.split()
         if shutil.which(command[0]):
             done = subprocess.run(command, capture_output=True, text=True)
@@ -152,7 +173,11 @@ def directory(text):
 
 def selected(names, patterns):
     """Returns the names that match one of the comma-separated patterns; all if there are none."""
-    return [name for name in names if any(fnmatch.fnmatch(name, word) for word in (patterns or "*").split(","))]
+    return [
+        name
+        for name in names
+        if any(fnmatch.fnmatch(name, word) for word in (patterns or "*").split(","))
+    ]
 
 
 def rows_of(arguments, sizes):
@@ -170,31 +195,73 @@ def rows_of(arguments, sizes):
 
 
 def arguments_of():
-    parser = argparse.ArgumentParser(prog="scripts/bench", description=__doc__,
-                                     formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--binaries", type=directory, metavar="DIR", default=ROOT / "build" / "release" / "bin",
-                        help="measure the programs in this directory, and build nothing")
-    parser.add_argument("--old", type=directory, metavar="DIR", help="another build of Syncline, as the contestant `old`")
-    parser.add_argument("--quick", action="store_true", help="small inputs, one run, five minutes at most")
-    parser.add_argument("--only", metavar="ROW,...", help=f"names or patterns, of {', '.join(row.name for row in ROWS)}")
+    parser = argparse.ArgumentParser(
+        prog="scripts/bench",
+        description=__doc__,
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+    )
+    parser.add_argument(
+        "--binaries",
+        type=directory,
+        metavar="DIR",
+        default=ROOT / "build" / "release" / "bin",
+        help="measure the programs in this directory, and build nothing",
+    )
+    parser.add_argument(
+        "--old",
+        type=directory,
+        metavar="DIR",
+        help="another build of Syncline, as the contestant `old`",
+    )
+    parser.add_argument(
+        "--quick", action="store_true", help="small inputs, one run, five minutes at most"
+    )
+    parser.add_argument(
+        "--only",
+        metavar="ROW,...",
+        help=f"names or patterns, of {', '.join(row.name for row in ROWS)}",
+    )
     parser.add_argument("--peers", metavar="NAME,...", help=f"of {', '.join(CONTESTANTS)}")
     parser.add_argument("--runs", type=int, help="how often each is measured")
-    parser.add_argument("--scale", type=float, default=1, help="factor on the numbers of files and bytes")
-    parser.add_argument("--row-time", type=float, metavar="SECONDS", help="patience with one measurement")
-    parser.add_argument("--trace", choices=tracing.TOOLS,
-                        help="look at Syncline's nodes meanwhile; reports go to the output folder")
+    parser.add_argument(
+        "--scale", type=float, default=1, help="factor on the numbers of files and bytes"
+    )
+    parser.add_argument(
+        "--row-time", type=float, metavar="SECONDS", help="patience with one measurement"
+    )
+    parser.add_argument(
+        "--trace",
+        choices=tracing.TOOLS,
+        help="look at Syncline's nodes meanwhile; reports go to the output folder",
+    )
     parser.add_argument("--markdown", action="store_true", help="the table as Markdown")
-    parser.add_argument("--readme", action="store_true", help="measure and print the README's table")
-    parser.add_argument("--loopback", action="store_true", help="no network namespaces, even where they may be made")
-    parser.add_argument("--output", type=pathlib.Path, default=ROOT / "build" / "bench", help="where results.json and plots go")
+    parser.add_argument(
+        "--readme", action="store_true", help="measure and print the README's table"
+    )
+    parser.add_argument(
+        "--loopback", action="store_true", help="no network namespaces, even where they may be made"
+    )
+    parser.add_argument(
+        "--output",
+        type=pathlib.Path,
+        default=ROOT / "build" / "bench",
+        help="where results.json and plots go",
+    )
     arguments = parser.parse_args()
     if arguments.readme:
         arguments.only = ",".join(readme_table.WORK)
     rows, peers = {row.name for row in ROWS}, set(CONTESTANTS)
-    for given, known, what in ((arguments.only, rows, "row"), (arguments.peers, peers, "contestant")):
-        if unknown := {word for word in (given or "*").split(",") if not fnmatch.filter(known, word)}:
-            parser.error(f"no such {what}: {', '.join(sorted(unknown))}; "
-                         f"there are {', '.join(sorted(known))}")
+    for given, known, what in (
+        (arguments.only, rows, "row"),
+        (arguments.peers, peers, "contestant"),
+    ):
+        if unknown := {
+            word for word in (given or "*").split(",") if not fnmatch.filter(known, word)
+        }:
+            parser.error(
+                f"no such {what}: {', '.join(sorted(unknown))}; "
+                f"there are {', '.join(sorted(known))}"
+            )
     return arguments
 
 
@@ -211,13 +278,28 @@ def run(arguments, scratch):
     network.sweep()
     namespaces = not arguments.loopback and network.may_have_namespaces()
     inputs = Inputs(scratch / "inputs", arguments.output / "cache")
-    stages = Stages({"syncline": arguments.binaries, "old": arguments.old}, inputs, sizes, scratch, namespaces)
+    stages = Stages(
+        {"syncline": arguments.binaries, "old": arguments.old}, inputs, sizes, scratch, namespaces
+    )
     peers = selected(CONTESTANTS, arguments.peers)
-    bench = Bench(stages, inputs, sizes, peers, quick=arguments.quick and not arguments.peers,
-                  tracer=tracing.Trace(arguments.trace, arguments.output) if arguments.trace else None)
+    bench = Bench(
+        stages,
+        inputs,
+        sizes,
+        peers,
+        quick=arguments.quick and not arguments.peers,
+        tracer=tracing.Trace(arguments.trace, arguments.output) if arguments.trace else None,
+    )
     chosen = rows_of(arguments, sizes)
-    hosts = "hosts in network namespaces" if namespaces else "all on loopback, whose counters are shared with everybody"
-    print(f"{os.cpu_count()} cores, {hosts}, median of {sizes.runs}\n{'; '.join(versions())}\n", flush=True)
+    hosts = (
+        "hosts in network namespaces"
+        if namespaces
+        else "all on loopback, whose counters are shared with everybody"
+    )
+    print(
+        f"{os.cpu_count()} cores, {hosts}, median of {sizes.runs}\n{'; '.join(versions())}\n",
+        flush=True,
+    )
     all_results = []
     try:
         for row in chosen:
@@ -230,7 +312,9 @@ def run(arguments, scratch):
             print(report.markdown_of(all_results))
         if arguments.readme:
             print(readme_table.markdown_of(all_results, sizes.runs))
-        (arguments.output / "results.json").write_text(json.dumps(report.as_data(all_results), indent=1))
+        (arguments.output / "results.json").write_text(
+            json.dumps(report.as_data(all_results), indent=1)
+        )
         plots.write_all(all_results, arguments.output)
     print(f"Figures and plots: {arguments.output}")
     return 0 if any(results.runs for results in all_results) else 1

@@ -21,8 +21,11 @@ from farm import model_site  # noqa: E402
 class Faster(rows.Row):
     name = "faster"
     contestants = ("syncline", "rsync", "unison")
-    goals = (rows.Goal("half of rsync", rows.ratio_at_most("s", "rsync", 0.5)),
-             rows.Goal("unison", rows.ratio_at_most("s", "unison", 1)), rows.Goal("one second", rows.at_most("s", 1)))
+    goals = (
+        rows.Goal("half of rsync", rows.ratio_at_most("s", "rsync", 0.5)),
+        rows.Goal("unison", rows.ratio_at_most("s", "unison", 1)),
+        rows.Goal("one second", rows.at_most("s", 1)),
+    )
 
     def title(self):
         return "this & that"
@@ -111,14 +114,23 @@ class Inputs(unittest.TestCase):
             inputs.write(path, before)
             self.assertEqual(2 * inputs.PAGE, inputs.rewrite_pages(path, "seed"))
             after = path.read_bytes()
-            pages = [i for i in range(200) if after[i * inputs.PAGE:(i + 1) * inputs.PAGE] != before[:inputs.PAGE]]
+            pages = [
+                i
+                for i in range(200)
+                if after[i * inputs.PAGE : (i + 1) * inputs.PAGE] != before[: inputs.PAGE]
+            ]
             self.assertEqual((2, len(before)), (len(pages), len(after)))
 
 
 class ModelSite(unittest.TestCase):
     def test_the_album_has_the_size_that_the_record_names(self):
         for seed in ("a", "b"):
-            self.assertEqual(321, round(sum(photo.size for photo in model_site.album(300, "album", seed)) / inputs.MIB))
+            self.assertEqual(
+                321,
+                round(
+                    sum(photo.size for photo in model_site.album(300, "album", seed)) / inputs.MIB
+                ),
+            )
 
     def test_contents_have_their_size_and_cannot_be_compressed(self):
         for size in (1, 33, 2_500_000):
@@ -130,7 +142,9 @@ class ModelSite(unittest.TestCase):
         first, second, third = model_site.album(3, "album", "a")
         with tempfile.TemporaryDirectory() as folder:
             model_site.write(folder, [first, second.rewritten("b")])
-            self.assertEqual([second.path, third.path], model_site.wrong(folder, [first, second, third]))
+            self.assertEqual(
+                [second.path, third.path], model_site.wrong(folder, [first, second, third])
+            )
 
 
 if __name__ == "__main__":

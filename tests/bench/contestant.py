@@ -55,7 +55,9 @@ class Contestant:
         self._lock = threading.Lock()
 
     def make_folders(self):
-        folders = [self.directory / f"host{number}" / "uploads" for number in range(1, len(self.hosts) + 1)]
+        folders = [
+            self.directory / f"host{number}" / "uploads" for number in range(1, len(self.hosts) + 1)
+        ]
         for folder in folders:
             folder.mkdir(parents=True)
             self.fill_folder(folder)
@@ -116,7 +118,12 @@ class Contestant:
         """A server, with its output in a log of its own. Returns (process, log)."""
         log = self.directory / f"log{next(self._log_numbers)}-{pathlib.Path(arguments[0]).name}"
         with open(log, "wb") as file:
-            process = host.popen([str(a) for a in arguments], stdout=file, stderr=file, env={**os.environ, **environment})
+            process = host.popen(
+                [str(a) for a in arguments],
+                stdout=file,
+                stderr=file,
+                env={**os.environ, **environment},
+            )
         self.adopt(process)
         return process, log
 
@@ -141,7 +148,9 @@ class Contestant:
         log.unlink()
         if process.returncode not in good:
             program = pathlib.Path(arguments[0]).name
-            raise Failed(f"{self.name}: {program} ended with {process.returncode}: {output.strip()[-500:]}")
+            raise Failed(
+                f"{self.name}: {program} ended with {process.returncode}: {output.strip()[-500:]}"
+            )
         return output
 
     def report(self, lines=5):

@@ -60,11 +60,21 @@ class Rsync(Contestant):
         host, port = self.hosts[index], free_port()
         identity = "uid = root\ngid = root\n" if os.geteuid() == 0 else ""
         config = self.directory / f"rsyncd-{index + 1}.conf"
-        config.write_text(_DAEMON.format(directory=self.directory, number=index + 1, address=host.address, port=port,
-                                         identity=identity, folder=self.folders[index]))
+        config.write_text(
+            _DAEMON.format(
+                directory=self.directory,
+                number=index + 1,
+                address=host.address,
+                port=port,
+                identity=identity,
+                folder=self.folders[index],
+            )
+        )
         self.spawn(host, ["rsync", "--daemon", "--no-detach", f"--config={config}"])
         url = f"rsync://{host.address}:{port}/target/"
-        wait_until(lambda: self.hosts[0].run(["rsync", url], 5).returncode == 0, "rsyncd answers", START_S)
+        wait_until(
+            lambda: self.hosts[0].run(["rsync", url], 5).returncode == 0, "rsyncd answers", START_S
+        )
         return url
 
     def sync(self):
@@ -72,7 +82,9 @@ class Rsync(Contestant):
 
     def _push(self, folder):
         def push(target):
-            self.run(self.hosts[0], ["rsync", "-a", "--delete", *self.options, f"{folder}/", target])
+            self.run(
+                self.hosts[0], ["rsync", "-a", "--delete", *self.options, f"{folder}/", target]
+            )
 
         if len(self.targets) == 1:
             push(self.targets[0])
@@ -117,13 +129,34 @@ class RsyncSsh(Rsync):
         if os.geteuid() == 0:
             pathlib.Path("/run/sshd").mkdir(mode=0o755, exist_ok=True)  # it insists
         for key in ("host_key", "client_key"):
-            subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", self.directory / key], check=True)
+            subprocess.run(
+                ["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", self.directory / key],
+                check=True,
+            )
         port = free_port()
-        shell = ["ssh", "-F", "/dev/null", "-i", str(self.directory / "client_key"), "-p", str(port),
-                 "-c", "aes128-gcm@openssh.com", "-o", "BatchMode=yes", "-o", "StrictHostKeyChecking=no",
-                 "-o", "UserKnownHostsFile=/dev/null", "-o", "LogLevel=ERROR"]
+        shell = [
+            "ssh",
+            "-F",
+            "/dev/null",
+            "-i",
+            str(self.directory / "client_key"),
+            "-p",
+            str(port),
+            "-c",
+            "aes128-gcm@openssh.com",
+            "-o",
+            "BatchMode=yes",
+            "-o",
+            "StrictHostKeyChecking=no",
+            "-o",
+            "UserKnownHostsFile=/dev/null",
+            "-o",
+            "LogLevel=ERROR",
+        ]
         self.options = ("-e", " ".join(shell))
-        self.targets = [self._start_sshd(program, index, port, shell) for index in range(1, len(self.hosts))]
+        self.targets = [
+            self._start_sshd(program, index, port, shell) for index in range(1, len(self.hosts))
+        ]
 
     def _start_sshd(self, program, index, port, shell):
         """Returns rsync's name for that host's folder."""
@@ -132,7 +165,11 @@ class RsyncSsh(Rsync):
         config.write_text(_SSHD.format(address=host.address, port=port, directory=self.directory))
         self.spawn(host, [program, "-D", "-e", "-f", config])
         address = f"{pwd.getpwuid(os.geteuid()).pw_name}@{host.address}"
-        wait_until(lambda: self.hosts[0].run([*shell, address, "true"], 10).returncode == 0, "sshd lets us in", START_S)
+        wait_until(
+            lambda: self.hosts[0].run([*shell, address, "true"], 10).returncode == 0,
+            "sshd lets us in",
+            START_S,
+        )
         return f"{address}:{self.folders[index]}/"
 
 
@@ -145,9 +182,15 @@ class Lsyncd(Rsync):
     def start(self):
         super().start()
         config = self.directory / "lsyncd.lua"
-        config.write_text(_LSYNCD.format(directory=self.directory, folder=self.folders[0], target=self.targets[0]))
+        config.write_text(
+            _LSYNCD.format(directory=self.directory, folder=self.folders[0], target=self.targets[0])
+        )
         _, log = self.spawn(self.hosts[0], ["lsyncd", config])
-        wait_until(lambda: "finished" in log.read_text(errors="replace"), "lsyncd has done its first run", 10 * START_S)
+        wait_until(
+            lambda: "finished" in log.read_text(errors="replace"),
+            "lsyncd has done its first run",
+            10 * START_S,
+        )
 
     def sync(self):
         pass

@@ -19,7 +19,9 @@ class Syncline(Contestant):
         super().__init__(network, directory, fill)
 
     def make_folders(self):
-        self.cluster = Cluster(self.binaries, prefix="nodes-", parent=self.directory, hosts=self.hosts)
+        self.cluster = Cluster(
+            self.binaries, prefix="nodes-", parent=self.directory, hosts=self.hosts
+        )
         if self._disk_bytes:
             self._make_disks()
         nodes = [self.cluster.new_node() for _ in self.hosts]

@@ -41,25 +41,54 @@ class Syncthing(Contestant):
         self.homes = [folder.parent / "home" for folder in self.folders]
         ids = [self._identity(host, home) for host, home in zip(self.hosts, self.homes)]
         members = "".join(f'<device id="{i}"></device>' for i in ids)
-        devices = "".join(f'<device id="{i}" name="{i[:7]}"><address>tcp://{host.address}:{port}</address>'
-                          '</device>'
-                          for i, host, port in zip(ids, self.hosts, self.ports))
+        devices = "".join(
+            f'<device id="{i}" name="{i[:7]}"><address>tcp://{host.address}:{port}</address>'
+            "</device>"
+            for i, host, port in zip(ids, self.hosts, self.ports)
+        )
         for n, host in enumerate(self.hosts):
-            (self.homes[n] / "config.xml").write_text(_CONFIG.format(
-                folder=self.folders[n], members=members, devices=devices, gui=self.guis[n], key=_KEY, address=host.address,
-                port=self.ports[n]))
+            (self.homes[n] / "config.xml").write_text(
+                _CONFIG.format(
+                    folder=self.folders[n],
+                    members=members,
+                    devices=devices,
+                    gui=self.guis[n],
+                    key=_KEY,
+                    address=host.address,
+                    port=self.ports[n],
+                )
+            )
             (self.folders[n] / ".stfolder").mkdir(exist_ok=True)
-            self.spawn(host, ["syncthing", "serve", f"--home={self.homes[n]}", "--no-browser", "--no-restart", "--no-upgrade"],
-                       HOME=str(self.homes[n]))
+            self.spawn(
+                host,
+                [
+                    "syncthing",
+                    "serve",
+                    f"--home={self.homes[n]}",
+                    "--no-browser",
+                    "--no-restart",
+                    "--no-upgrade",
+                ],
+                HOME=str(self.homes[n]),
+            )
         for n in range(len(self.hosts)):
-            wait_until(lambda: self._is_ready(n), f"syncthing {n + 1} is connected and idle", 5 * START_S, interval=0.2)
+            wait_until(
+                lambda: self._is_ready(n),
+                f"syncthing {n + 1} is connected and idle",
+                5 * START_S,
+                interval=0.2,
+            )
 
     def _identity(self, host, home):
-        output = self.run(host, ["syncthing", "generate", f"--home={home}", "--no-default-folder"], HOME=str(home))
+        output = self.run(
+            host, ["syncthing", "generate", f"--home={home}", "--no-default-folder"], HOME=str(home)
+        )
         return re.search(r"([A-Z2-7]{7}(?:-[A-Z2-7]{7}){7})", output).group(1)
 
     def _get(self, n, path):
-        request = urllib.request.Request(f"http://127.0.0.1:{self.guis[n]}/rest/{path}", headers={"X-API-Key": _KEY})
+        request = urllib.request.Request(
+            f"http://127.0.0.1:{self.guis[n]}/rest/{path}", headers={"X-API-Key": _KEY}
+        )
         try:
             with self.hosts[n].inside(), urllib.request.urlopen(request, timeout=10) as answer:
                 return json.load(answer)
@@ -69,5 +98,8 @@ class Syncthing(Contestant):
     def _is_ready(self, n):
         connections = self._get(n, "system/connections").get("connections", {})
         folder = self._get(n, "db/status?folder=bench")
-        return (sum(c["connected"] for c in connections.values()) == len(self.hosts) - 1 and folder.get("state") == "idle"
-                and folder.get("needTotalItems") == 0)
+        return (
+            sum(c["connected"] for c in connections.values()) == len(self.hosts) - 1
+            and folder.get("state") == "idle"
+            and folder.get("needTotalItems") == 0
+        )

@@ -25,9 +25,26 @@ class Unison(Contestant):
                 time.sleep(0.05)
 
     def _home(self, n):
-        return {"UNISON": str(self.folders[n].parent / "unison"), "HOME": str(self.folders[n].parent)}
+        return {
+            "UNISON": str(self.folders[n].parent / "unison"),
+            "HOME": str(self.folders[n].parent),
+        }
 
     def sync(self):
         remote = f"socket://{self.hosts[1].address}:{self.port}/{self.folders[1]}"
-        self.run(self.hosts[0], ["unison", self.folders[0], remote, "-ui", "text", "-batch", "-silent", "-times", "-log=false",
-                                 "-confirmbigdel=false"], **self._home(0))
+        self.run(
+            self.hosts[0],
+            [
+                "unison",
+                self.folders[0],
+                remote,
+                "-ui",
+                "text",
+                "-batch",
+                "-silent",
+                "-times",
+                "-log=false",
+                "-confirmbigdel=false",
+            ],
+            **self._home(0),
+        )

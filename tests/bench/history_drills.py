@@ -67,18 +67,20 @@ def write(path, size):
 
 def settle(farm):
     """Waits until all trees are equal in names, sizes and times."""
+
     def equal():
         if any(folder(node)["pending"] for node in farm.nodes):
             return False
         first = tree.snapshot(farm.nodes[0].folder)
         return all(tree.snapshot(node.folder) == first for node in farm.nodes[1:])
+
     cluster.wait_until(equal, "the trees are equal", PATIENCE, 0.1)
 
 
 def content(number, size):
     """Returns incompressible bytes that differ for each number, at next to no cost."""
     start = number * 4099 % (len(NOISE) - size)
-    return number.to_bytes(8, "big") + NOISE[start + 8:start + size]
+    return number.to_bytes(8, "big") + NOISE[start + 8 : start + size]
 
 
 def overwrite(path, data):
@@ -97,9 +99,11 @@ def numbered_paths(node, files):
 
 def wait_for_bytes(farm, total):
     """Waits until every node has applied files of that total size. Walks no tree."""
+
     def has_all(node):
         state = folder(node)
         return state["bytes"] == total and state["pending"] == 0
+
     for node in farm.nodes:
         cluster.wait_until(lambda: has_all(node), f"{node.name} has {total} bytes", PATIENCE, 0.2)
 
@@ -125,8 +129,9 @@ def upload_until(stop, node):
 
 def check_bytes(farm, paths, size, uploads):
     """Fails unless each node has exactly the original files, and that many uploads."""
+
     def check(node, first):
-        for n, path in enumerate(paths[first:first + 500], first):
+        for n, path in enumerate(paths[first : first + 500], first):
             with open(f"{node.folder}/{path}", "rb", buffering=0) as file:
                 assert file.read(size + 1) == content(n, size), f"{node.name}: {path} differs"
 
@@ -135,8 +140,11 @@ def check_bytes(farm, paths, size, uploads):
 
     with concurrent.futures.ThreadPoolExecutor(8) as pool:
         for node in farm.nodes:
-            cluster.wait_until(lambda: count(node) == len(paths) + uploads,
-                               f"{node.name} has all files and no others", 60)
+            cluster.wait_until(
+                lambda: count(node) == len(paths) + uploads,
+                f"{node.name} has all files and no others",
+                60,
+            )
             list(pool.map(lambda first: check(node, first), range(0, len(paths), 500)))
 
 
@@ -169,8 +177,9 @@ def rewind(farm, files=100_000, size=50_000, kill=False):
     with concurrent.futures.ThreadPoolExecutor() as pool:
         site = pool.submit(upload_until, stop, three)
         try:
-            command = pool.submit(one.cli, "rewind", one.folder, "--to", then, "--yes",
-                                  timeout=PATIENCE)
+            command = pool.submit(
+                one.cli, "rewind", one.folder, "--to", then, "--yes", timeout=PATIENCE
+            )
             if kill:
                 middle = one.folder / sorted(paths[1::2])[files // 6]
                 cluster.wait_until(middle.exists, "a third is back", PATIENCE, 0.002)
@@ -191,11 +200,16 @@ def rewind(farm, files=100_000, size=50_000, kill=False):
         print(f"refused from {begin - start:.1f} to {end - start:.1f} s: {refusal.strip()}")
     slowest = max((end - begin for begin, end, _ in made), default=0)
     in_outage = sum(begin < up and end > down for begin, end, _ in refused)
-    return (f"{files} files of {size} bytes are back on three servers in {seconds:.1f} s; "
-            f"{len(one.conflicts())} conflicts\n"
-            f"{len(refused)} of {len(made)} uploads refused, slowest {slowest * 1e3:.0f} ms; "
-            + (f"{in_outage} of them in the {up - down:.1f} s until all were ready again" if kill
-               else f"a node became unready {unready} times; {cpu:.1f} s of CPU"))
+    return (
+        f"{files} files of {size} bytes are back on three servers in {seconds:.1f} s; "
+        f"{len(one.conflicts())} conflicts\n"
+        f"{len(refused)} of {len(made)} uploads refused, slowest {slowest * 1e3:.0f} ms; "
+        + (
+            f"{in_outage} of them in the {up - down:.1f} s until all were ready again"
+            if kill
+            else f"a node became unready {unready} times; {cpu:.1f} s of CPU"
+        )
+    )
 
 
 def kill(farm, **sizes):
@@ -207,6 +221,7 @@ def time_uploads(farms, names, size):
 
     Returns for each farm the median delay, and its CPU time per upload, in milliseconds.
     """
+
     def cpu(farm):
         return usage.idle_cpu_seconds([node.process.pid for node in farm.nodes])
 
@@ -222,8 +237,10 @@ def time_uploads(farms, names, size):
     time.sleep(3)  # replaced files are filed or removed later
     for watch in watches.values():
         watch.close()
-    return [(statistics.median(delays[farm]) * 1e3, (cpu(farm) - before[farm]) / len(names) * 1e3)
-            for farm in farms]
+    return [
+        (statistics.median(delays[farm]) * 1e3, (cpu(farm) - before[farm]) / len(names) * 1e3)
+        for farm in farms
+    ]
 
 
 def uploads(farm, files=1000, size=65_536):
@@ -233,8 +250,10 @@ def uploads(farm, files=1000, size=65_536):
         configure(without, days=0, mass_change='"off"')
         for kind in ("new files", "overwrites"):
             figures = time_uploads([farm, without], list(map(str, range(files))), size)
-            lines += [f"{kind}, {name}: {on:.2f} ms on, {off:.2f} ms off ({on / off - 1:+.0%})"
-                      for name, on, off in zip(("visible p50", "CPU"), *figures)]
+            lines += [
+                f"{kind}, {name}: {on:.2f} ms on, {off:.2f} ms off ({on / off - 1:+.0%})"
+                for name, on, off in zip(("visible p50", "CPU"), *figures)
+            ]
     return "\n".join(lines)
 
 
@@ -254,19 +273,24 @@ def versions(farm, files=1_000_000, size=100, rounds=50):
             wait_for_bytes(farm, len(paths) * (size + turn))
         used = memory()
         configure(farm)  # tells what the node needs from what its allocator has kept
-        return f"{folder(two)['history']['versions']} versions: {used} MiB, restarted {memory()} MiB"
+        return (
+            f"{folder(two)['history']['versions']} versions: {used} MiB, restarted {memory()} MiB"
+        )
 
     few, many, times = rewrite(range(4)), rewrite(range(4, rounds + 1)), []
     for path in random.choices(paths, k=21):
         start = time.perf_counter()
         # Not one.json(): its fork of this process takes as long as the command.
         text = subprocess.check_output(
-            [farm.binaries / "syncline", "history", path, "--json", "--home", one.home])
+            [farm.binaries / "syncline", "history", path, "--json", "--home", one.home]
+        )
         times.append((time.perf_counter() - start) * 1e3)
         listed = json.loads(text)["versions"]
         assert sum(version["restorable"] for version in listed) > rounds, listed
-    return (f"memory of a node (its own + mapped files) with {few}; with {many}\n"
-            f"history PATH: median {statistics.median(times):.0f} ms, slowest {max(times):.0f} ms")
+    return (
+        f"memory of a node (its own + mapped files) with {few}; with {many}\n"
+        f"history PATH: median {statistics.median(times):.0f} ms, slowest {max(times):.0f} ms"
+    )
 
 
 def alarm(farm, files=1000, size=100_000):
@@ -284,13 +308,19 @@ def alarm(farm, files=1000, size=100_000):
 
     cases = [
         ("deployment", False, lambda: fill("assets", files, size / 8)),
-        ("image optimiser", False, lambda: rewrite("images", lambda n: n * random.uniform(.3, .99))),
+        (
+            "image optimiser",
+            False,
+            lambda: rewrite("images", lambda n: n * random.uniform(0.3, 0.99)),
+        ),
         ("cache purge", False, lambda: shutil.rmtree(root / "cache")),
         ("renamed directory", False, lambda: (root / "images").rename(root / "media")),
         ("encryption", True, lambda: rewrite("images", lambda n: n + 16)),
         ("rm -rf", True, lambda: [shutil.rmtree(root / d) for d in ("assets", "cache", "images")]),
     ]
-    fill("images", files, size), fill("cache", 3 * files, size / 12), fill("assets", files, size / 8)
+    fill("images", files, size), fill("cache", 3 * files, size / 12), fill(
+        "assets", files, size / 8
+    )
     settle(farm)
     whole, then, lines = folder(two), mark(), []
     for name, is_bad, change in cases:
@@ -300,9 +330,11 @@ def alarm(farm, files=1000, size=100_000):
         settle(farm)
         after, raised = tree.snapshot(root), alarms(two)
         sizes = [old[1] for path, old in before.items() if old[1] and after.get(path) != old]
-        lines.append(f"{name}: {len(sizes) / whole['files']:.0%} of the files, "
-                     f"{sum(sizes) / whole['bytes']:.0%} of the bytes: "
-                     + (f"alarm about {raised[0]['files']} files" if raised else "no alarm"))
+        lines.append(
+            f"{name}: {len(sizes) / whole['files']:.0%} of the files, "
+            f"{sum(sizes) / whole['bytes']:.0%} of the bytes: "
+            + (f"alarm about {raised[0]['files']} files" if raised else "no alarm")
+        )
         assert bool(raised) == is_bad, lines
         undo = ["reject"] if raised else ["rewind", two.folder, "--to", then, "--remove-new"]
         two.command(*undo, "--yes", timeout=PATIENCE)
@@ -313,8 +345,9 @@ def alarm(farm, files=1000, size=100_000):
 
 def main():
     drills = {drill.__name__: drill for drill in (rewind, kill, uploads, versions, alarm)}
-    parser = argparse.ArgumentParser(description=__doc__,
-                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
     parser.add_argument("drill", choices=[*drills, "both"])
     parser.add_argument("--files", type=int, help="how many files, uploads, or versions")
     parser.add_argument("--size", type=int, help="bytes per file")

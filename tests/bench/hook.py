@@ -24,8 +24,10 @@ class Hook:
     def send(self, client, request={}, target="/v1/barrier"):
         """`request` describes the visitor's request; none is a read."""
         lines = "".join(f"Syncline-{name}: {value}\r\n" for name, value in request.items())
-        self.socket.sendall(f"GET {target} HTTP/1.1\r\nHost: localhost\r\nSyncline-Client: 192.0.2.1\r\n"
-                            f"Syncline-Agent: {client}\r\n{lines}\r\n".encode())
+        self.socket.sendall(
+            f"GET {target} HTTP/1.1\r\nHost: localhost\r\nSyncline-Client: 192.0.2.1\r\n"
+            f"Syncline-Agent: {client}\r\n{lines}\r\n".encode()
+        )
 
     def receive(self):
         """Returns current, stale, off, or the status if that is not 204."""

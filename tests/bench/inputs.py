@@ -33,7 +33,9 @@ class Inputs:
             folder = top / f"{first // PER_DIRECTORY:05d}"
             folder.mkdir(parents=True)
             for number in range(first, min(first + PER_DIRECTORY, count)):
-                write(folder / f"{number}.bin", source.randbytes(int(source.uniform(0.2, 1.8) * mean)))
+                write(
+                    folder / f"{number}.bin", source.randbytes(int(source.uniform(0.2, 1.8) * mean))
+                )
         return top
 
     def equal_files(self, count, size, run):
@@ -59,8 +61,13 @@ class Inputs:
         packed = self.cache / f"{name}-{version}.tgz"
         if not packed.exists():
             self.cache.mkdir(parents=True, exist_ok=True)
-            subprocess.run(["npm", "pack", "--silent", f"{name}@{version}", "--pack-destination", self.cache], check=True,
-                           capture_output=True, text=True, timeout=120)
+            subprocess.run(
+                ["npm", "pack", "--silent", f"{name}@{version}", "--pack-destination", self.cache],
+                check=True,
+                capture_output=True,
+                text=True,
+                timeout=120,
+            )
         tree = self.directory / f"{name}-{version}"
         tar = self.directory / f"{name}-{version}.tar"
         if not tree.exists():

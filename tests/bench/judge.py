@@ -30,7 +30,10 @@ def _poll(condition, what, timeout, is_near=lambda: False):
 
 def listing(top):
     """{relative directory: names in it}."""
-    return {os.path.relpath(directory, top): frozenset(names) | frozenset(files) for directory, names, files in os.walk(top)}
+    return {
+        os.path.relpath(directory, top): frozenset(names) | frozenset(files)
+        for directory, names, files in os.walk(top)
+    }
 
 
 def wait_listing(expected, target, timeout):
@@ -49,7 +52,9 @@ def wait_listing(expected, target, timeout):
             del left[directory]
         return True
 
-    return _poll(complete, f"{target} has all files", timeout, lambda: len(left) * 20 < len(expected))
+    return _poll(
+        complete, f"{target} has all files", timeout, lambda: len(left) * 20 < len(expected)
+    )
 
 
 def wait_gone(path, timeout):
@@ -74,9 +79,16 @@ def wait_owner(paths, user, timeout):
 
 def wait_attributes(source, target, timeout):
     """Until names, sizes and times to the microsecond agree: for trees whose files are replaced."""
+
     def look(folder):
-        return {path: (entry.stat(follow_symlinks=False).st_size, entry.stat(follow_symlinks=False).st_mtime_ns // 1000)
-                for path, entry in tree.walk(folder) if entry.is_file(follow_symlinks=False)}
+        return {
+            path: (
+                entry.stat(follow_symlinks=False).st_size,
+                entry.stat(follow_symlinks=False).st_mtime_ns // 1000,
+            )
+            for path, entry in tree.walk(folder)
+            if entry.is_file(follow_symlinks=False)
+        }
 
     expected = look(source)
 
@@ -97,7 +109,11 @@ def _digest(path):
 def _digests(path):
     if os.path.isfile(path):
         return {"": _digest(path)}
-    return {name: _digest(entry.path) for name, entry in tree.walk(path) if entry.is_file(follow_symlinks=False)}
+    return {
+        name: _digest(entry.path)
+        for name, entry in tree.walk(path)
+        if entry.is_file(follow_symlinks=False)
+    }
 
 
 def check_equal(*paths):
@@ -108,6 +124,10 @@ def check_equal(*paths):
         first, *others = pool.map(_digests, paths)
     for path, other in zip(paths[1:], others):
         if other != first:
-            wrong = sorted(name for name in first.keys() | other.keys() if first.get(name) != other.get(name))
-            raise Failed(f"{path} differs from {paths[0]} in {len(wrong)} files, the first: "
-                         f"{pathlib.Path(wrong[0])}")
+            wrong = sorted(
+                name for name in first.keys() | other.keys() if first.get(name) != other.get(name)
+            )
+            raise Failed(
+                f"{path} differs from {paths[0]} in {len(wrong)} files, the first: "
+                f"{pathlib.Path(wrong[0])}"
+            )

@@ -24,7 +24,12 @@ def _ip(*words):
 def _limit(namespace, interface, mbit):
     """Limits the sending rate like a network card, with a queue of 20 ms."""
     shape = ["tbf", "rate", f"{mbit}mbit", "burst", "256kb", "latency", "20ms"]
-    subprocess.run([_TC, "-n", namespace, "qdisc", "add", "dev", interface, "root", *shape], check=True, capture_output=True, text=True)
+    subprocess.run(
+        [_TC, "-n", namespace, "qdisc", "add", "dev", interface, "root", *shape],
+        check=True,
+        capture_output=True,
+        text=True,
+    )
 
 
 def may_have_namespaces():
@@ -43,7 +48,9 @@ def sweep():
     if os.geteuid() != 0 or _IP is None or not os.path.isdir("/run/netns"):
         return
     for name in os.listdir("/run/netns"):
-        if (found := re.match(r"syncline-bench-(\d+)-", name)) and not os.path.exists(f"/proc/{found.group(1)}"):
+        if (found := re.match(r"syncline-bench-(\d+)-", name)) and not os.path.exists(
+            f"/proc/{found.group(1)}"
+        ):
             subprocess.run([_IP, "netns", "del", name], capture_output=True)
 
 
@@ -126,7 +133,20 @@ class Namespaces:
     @staticmethod
     def _join(name, namespace, other):
         """A veth pair: `name` in the one namespace, eth0 in the other."""
-        _ip("link", "add", name, "netns", namespace, "type", "veth", "peer", "name", "eth0", "netns", other)
+        _ip(
+            "link",
+            "add",
+            name,
+            "netns",
+            namespace,
+            "type",
+            "veth",
+            "peer",
+            "name",
+            "eth0",
+            "netns",
+            other,
+        )
 
     def _bring_up(self, host):
         _ip("-n", host.namespace, "addr", "add", f"{host.address}/24", "dev", "eth0")
@@ -172,7 +192,7 @@ class Wan(Namespaces):
         super().__init__(count)
 
     def _join_hosts(self):
-        sides = self.hosts[:self._near], self.hosts[self._near:]
+        sides = self.hosts[: self._near], self.hosts[self._near :]
         ends = [self._add_bridge(side) if len(side) > 1 else side[0].namespace for side in sides]
         self._start_line(*ends)
         for number, (side, end) in enumerate(zip(sides, ends)):
@@ -189,8 +209,12 @@ class Wan(Namespaces):
             _ip("netns", "exec", router, "sh", "-c", f"echo 1 >/proc/sys/net/ipv4/{setting}")
 
     def _start_line(self, *namespaces):
-        self._line = subprocess.Popen([*self._arguments, *(f"/run/netns/{name}" for name in namespaces)],
-                                      stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        self._line = subprocess.Popen(
+            [*self._arguments, *(f"/run/netns/{name}" for name in namespaces)],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            text=True,
+        )
         if self._line.stdout.readline() != "ready\n":
             raise OSError("the line could not be set up: its reason is above")
 

@@ -13,12 +13,14 @@ def _bar(y, name, values, scale, show):
     middle = statistics.median(values)
     colour = "#1f77b4" if name == "syncline" else "#b0b0b0"
     low, high = (_LABEL + value * scale for value in (min(values), max(values)))
-    return (f'<text x="{_LABEL - 8}" y="{y + 13}" text-anchor="end">{escape(name)}</text>'
-            f'<rect x="{_LABEL}" y="{y}" width="{max(1.0, middle * scale):.1f}" height="18" '
-            f'fill="{colour}"/>'
-            f'<line x1="{low:.1f}" x2="{high:.1f}" y1="{y + 9}" y2="{y + 9}" stroke="black"/>'
-            f'<text x="{max(high, _LABEL + middle * scale) + 6:.1f}" '
-            f'y="{y + 13}">{escape(show(middle))}</text>')
+    return (
+        f'<text x="{_LABEL - 8}" y="{y + 13}" text-anchor="end">{escape(name)}</text>'
+        f'<rect x="{_LABEL}" y="{y}" width="{max(1.0, middle * scale):.1f}" height="18" '
+        f'fill="{colour}"/>'
+        f'<line x1="{low:.1f}" x2="{high:.1f}" y1="{y + 9}" y2="{y + 9}" stroke="black"/>'
+        f'<text x="{max(high, _LABEL + middle * scale) + 6:.1f}" '
+        f'y="{y + 13}">{escape(show(middle))}</text>'
+    )
 
 
 def svg_of(results):
@@ -30,13 +32,19 @@ def svg_of(results):
     if most <= 0:
         return None
     height = _TOP + _STEP * len(bars) + 8
-    parts = [f'<svg xmlns="http://www.w3.org/2000/svg" width="{_WIDTH}" height="{height}" '
-             'font-family="sans-serif" '
-             'font-size="13">',
-             '<rect width="100%" height="100%" fill="white"/>', f'<text x="10" y="20">{escape(row.title())}</text>',
-             f'<text x="10" y="40" fill="#555">{escape(label)}: '
-             f'{"more" if more else "less"} is better</text>']
-    parts += [_bar(_TOP + _STEP * i, name, values, _BAR / most, show) for i, (name, values) in enumerate(bars)]
+    parts = [
+        f'<svg xmlns="http://www.w3.org/2000/svg" width="{_WIDTH}" height="{height}" '
+        'font-family="sans-serif" '
+        'font-size="13">',
+        '<rect width="100%" height="100%" fill="white"/>',
+        f'<text x="10" y="20">{escape(row.title())}</text>',
+        f'<text x="10" y="40" fill="#555">{escape(label)}: '
+        f'{"more" if more else "less"} is better</text>',
+    ]
+    parts += [
+        _bar(_TOP + _STEP * i, name, values, _BAR / most, show)
+        for i, (name, values) in enumerate(bars)
+    ]
     return "\n".join(parts + ["</svg>", ""])
 
 

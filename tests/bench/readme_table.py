@@ -5,10 +5,19 @@ import subprocess
 
 import report
 
-COLUMNS = {"syncline": "Syncline", "rsync+ssh": "rsync over ssh", "rsync": "rsync daemon",
-           "syncthing": "Syncthing"}
-WORK = {"upload": "an upload of 64 KiB", "album-3": "300 photos, three servers",
-        "small": "10,000 small files", "file": "one file of 1 GiB", "insert": "an insertion into it"}
+COLUMNS = {
+    "syncline": "Syncline",
+    "rsync+ssh": "rsync over ssh",
+    "rsync": "rsync daemon",
+    "syncthing": "Syncthing",
+}
+WORK = {
+    "upload": "an upload of 64 KiB",
+    "album-3": "300 photos, three servers",
+    "small": "10,000 small files",
+    "file": "one file of 1 GiB",
+    "insert": "an insertion into it",
+}
 
 
 def cell(results, contestant):
@@ -21,8 +30,15 @@ def cell(results, contestant):
 
 
 def commit():
-    return subprocess.run(["git", "describe", "--always", "--dirty"], cwd=pathlib.Path(__file__).parent,
-                          capture_output=True, text=True).stdout.strip() or "unknown"
+    return (
+        subprocess.run(
+            ["git", "describe", "--always", "--dirty"],
+            cwd=pathlib.Path(__file__).parent,
+            capture_output=True,
+            text=True,
+        ).stdout.strip()
+        or "unknown"
+    )
 
 
 def processor():
@@ -36,5 +52,7 @@ def markdown_of(all_results, runs):
     for results in all_results:
         cells = " | ".join(cell(results, contestant) for contestant in COLUMNS)
         lines.append(f"| {WORK[results.row.name]} | {cells} |")
-    lines.append(f"\nMedians of {runs}, commit {commit()}, {os.cpu_count()} cores of an {processor()}.")
+    lines.append(
+        f"\nMedians of {runs}, commit {commit()}, {os.cpu_count()} cores of an {processor()}."
+    )
     return "\n".join(lines)

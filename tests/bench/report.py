@@ -113,8 +113,11 @@ class Results:
     def ratio(self, key, peer, ours="syncline"):
         """The median of ours divided by the peer's of the same run."""
         mine, theirs = self.runs.get(ours, {}), self.runs.get(peer, {})
-        ratios = [mine[run][key] / theirs[run][key] for run in mine.keys() & theirs.keys()
-                  if theirs[run].get(key) and key in mine[run]]
+        ratios = [
+            mine[run][key] / theirs[run][key]
+            for run in mine.keys() & theirs.keys()
+            if theirs[run].get(key) and key in mine[run]
+        ]
         return statistics.median(ratios) if ratios else None
 
     def figures_of(self, contestant):
@@ -138,7 +141,9 @@ class Results:
         """[(contestant, figures or reason, ratio to it)]"""
         for contestant in self.row.contestants:
             if contestant in self.runs:
-                figures = ", ".join(f"{label} {text}" for label, text in self.figures_of(contestant))
+                figures = ", ".join(
+                    f"{label} {text}" for label, text in self.figures_of(contestant)
+                )
                 if contestant in self.reasons:
                     figures += f"; then {self.reasons[contestant]}"
                 ratio = self.ratio(self.row.key, contestant) if contestant != "syncline" else None
@@ -174,5 +179,14 @@ def markdown_of(all_results):
 
 def as_data(all_results):
     """For results.json."""
-    return [{"row": r.row.name, "title": r.row.title(), "key": r.row.key, "figures": r.runs, "failed": r.reasons,
-             "goals": [{"goal": text, "met": met} for text, met in r.goals()]} for r in all_results]
+    return [
+        {
+            "row": r.row.name,
+            "title": r.row.title(),
+            "key": r.row.key,
+            "figures": r.runs,
+            "failed": r.reasons,
+            "goals": [{"goal": text, "met": met} for text, met in r.goals()],
+        }
+        for r in all_results
+    ]

@@ -36,20 +36,41 @@ class Sizes:
 
     @staticmethod
     def quick():
-        return Sizes(runs=1, uploads=50, upload_s=3, small_files=1_000, renamed_files=500, big_bytes=64 * MIB,
-                     busy_bytes=256 * MIB, resident_files=5_000, million=5_000, album_photos=30,
-                     grid_bytes=16 * MIB, join_photos=100, idle_s=3, barriers_s=3, row_s=20, all_s=260)
+        return Sizes(
+            runs=1,
+            uploads=50,
+            upload_s=3,
+            small_files=1_000,
+            renamed_files=500,
+            big_bytes=64 * MIB,
+            busy_bytes=256 * MIB,
+            resident_files=5_000,
+            million=5_000,
+            album_photos=30,
+            grid_bytes=16 * MIB,
+            join_photos=100,
+            idle_s=3,
+            barriers_s=3,
+            row_s=20,
+            all_s=260,
+        )
 
     def scaled(self, factor):
         def count(value, unit):
             return max(1, int(value * factor) // unit) * unit
 
         return dataclasses.replace(
-            self, small_files=count(self.small_files, 100), renamed_files=count(self.renamed_files, 100),
-            big_bytes=count(self.big_bytes, MIB), busy_bytes=count(self.busy_bytes, MIB),
-            resident_files=count(self.resident_files, 100), million=count(self.million, 100),
-            album_photos=count(self.album_photos, 1), grid_bytes=count(self.grid_bytes, MIB),
-            join_photos=count(self.join_photos, 1))
+            self,
+            small_files=count(self.small_files, 100),
+            renamed_files=count(self.renamed_files, 100),
+            big_bytes=count(self.big_bytes, MIB),
+            busy_bytes=count(self.busy_bytes, MIB),
+            resident_files=count(self.resident_files, 100),
+            million=count(self.million, 100),
+            album_photos=count(self.album_photos, 1),
+            grid_bytes=count(self.grid_bytes, MIB),
+            join_photos=count(self.join_photos, 1),
+        )
 
 
 @dataclasses.dataclass(frozen=True)

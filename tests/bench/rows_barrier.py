@@ -20,12 +20,17 @@ class IdleBarrier(Row):
     servers = 3
     contestants = quick_contestants = ("syncline",)
     key = "p50_ms"
-    goals = (Goal("p50 <= 0.15 ms", at_most("p50_ms", 0.15)), Goal(">= 2,000 a second", at_least("barriers_s", 2000)))
+    goals = (
+        Goal("p50 <= 0.15 ms", at_most("p50_ms", 0.15)),
+        Goal(">= 2,000 a second", at_least("barriers_s", 2000)),
+    )
     AT_ONCE = 30  # visitors, spread evenly over the servers
 
     def title(self):
-        return (f"a barrier with nothing pending on {self.servers} servers: one visitor, "
-                f"then {self.AT_ONCE} at once")
+        return (
+            f"a barrier with nothing pending on {self.servers} servers: one visitor, "
+            f"then {self.AT_ONCE} at once"
+        )
 
     def measure(self, bench, contestant, run):
         nodes = contestant.cluster.nodes
@@ -39,8 +44,13 @@ class IdleBarrier(Row):
             good, stale = self._as_many_as_possible(hooks)
         if not good:
             raise Failed("no barrier has succeeded")
-        return {"p50_ms": reader.ms(50), "p99_ms": reader.ms(99), "barriers_s": good / self.sizes.barriers_s,
-                "cpu_us_each": (contestant.cpu() - cpu) / good * 1e6, "gave_up": reader.failed + stale}
+        return {
+            "p50_ms": reader.ms(50),
+            "p99_ms": reader.ms(99),
+            "barriers_s": good / self.sizes.barriers_s,
+            "cpu_us_each": (contestant.cpu() - cpu) / good * 1e6,
+            "gave_up": reader.failed + stale,
+        }
 
     def _as_many_as_possible(self, hooks):
         """Returns the numbers of barriers that kept the promise, and of the others."""
@@ -89,9 +99,12 @@ class BesideVideo(Row):
     stage = OWN_DISKS
     contestants = quick_contestants = ("syncline",)
     key = "p99_ms"
-    goals = (Goal("reader p99 <= 200 ms", at_most("p99_ms", 200)), Goal("session p99 <= 200 ms", at_most("session_p99_ms", 200)),
-             Goal("no lost update", at_most("lost_updates", 0)),
-             Goal("staying uploader p99 <= 20 ms", at_most("staying_p99_ms", 20)))
+    goals = (
+        Goal("reader p99 <= 200 ms", at_most("p99_ms", 200)),
+        Goal("session p99 <= 200 ms", at_most("session_p99_ms", 200)),
+        Goal("no lost update", at_most("lost_updates", 0)),
+        Goal("staying uploader p99 <= 20 ms", at_most("staying_p99_ms", 20)),
+    )
     ENOUGH_SAMPLES, MOST_UPLOADS, MOST_S = 100, 3, 30
 
     def files(self, name):
@@ -100,12 +113,16 @@ class BesideVideo(Row):
     def title(self):
         files = self.files("any")
         what = "a video" if len(files) == 1 else f"{len(files):,} photos"
-        return (f"a reader and a session beside {what} ({bytes_of(files) / MIB:,.0f} MiB), "
-                "3 servers with an ext4 disk each")
+        return (
+            f"a reader and a session beside {what} ({bytes_of(files) / MIB:,.0f} MiB), "
+            "3 servers with an ext4 disk each"
+        )
 
     def measure(self, bench, contestant, run):
         nodes, end = contestant.cluster.nodes, time.monotonic() + self.MOST_S
-        with hooks_of(nodes) as reading, hooks_of(nodes) as counting, hooks_of(nodes[1:2]) as (own,):
+        with hooks_of(nodes) as reading, hooks_of(nodes) as counting, hooks_of(nodes[1:2]) as (
+            own,
+        ):
             staying = Probe(lambda _: own.enter("staying", UPLOAD) == "current")
             reader = Probe(lambda turn: reading[turn % len(nodes)].enter("reader") == "current")
             session = Probe(Session(f"sess_{run}", counting, contestant.folders).step)
@@ -114,9 +131,18 @@ class BesideVideo(Row):
                 if len(session.seconds) >= self.ENOUGH_SAMPLES or time.monotonic() > end:
                     break
         bench.stages.drop(contestant.name, self.stage)  # the history has filled the disks
-        return {"p50_ms": reader.ms(50), "p99_ms": reader.ms(99), "gave_up": reader.failed, "samples": len(reader.seconds),
-                "session_p50_ms": session.ms(50), "session_p99_ms": session.ms(99), "lost_updates": session.failed,
-                "session_steps": len(session.seconds), "staying_p99_ms": staying.ms(99), "staying_gave_up": staying.failed}
+        return {
+            "p50_ms": reader.ms(50),
+            "p99_ms": reader.ms(99),
+            "gave_up": reader.failed,
+            "samples": len(reader.seconds),
+            "session_p50_ms": session.ms(50),
+            "session_p99_ms": session.ms(99),
+            "lost_updates": session.failed,
+            "session_steps": len(session.seconds),
+            "staying_p99_ms": staying.ms(99),
+            "staying_gave_up": staying.failed,
+        }
 
     def _upload(self, contestant, name, *probes):
         files = self.files(name)
@@ -124,7 +150,9 @@ class BesideVideo(Row):
         with probing(*probes), hooks_of(contestant.cluster.nodes[:1]) as (hook,):
             if (outcome := hook.enter(name, UPLOAD)) != "current":
                 raise Failed(f"the uploader's barrier says {outcome}")
-            subprocess.run(["cp", "-r", contestant.staging / name, contestant.folders[0]], check=True)
+            subprocess.run(
+                ["cp", "-r", contestant.staging / name, contestant.folders[0]], check=True
+            )
             wait_files(contestant, files, self.sizes.row_s)
         check(contestant, files)
         shutil.rmtree(contestant.staging / name)

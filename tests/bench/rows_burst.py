@@ -26,26 +26,38 @@ class Burst(Row):
     name = "burst"
     stage = "farm-3"
     key = "delay_s"
-    goals = (Goal("at most 1 s later than on an idle farm", at_most("delay_s", 1)),
-             Goal("no fetch fails", at_most("misses_failed", 0)))
+    goals = (
+        Goal("at most 1 s later than on an idle farm", at_most("delay_s", 1)),
+        Goal("no fetch fails", at_most("misses_failed", 0)),
+    )
 
     def count(self):
         return max(1, self.sizes.small_files // 2)
 
     def title(self):
-        return (f"a photo of 3 MiB and a video of 40 MB while tar unpacks {self.count():,} files, "
-                "3 servers")
+        return (
+            f"a photo of 3 MiB and a video of 40 MB while tar unpacks {self.count():,} files, "
+            "3 servers"
+        )
 
     def measure(self, bench, contestant, run):
         figures = {"misses_failed": 0}
         top = contestant.folders[0] / run
         top.mkdir()
-        wait_until(lambda: all((folder / run).exists() for folder in contestant.folders),
-                   "the directory is on all servers", self.sizes.row_s)
+        wait_until(
+            lambda: all((folder / run).exists() for folder in contestant.folders),
+            "the directory is on all servers",
+            self.sizes.row_s,
+        )
         for kind, size in UPLOADS.items():
-            idle, beside = (model_site.File(f"{run}/upload-{kind}-{when}", size) for when in ("idle", "beside"))
+            idle, beside = (
+                model_site.File(f"{run}/upload-{kind}-{when}", size) for when in ("idle", "beside")
+            )
             stock = bench.inputs.small_files(self.count(), f"{kind}-{run}")
-            subprocess.run(["tar", "-cf", contestant.staging / "burst.tar", "--sort=name", "-C", stock, "."], check=True)
+            subprocess.run(
+                ["tar", "-cf", contestant.staging / "burst.tar", "--sort=name", "-C", stock, "."],
+                check=True,
+            )
             stage_files(contestant, [idle, beside])
             contestant.settle()
             figures[f"idle_{kind}_s"] = self._upload(contestant, idle, figures)
@@ -54,7 +66,9 @@ class Burst(Row):
                 figures[f"{kind}_s"] = self._upload(contestant, beside, figures)
             check(contestant, [idle, beside])
         remove(contestant, run, self.sizes.row_s)
-        return figures | {"delay_s": max(figures[f"{kind}_s"] - figures[f"idle_{kind}_s"] for kind in UPLOADS)}
+        return figures | {
+            "delay_s": max(figures[f"{kind}_s"] - figures[f"idle_{kind}_s"] for kind in UPLOADS)
+        }
 
     @contextlib.contextmanager
     def _unpacking(self, contestant, stock, name, figures):
@@ -63,25 +77,37 @@ class Burst(Row):
         last = target / max(os.listdir(stock))
         target.mkdir()
         started = time.perf_counter()
-        with subprocess.Popen(["tar", "-xf", contestant.staging / "burst.tar", "-C", target]) as tar:
+        with subprocess.Popen(
+            ["tar", "-xf", contestant.staging / "burst.tar", "-C", target]
+        ) as tar:
             wait_until(last.exists, "tar has reached the last directory", self.sizes.row_s, 0.002)
             yield
         if tar.returncode != 0:
             raise Failed(f"tar has ended with {tar.returncode}")
-        figures["burst_s"] = max(judge.wait_listing(expected, folder / name, self.sizes.row_s)
-                                 for folder in contestant.folders[1:]) - started
+        figures["burst_s"] = (
+            max(
+                judge.wait_listing(expected, folder / name, self.sizes.row_s)
+                for folder in contestant.folders[1:]
+            )
+            - started
+        )
 
     def _upload(self, contestant, file, figures):
         """Returns the seconds until the file is on all servers."""
         directory, name = os.path.split(file.path)
         with contextlib.ExitStack() as stack:
-            watches = [stack.enter_context(contextlib.closing(Arrivals(folder / directory)))
-                       for folder in contestant.folders[1:]]
+            watches = [
+                stack.enter_context(contextlib.closing(Arrivals(folder / directory)))
+                for folder in contestant.folders[1:]
+            ]
             reader = stack.enter_context(concurrent.futures.ThreadPoolExecutor(1))
             started = time.perf_counter()
             inputs.copy(contestant.staging / file.path, contestant.folders[0] / file.path)
-            answer = reader.submit(contestant.cluster.nodes[1].http, f"/v1/fetch/uploads/{file.path}",
-                                   timeout=self.sizes.row_s)
+            answer = reader.submit(
+                contestant.cluster.nodes[1].http,
+                f"/v1/fetch/uploads/{file.path}",
+                timeout=self.sizes.row_s,
+            )
             ends = [watch.wait(name, self.sizes.row_s) for watch in watches]
         if None in ends:
             raise Failed(f"{file.path} was not on all servers within {self.sizes.row_s:.0f} s")

@@ -19,11 +19,17 @@ from rows_site import GIGABIT_FARM
 # The stages of these rows, with each host's rate in Mbit/s; 0 is as fast as the machine.
 RATES = {"farm-10-gigabit": (GIGABIT,) * 10, "one-slow-of-3": (0, 0, 50)}
 # The stages with a line between two data centres, and the arguments of their network.Wan.
-LINES = {f"two-centres-{mbit}": {"mbit": mbit, "rtt_ms": 20, "loss_percent": 0, "count": 4, "near": 2}
-         for mbit in (10, 30)}
+LINES = {
+    f"two-centres-{mbit}": {"mbit": mbit, "rtt_ms": 20, "loss_percent": 0, "count": 4, "near": 2}
+    for mbit in (10, 30)
+}
 LINES["lossy-line"] = {"mbit": 100, "rtt_ms": 80, "loss_percent": 1}
-HARDLY_SLOWER = Goal("it takes at most 1.1 x as long as with --old", ratio_at_most("burst_s", "old", 1.1))
-NO_SLOWER = Goal("the burst takes at most 1.15 x as long as with --old", ratio_at_most("burst_s", "old", 1.15))
+HARDLY_SLOWER = Goal(
+    "it takes at most 1.1 x as long as with --old", ratio_at_most("burst_s", "old", 1.1)
+)
+NO_SLOWER = Goal(
+    "the burst takes at most 1.15 x as long as with --old", ratio_at_most("burst_s", "old", 1.15)
+)
 
 
 class Uploader:
@@ -76,10 +82,19 @@ class Deploy(Row):
     stage = "farm-3"
     key = "burst_s"
     where = "3 servers"
-    goals = (Goal("the slowest photo takes half as long as with --old", ratio_at_most("photo_s", "old", 0.5)), NO_SLOWER)
+    goals = (
+        Goal(
+            "the slowest photo takes half as long as with --old",
+            ratio_at_most("photo_s", "old", 0.5),
+        ),
+        NO_SLOWER,
+    )
     # figure: directory below the folder, bytes, and seconds between two uploads
-    uploads = {"photo_s": ("{}-photos", 3 * inputs.MIB, 0.4), "thumbnail_s": ("{}-thumbnails", 20_000, 0.1),
-               "sibling_s": ("{}/01", 20_000, 0.1)}
+    uploads = {
+        "photo_s": ("{}-photos", 3 * inputs.MIB, 0.4),
+        "thumbnail_s": ("{}-thumbnails", 20_000, 0.1),
+        "sibling_s": ("{}/01", 20_000, 0.1),
+    }
 
     def count(self):
         return max(1, self.sizes.small_files // 2)
@@ -95,20 +110,40 @@ class Deploy(Row):
 
     def measure(self, bench, contestant, run):
         stock, folders = self.stock(bench, run), self.timed_folders(contestant)
-        subprocess.run(["tar", "-cf", contestant.staging / "burst.tar", "--sort=name", "-C", stock, "."], check=True)
-        directories = [f"{run}/burst", *(directory.format(run) for directory, _, _ in self.uploads.values())]
+        subprocess.run(
+            ["tar", "-cf", contestant.staging / "burst.tar", "--sort=name", "-C", stock, "."],
+            check=True,
+        )
+        directories = [
+            f"{run}/burst",
+            *(directory.format(run) for directory, _, _ in self.uploads.values()),
+        ]
         for directory in directories:
             (folders[0] / directory).mkdir(parents=True)
-        wait_until(lambda: all((folder / name).exists() for folder in contestant.folders for name in directories),
-                   "the directories are on all servers", self.sizes.row_s)
+        wait_until(
+            lambda: all(
+                (folder / name).exists() for folder in contestant.folders for name in directories
+            ),
+            "the directories are on all servers",
+            self.sizes.row_s,
+        )
         contestant.settle()
         flush()
         with contextlib.ExitStack() as stack:
-            uploaders = {figure: stack.enter_context(contextlib.closing(Uploader(folders, directory.format(run), *pace)))
-                         for figure, (directory, *pace) in self.uploads.items()}
-            figures = {"burst_s": self._unpack(contestant, stock, f"{run}/burst", uploaders.values())}
-            figures |= {figure: uploader.slowest_s(self.sizes.row_s) for figure, uploader in uploaders.items()}
-        for folder in contestant.folders[len(folders):]:
+            uploaders = {
+                figure: stack.enter_context(
+                    contextlib.closing(Uploader(folders, directory.format(run), *pace))
+                )
+                for figure, (directory, *pace) in self.uploads.items()
+            }
+            figures = {
+                "burst_s": self._unpack(contestant, stock, f"{run}/burst", uploaders.values())
+            }
+            figures |= {
+                figure: uploader.slowest_s(self.sizes.row_s)
+                for figure, uploader in uploaders.items()
+            }
+        for folder in contestant.folders[len(folders) :]:
             judge.wait_listing(judge.listing(stock), folder / run / "burst", self.sizes.row_s)
         for top in {directory.partition("/")[0] for directory in directories}:
             remove(contestant, top, self.sizes.row_s)
@@ -119,9 +154,14 @@ class Deploy(Row):
         expected, started = judge.listing(stock), time.perf_counter()
         for uploader in uploaders:
             uploader.start()
-        subprocess.run(["tar", "-xf", contestant.staging / "burst.tar", "-C", contestant.folders[0] / name], check=True)
-        ended = max(judge.wait_listing(expected, folder / name, self.sizes.row_s)
-                    for folder in self.timed_folders(contestant)[1:])
+        subprocess.run(
+            ["tar", "-xf", contestant.staging / "burst.tar", "-C", contestant.folders[0] / name],
+            check=True,
+        )
+        ended = max(
+            judge.wait_listing(expected, folder / name, self.sizes.row_s)
+            for folder in self.timed_folders(contestant)[1:]
+        )
         for uploader in uploaders:
             uploader.stop()
         return ended - started
@@ -186,7 +226,10 @@ class SlowImport(Deploy):
     mbit = 10
     name, stage = "import-10", "two-centres-10"
     goals = (Goal("no server goes out of service", at_most("unready_s", 0)), HARDLY_SLOWER)
-    uploads = {figure: (directory, size, 1.0) for figure, (directory, size, _) in DeployToTen.uploads.items()}
+    uploads = {
+        figure: (directory, size, 1.0)
+        for figure, (directory, size, _) in DeployToTen.uploads.items()
+    }
     uploads["photo_s"] = ("{}-photos", 1_000_000, 5.0)
 
     def title(self):
@@ -204,7 +247,9 @@ class SlowImport(Deploy):
 
         def check_health():
             while not stopping.wait(interval_s):
-                unready.append(any(node.http("/readyz?peek")[0] != 200 for node in contestant.cluster.nodes))
+                unready.append(
+                    any(node.http("/readyz?peek")[0] != 200 for node in contestant.cluster.nodes)
+                )
 
         checker = threading.Thread(target=check_health, daemon=True)
         checker.start()
@@ -259,5 +304,16 @@ class GigabitImport(Deploy):
         return bench.inputs.equal_files(self.count(), 3 * inputs.MIB, run)
 
 
-ROWS = (Deploy, DeployWithBarrier, ThumbnailDeploy, DeployToTen, DeployBesideSlowServer, DistantDeploy, SlowImport,
-        FasterSlowImport, SlowVideo, LossyVideo, GigabitImport)
+ROWS = (
+    Deploy,
+    DeployWithBarrier,
+    ThumbnailDeploy,
+    DeployToTen,
+    DeployBesideSlowServer,
+    DistantDeploy,
+    SlowImport,
+    FasterSlowImport,
+    SlowVideo,
+    LossyVideo,
+    GigabitImport,
+)

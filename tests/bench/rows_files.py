@@ -18,7 +18,14 @@ BEATS_SSH = Goal("time <= 0.9 x rsync over ssh", ratio_at_most("s", "rsync+ssh",
 
 class Small(Row):
     name = "small"
-    contestants = quick_contestants = ("syncline", "rsync", "rsync+ssh", "lsyncd", "syncthing", "unison")
+    contestants = quick_contestants = (
+        "syncline",
+        "rsync",
+        "rsync+ssh",
+        "lsyncd",
+        "syncthing",
+        "unison",
+    )
     goals = (Goal("CPU <= 2 x rsync", ratio_at_most("cpu", "rsync", 2)),)
 
     def title(self):
@@ -93,7 +100,9 @@ class StreamFile(File):
         return f"{super().title()} written into the folder by cp, from its start"
 
     def measure(self, bench, contestant, run):
-        return put_big(bench, contestant, run, self.sizes, copy_in) | {"written_s": contestant.notes.pop("written_s")}
+        return put_big(bench, contestant, run, self.sizes, copy_in) | {
+            "written_s": contestant.notes.pop("written_s")
+        }
 
 
 def copy_in(contestant, staged, name):
@@ -115,8 +124,12 @@ def put_big(bench, contestant, run, sizes, write=publish):
     warm_memory(contestant, sizes.big_bytes)
     figures, name = {}, f"big-{run}"
     with costs(contestant, figures), WireClock(contestant) as clock:
-        figures["s"] = arrival(contestant, name, lambda: clock.start(write(contestant, staged, name)), sizes.row_s)
-    figures["first_s"], figures["last_s"] = clock.passed(sizes.big_bytes, 0.01), clock.passed(sizes.big_bytes, 0.99)
+        figures["s"] = arrival(
+            contestant, name, lambda: clock.start(write(contestant, staged, name)), sizes.row_s
+        )
+    figures["first_s"], figures["last_s"] = clock.passed(sizes.big_bytes, 0.01), clock.passed(
+        sizes.big_bytes, 0.99
+    )
     figures["mib_s"] = sizes.big_bytes / MIB / figures["s"]
     figures["line_percent"] = sizes.big_bytes * 8e-9 / figures["s"] * 100  # of a gigabit
     judge.check_equal(source, *(folder / name for folder in contestant.folders))
@@ -150,7 +163,14 @@ class WireClock:
     def passed(self, size, share):
         """Seconds from start() until that share of the size had passed."""
         first = self._samples[0][1]
-        return next((moment - self._begin for moment, wire in self._samples if wire - first >= size * share), None)
+        return next(
+            (
+                moment - self._begin
+                for moment, wire in self._samples
+                if wire - first >= size * share
+            ),
+            None,
+        )
 
     def __enter__(self):
         self._thread.start()
@@ -171,7 +191,9 @@ def arrival(contestant, name, act, patience):
         for watch in watches:
             watch.close()
     if None in ends:
-        raise Failed(f"{name} was not on {ends.count(None)} of the other hosts within {patience:.0f} s")
+        raise Failed(
+            f"{name} was not on {ends.count(None)} of the other hosts within {patience:.0f} s"
+        )
     return max(ends) - started
 
 
@@ -179,8 +201,10 @@ class Change(Row):
     """The large file changes. rsync and Unison compare both sides; we know the other side."""
 
     contestants = File.contestants
-    goals = (Goal("time <= 0.5 x rsync", ratio_at_most("s", "rsync", 0.5)),
-             Goal("wire <= 1.15 x the change + 32 KiB", at_most("wire_over", 0)))
+    goals = (
+        Goal("time <= 0.5 x rsync", ratio_at_most("s", "rsync", 0.5)),
+        Goal("wire <= 1.15 x the change + 32 KiB", at_most("wire_over", 0)),
+    )
 
     def measure(self, bench, contestant, run):
         if BIG not in contestant.notes:

@@ -29,8 +29,10 @@ class Limits(Row):
 
     def title(self):
         mib = self.sizes.big_bytes // MIB
-        return (f"cp -a of the small files and of {mib:,} MiB, memory, "
-                "a bare TCP stream between the hosts")
+        return (
+            f"cp -a of the small files and of {mib:,} MiB, memory, "
+            "a bare TCP stream between the hosts"
+        )
 
     def measure(self, bench, contestant, run):
         figures = {}
@@ -38,7 +40,11 @@ class Limits(Row):
         big = bench.inputs.big_file(self.sizes.big_bytes, run)
         flush()
         figures["cp_tree_s"] = seconds_of(["cp", "-a", tree, contestant.folders[0] / f"tree-{run}"])
-        figures["cp_mib_s"] = self.sizes.big_bytes / MIB / seconds_of(["cp", "-a", big, contestant.folders[0] / f"big-{run}"])
+        figures["cp_mib_s"] = (
+            self.sizes.big_bytes
+            / MIB
+            / seconds_of(["cp", "-a", big, contestant.folders[0] / f"big-{run}"])
+        )
         figures["memory_mib_s"] = memory_rate()
         figures["tcp_mib_s"] = STREAM_BYTES / MIB / stream(*contestant.hosts[:2])
         for name in (f"tree-{run}", f"big-{run}"):

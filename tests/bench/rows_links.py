@@ -59,8 +59,10 @@ class FanOut(Row):
     contestants = ("syncline", "rsync", "syncthing")
 
     def title(self):
-        return (f"one file of {self.sizes.big_bytes // MIB:,} MiB to four peers "
-                "(rsync: four pushes at once)")
+        return (
+            f"one file of {self.sizes.big_bytes // MIB:,} MiB to four peers "
+            "(rsync: four pushes at once)"
+        )
 
     def measure(self, bench, contestant, run):
         pair = bench.contestant(contestant.name, self.beside)

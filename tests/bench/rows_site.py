@@ -16,7 +16,18 @@ from farm.arrivals import percentile
 from farm.cluster import wait_until
 from farm.model_site import KB, MB
 from inputs import MIB
-from rows import Goal, Row, at_least, at_most, costs, flush, publish, ratio_at_most, remove, warm_memory
+from rows import (
+    Goal,
+    Row,
+    at_least,
+    at_most,
+    costs,
+    flush,
+    publish,
+    ratio_at_most,
+    remove,
+    warm_memory,
+)
 from visitors import Visitors
 
 PULL = "rsync-pull"
@@ -142,7 +153,9 @@ class DistantAlbum(MovedAlbum):
 
     def measure(self, bench, contestant, run):
         figures = super().measure(bench, contestant, run)
-        return figures | {"line_percent": bytes_of(self.files(run)) * 8 / (LINE_MBIT * 1e6) / figures["s"] * 100}
+        return figures | {
+            "line_percent": bytes_of(self.files(run)) * 8 / (LINE_MBIT * 1e6) / figures["s"] * 100
+        }
 
 
 class GridCell(MovedAlbum):
@@ -172,28 +185,41 @@ class VisitedAlbum(MovedAlbum):
     stage = "farm-3"
     contestants = quick_contestants = ("syncline",)
     key = "p99_ms"
-    goals = (Goal("all servers stay ready", at_least("stay_ready", 3)),
-             Goal("upload p99 <= 100 ms", at_most("p99_ms", 100)),
-             Goal("fetch on miss p99 <= 200 ms", at_most("miss_p99_ms", 200)),
-             Goal("no fetch fails", at_most("misses_failed", 0)))
+    goals = (
+        Goal("all servers stay ready", at_least("stay_ready", 3)),
+        Goal("upload p99 <= 100 ms", at_most("p99_ms", 100)),
+        Goal("fetch on miss p99 <= 200 ms", at_most("miss_p99_ms", 200)),
+        Goal("no fetch fails", at_most("misses_failed", 0)),
+    )
     ENOUGH_SAMPLES, MOST_ALBUMS, MOST_S = 100, 6, 30
 
     def title(self):
-        return (f"readiness, 64 KiB uploads and fetch on miss while {self.what()} reach "
-                f"{self.servers} servers")
+        return (
+            f"readiness, 64 KiB uploads and fetch on miss while {self.what()} reach "
+            f"{self.servers} servers"
+        )
 
     def measure(self, bench, contestant, run):
         visitors = Visitors(contestant.cluster.nodes, self.sizes.row_s)
         end = time.monotonic() + self.MOST_S
         for number in range(self.MOST_ALBUMS):
             self._one_album(contestant, visitors, f"{run}-{number}")
-            if min(len(visitors.uploads), len(visitors.misses)) >= self.ENOUGH_SAMPLES or time.monotonic() > end:
+            if (
+                min(len(visitors.uploads), len(visitors.misses)) >= self.ENOUGH_SAMPLES
+                or time.monotonic() > end
+            ):
                 break
-        figures = {"stay_ready": self.servers - len(visitors.unready), "misses_failed": visitors.failed_misses,
-                   "samples": len(visitors.uploads), "miss_samples": len(visitors.misses)}
+        figures = {
+            "stay_ready": self.servers - len(visitors.unready),
+            "misses_failed": visitors.failed_misses,
+            "samples": len(visitors.uploads),
+            "miss_samples": len(visitors.misses),
+        }
         for prefix, delays in (("", visitors.uploads), ("miss_", visitors.misses)):
             if delays:
-                figures |= {f"{prefix}p{share}_ms": percentile(delays, share) * 1000 for share in (50, 99)}
+                figures |= {
+                    f"{prefix}p{share}_ms": percentile(delays, share) * 1000 for share in (50, 99)
+                }
         return figures
 
     def _one_album(self, contestant, visitors, name):
@@ -217,20 +243,26 @@ class Chown(SiteRow):
     UPLOADS_UNDER_WAY, CALM_S = 10, 0.5
 
     def title(self):
-        return (f"64 KiB uploads during chown -R of {self.sizes.small_files:,} photos on "
-                f"{self.writers} of 3 servers")
+        return (
+            f"64 KiB uploads during chown -R of {self.sizes.small_files:,} photos on "
+            f"{self.writers} of 3 servers"
+        )
 
     def measure(self, bench, contestant, run):
-        files = [model_site.File(f"{run}/{number // 500}/{number}.jpg", self.PHOTO_BYTES)
-                 for number in range(self.sizes.small_files)]
+        files = [
+            model_site.File(f"{run}/{number // 500}/{number}.jpg", self.PHOTO_BYTES)
+            for number in range(self.sizes.small_files)
+        ]
         stage_files(contestant, files)
         publish(contestant, contestant.staging / run, run)
         wait_files(contestant, files, self.sizes.row_s)
         contestant.settle(self.sizes.row_s)
         visitors = Visitors(contestant.cluster.nodes, self.sizes.row_s)
         with visitors.during(run, []):
-            for chown in [subprocess.Popen(["chown", "-R", "daemon", folder / run])
-                          for folder in contestant.folders[:self.writers]]:
+            for chown in [
+                subprocess.Popen(["chown", "-R", "daemon", folder / run])
+                for folder in contestant.folders[: self.writers]
+            ]:
                 if chown.wait() != 0:
                     raise Failed("chown has failed; it needs root")
             for folder in contestant.folders:
@@ -246,7 +278,9 @@ class Chown(SiteRow):
 
         def is_digested():
             nonlocal busy_at
-            peers = [peer for node in nodes for peer in json.loads(node.http("/v1/status")[1])["peers"]]
+            peers = [
+                peer for node in nodes for peer in json.loads(node.http("/v1/status")[1])["peers"]
+            ]
             if any(peer["behind"] + peer["pending"] > self.UPLOADS_UNDER_WAY for peer in peers):
                 busy_at = time.monotonic()
             return time.monotonic() > busy_at + self.CALM_S
@@ -293,12 +327,20 @@ def _rows_of_farm(stage, servers):
         yield _row(MovedAlbum, f"album-moved-{servers}", stage, servers)
     if stage == VisitedAlbum.stage:
         yield VisitedAlbum
-        yield from (_row(Chown, f"chown-{writers}", stage, servers, writers=writers) for writers in (1, servers))
+        yield from (
+            _row(Chown, f"chown-{writers}", stage, servers, writers=writers)
+            for writers in (1, servers)
+        )
     for size in GRID_FILE_BYTES:
         yield _row(GridCell, f"grid-{servers}-{size / MB:g}", stage, servers, file_bytes=size)
 
 
-ROWS = (*(row for stage, servers in FARMS.items() for row in _rows_of_farm(stage, servers)),
-        GigabitAlbum,
-        *(_row(DistantAlbum, f"album-wan-{servers}", stage, servers) for stage, servers in LINES.items()),
-        *(_row(Join, stage, stage, servers) for stage, servers in JOINS.items()))
+ROWS = (
+    *(row for stage, servers in FARMS.items() for row in _rows_of_farm(stage, servers)),
+    GigabitAlbum,
+    *(
+        _row(DistantAlbum, f"album-wan-{servers}", stage, servers)
+        for stage, servers in LINES.items()
+    ),
+    *(_row(Join, stage, stage, servers) for stage, servers in JOINS.items()),
+)

@@ -27,7 +27,13 @@ class Upload(Row):
         figures = {}
         one_upload(contestant, f"warm-{run}.jpg", self.sizes.row_s)
         with costs(contestant, figures):
-            delays = uploads(contestant, f"{self.name}-{run}", self.sizes.uploads, self.sizes.upload_s, self.sizes.row_s)
+            delays = uploads(
+                contestant,
+                f"{self.name}-{run}",
+                self.sizes.uploads,
+                self.sizes.upload_s,
+                self.sizes.row_s,
+            )
         figures["cpu_ms_each"] = figures.pop("cpu") * 1000 / len(delays)
         figures["wire_each"] = figures.pop("wire") / len(delays)
         return figures | latency(delays)
@@ -72,11 +78,20 @@ class BusyUpload(Row):
         figures, name = {}, f"busy-{run}"
         arrivals = Arrivals(contestant.folders[1])
         arrived = threading.Event()
-        watcher = threading.Thread(target=lambda: arrivals.wait(name, self.sizes.row_s) and arrived.set(), daemon=True)
+        watcher = threading.Thread(
+            target=lambda: arrivals.wait(name, self.sizes.row_s) and arrived.set(), daemon=True
+        )
         watcher.start()
         with costs(contestant, figures):
             publish(contestant, staged, name)
-            delays = uploads(contestant, f"{self.name}-{run}", 100_000, self.sizes.row_s, self.sizes.row_s, arrived.is_set)
+            delays = uploads(
+                contestant,
+                f"{self.name}-{run}",
+                100_000,
+                self.sizes.row_s,
+                self.sizes.row_s,
+                arrived.is_set,
+            )
         watcher.join()
         arrivals.close()
         judge.check_equal(*(folder / name for folder in contestant.folders))
@@ -85,7 +100,11 @@ class BusyUpload(Row):
 
 
 def latency(delays):
-    return {"p50_ms": percentile(delays, 50) * 1000, "p99_ms": percentile(delays, 99) * 1000, "samples": len(delays)}
+    return {
+        "p50_ms": percentile(delays, 50) * 1000,
+        "p99_ms": percentile(delays, 99) * 1000,
+        "samples": len(delays),
+    }
 
 
 def uploads(contestant, prefix, count, seconds, patience, enough=lambda: False):

@@ -18,8 +18,10 @@ class PackageTree(Row):
     goals = (Goal("wire <= 0.5 x rsync -z", ratio_at_most("wire", "rsync -z", 0.5)),)
 
     def title(self):
-        return (f"npm {PACKAGE} {OLD} becomes {NEW}, unpacked, "
-                "written by rsync in place of the application")
+        return (
+            f"npm {PACKAGE} {OLD} becomes {NEW}, unpacked, "
+            "written by rsync in place of the application"
+        )
 
     def measure(self, bench, contestant, run):
         old, new = (bench.inputs.package(PACKAGE, version)[0] for version in (OLD, NEW))
@@ -62,7 +64,9 @@ class PackageTar(Row):
         flush()
         figures = {}
         with costs(contestant, figures):
-            figures["s"] = arrival(contestant, name, lambda: publish(contestant, staged, name), self.sizes.row_s)
+            figures["s"] = arrival(
+                contestant, name, lambda: publish(contestant, staged, name), self.sizes.row_s
+            )
         judge.check_equal(new, *(folder / name for folder in contestant.folders))
         remove(contestant, name, self.sizes.row_s)  # else the next run finds its bytes here
         return figures

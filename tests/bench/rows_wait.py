@@ -26,11 +26,20 @@ class Wait(Row):
         waits = Waits(contestant)
         with contestant.hosts[0].inside():
             waits.one(f"warm-{run}", durable=False)
-            shown = [waits.one(f"shown-{run}-{n}", durable=False) for n in range(self.sizes.uploads)]
-            durable = [waits.one(f"durable-{run}-{n}", durable=True) for n in range(max(10, self.sizes.uploads // 10))]
+            shown = [
+                waits.one(f"shown-{run}-{n}", durable=False) for n in range(self.sizes.uploads)
+            ]
+            durable = [
+                waits.one(f"durable-{run}-{n}", durable=True)
+                for n in range(max(10, self.sizes.uploads // 10))
+            ]
         waits.close()
-        return {"p50_ms": percentile(shown, 50) * 1000, "p99_ms": percentile(shown, 99) * 1000,
-                "durable_p50_ms": percentile(durable, 50) * 1000, "samples": len(shown)}
+        return {
+            "p50_ms": percentile(shown, 50) * 1000,
+            "p99_ms": percentile(shown, 99) * 1000,
+            "durable_p50_ms": percentile(durable, 50) * 1000,
+            "samples": len(shown),
+        }
 
 
 class Waits:
@@ -38,7 +47,9 @@ class Waits:
 
     def __init__(self, contestant):
         self.folders = contestant.folders
-        self.connection = http.client.HTTPConnection("127.0.0.1", contestant.cluster.nodes[0].http_port, timeout=30)
+        self.connection = http.client.HTTPConnection(
+            "127.0.0.1", contestant.cluster.nodes[0].http_port, timeout=30
+        )
 
     def one(self, name, durable):
         data = os.urandom(UPLOAD_BYTES)
@@ -46,7 +57,11 @@ class Waits:
         file.write(data)
         started = time.perf_counter()
         file.close()
-        self.connection.request("POST", "/v1/wait", json.dumps({"path": name, "nodes": "all", "durable": durable, "timeout_ms": 10_000}))
+        self.connection.request(
+            "POST",
+            "/v1/wait",
+            json.dumps({"path": name, "nodes": "all", "durable": durable, "timeout_ms": 10_000}),
+        )
         answer = self.connection.getresponse()
         text = answer.read()
         took = time.perf_counter() - started

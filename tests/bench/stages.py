@@ -16,8 +16,21 @@ from rows_limits import Machine
 from rows_links import GIGABIT, RTT_MS, FanOut, FanOutGigabit, Wan, WanLoss
 from rows_wait import Wait
 
-CONTESTANTS = {c.name: c for c in (Syncline, OldSyncline, Rsync, RsyncPull, RsyncCompressed, RsyncSsh, Lsyncd,
-                                   Syncthing, Unison, Machine)}
+CONTESTANTS = {
+    c.name: c
+    for c in (
+        Syncline,
+        OldSyncline,
+        Rsync,
+        RsyncPull,
+        RsyncCompressed,
+        RsyncSsh,
+        Lsyncd,
+        Syncthing,
+        Unison,
+        Machine,
+    )
+}
 FAN_HOSTS = 5
 MILLION_MEAN = 64
 
@@ -56,7 +69,10 @@ class Stages:
             wire.close()
             raise
         self._running[name, stage] = contestant
-        if stage not in (*rows_site.JOINS, "million-join"):  # there the start is what the row measures
+        if stage not in (
+            *rows_site.JOINS,
+            "million-join",
+        ):  # there the start is what the row measures
             contestant.start()
             contestant.settle()
         return contestant
@@ -68,7 +84,13 @@ class Stages:
             return network.Wan(self._wan_line(), GIGABIT, RTT_MS, loss)
         if stage in rows_site.LINES:
             self._need_namespaces()
-            return network.Wan(self._wan_line(), rows_site.LINE_MBIT, rows_site.LINE_RTT_MS, 0, count=rows_site.LINES[stage])
+            return network.Wan(
+                self._wan_line(),
+                rows_site.LINE_MBIT,
+                rows_site.LINE_RTT_MS,
+                0,
+                count=rows_site.LINES[stage],
+            )
         if stage == rows_site.GIGABIT_FARM:
             self._need_namespaces()
             return network.Namespaces(3, GIGABIT)
@@ -83,8 +105,15 @@ class Stages:
             return network.Namespaces(FAN_HOSTS if stage == FanOutGigabit.stage else 2, GIGABIT)
         if stage == ON_LOOPBACK:
             return network.Loopback(3)
-        count = {FanOut.stage: FAN_HOSTS, Wait.stage: 3, "million-farm": 1 + self.sizes.idle_peers,
-                 rows_barrier.TEN: 10, rows_barrier.OWN_DISKS: 3, **rows_site.FARMS, **rows_site.JOINS}.get(stage, 2)
+        count = {
+            FanOut.stage: FAN_HOSTS,
+            Wait.stage: 3,
+            "million-farm": 1 + self.sizes.idle_peers,
+            rows_barrier.TEN: 10,
+            rows_barrier.OWN_DISKS: 3,
+            **rows_site.FARMS,
+            **rows_site.JOINS,
+        }.get(stage, 2)
         return network.Namespaces(count) if self.namespaces else network.Loopback(count)
 
     def _wan_line(self):

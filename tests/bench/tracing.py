@@ -19,13 +19,35 @@ class Trace:
         for number, pid in enumerate(pids, 1):
             report = self.directory / f"{self.tool}-{name}-host{number}.txt"
             data = report.with_suffix(".data")
-            command = {"strace": ["strace", "-f", "-c", "-S", "calls", "-o", report, "-p", str(pid)],
-                       "perf": ["perf", "record", "-q", "-e", "cpu-clock", "-g", "-o", data, "-p", str(pid)]}[self.tool]
-            tracer = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE,
-                                      text=True)
+            command = {
+                "strace": ["strace", "-f", "-c", "-S", "calls", "-o", report, "-p", str(pid)],
+                "perf": [
+                    "perf",
+                    "record",
+                    "-q",
+                    "-e",
+                    "cpu-clock",
+                    "-g",
+                    "-o",
+                    data,
+                    "-p",
+                    str(pid),
+                ],
+            }[self.tool]
+            tracer = subprocess.Popen(
+                command,
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.DEVNULL,
+                stderr=subprocess.PIPE,
+                text=True,
+            )
             if self.tool == "strace":
                 tracer.stderr.readline()  # it says so when it is attached
-            while self.tool == "perf" and tracer.poll() is None and not (data.exists() and data.stat().st_size):
+            while (
+                self.tool == "perf"
+                and tracer.poll() is None
+                and not (data.exists() and data.stat().st_size)
+            ):
                 time.sleep(0.01)  # it opens its counters, then begins the file
             self._running.append((tracer, report, data))
 
@@ -36,6 +58,20 @@ class Trace:
             tracer.communicate(timeout=60)
             if self.tool == "perf":
                 with open(report, "w") as file:
-                    subprocess.run(["perf", "report", "--stdio", "--no-children", "-g", "none", "--percent-limit", "0.5",
-                                    "-i", data], stdout=file, stderr=subprocess.DEVNULL)
+                    subprocess.run(
+                        [
+                            "perf",
+                            "report",
+                            "--stdio",
+                            "--no-children",
+                            "-g",
+                            "none",
+                            "--percent-limit",
+                            "0.5",
+                            "-i",
+                            data,
+                        ],
+                        stdout=file,
+                        stderr=subprocess.DEVNULL,
+                    )
         self._running = []

@@ -31,7 +31,11 @@ class Visitors:
         """Probes until the block ends. `files` are on their way; `name` is new each time."""
         self._over.clear()
         with concurrent.futures.ThreadPoolExecutor(3) as pool:
-            probes = [pool.submit(self._check_readiness), pool.submit(self._upload, name), pool.submit(self._miss, files)]
+            probes = [
+                pool.submit(self._check_readiness),
+                pool.submit(self._upload, name),
+                pool.submit(self._miss, files),
+            ]
             try:
                 yield
             finally:
@@ -45,16 +49,25 @@ class Visitors:
 
     def _upload(self, prefix):
         with contextlib.ExitStack() as stack:
-            watches = {node: stack.enter_context(contextlib.closing(Arrivals(node.folder))) for node in self._nodes}
+            watches = {
+                node: stack.enter_context(contextlib.closing(Arrivals(node.folder)))
+                for node in self._nodes
+            }
             for number, writer in enumerate(itertools.cycle(self._nodes)):
                 if self._over.wait(PAUSE_S):
                     return
                 file = model_site.File(f"{prefix}-upload-{number}.jpg", UPLOAD_BYTES)
                 started = time.perf_counter()
                 model_site.write(writer.folder, [file])
-                ends = [watch.wait(file.path, self._patience) for node, watch in watches.items() if node is not writer]
+                ends = [
+                    watch.wait(file.path, self._patience)
+                    for node, watch in watches.items()
+                    if node is not writer
+                ]
                 if None in ends:
-                    raise Failed(f"{file.path} was not on all servers within {self._patience:.0f} s")
+                    raise Failed(
+                        f"{file.path} was not on all servers within {self._patience:.0f} s"
+                    )
                 self.uploads.append(max(ends) - started)
 
     def _miss(self, files):

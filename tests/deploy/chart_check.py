@@ -8,20 +8,45 @@ import project
 
 REQUIRED = ("image=registry/syncline:1",)
 MODES = ("mode=sidecar", "mode=daemonSet")
-WEB = {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"}, "spec": {
-    "template": {"spec": {"imagePullSecrets": [{"name": "own"}],
-                          "containers": [{"name": "app", "image": "site"}]}}}}
+WEB = {
+    "apiVersion": "apps/v1",
+    "kind": "Deployment",
+    "metadata": {"name": "web"},
+    "spec": {
+        "template": {
+            "spec": {
+                "imagePullSecrets": [{"name": "own"}],
+                "containers": [{"name": "app", "image": "site"}],
+            }
+        }
+    },
+}
 
 
 def template(*settings):
-    return ("helm", "template", "farm", project.DEPLOY / "chart",
-            *(f"--set={setting}" for setting in settings))
+    return (
+        "helm",
+        "template",
+        "farm",
+        project.DEPLOY / "chart",
+        *(f"--set={setting}" for setting in settings),
+    )
 
 
 def objects_of(text):
     """Returns {"KIND/NAME": object}. kubectl is the parser of YAML."""
-    lines = project.run("kubectl", "patch", "--local", "-f", "-", "--type=merge", "--patch={}",
-                        "-o", 'jsonpath={@}{"\\n"}', input=text).splitlines()
+    lines = project.run(
+        "kubectl",
+        "patch",
+        "--local",
+        "-f",
+        "-",
+        "--type=merge",
+        "--patch={}",
+        "-o",
+        'jsonpath={@}{"\\n"}',
+        input=text,
+    ).splitlines()
     return {f"{each['kind']}/{each['metadata']['name']}": each for each in map(json.loads, lines)}
 
 
@@ -31,8 +56,20 @@ def render(*settings):
 
 def patched(objects):
     patch = objects["ConfigMap/farm-sidecar"]["data"]["patch"]
-    return json.loads(project.run("kubectl", "patch", "--local", "-f", "-", "--patch", patch,
-                                  "-o", "json", input=json.dumps(WEB)))
+    return json.loads(
+        project.run(
+            "kubectl",
+            "patch",
+            "--local",
+            "-f",
+            "-",
+            "--patch",
+            patch,
+            "-o",
+            "json",
+            input=json.dumps(WEB),
+        )
+    )
 
 
 def pod_of(workload):
@@ -58,14 +95,24 @@ class Chart(unittest.TestCase):
 
     def test_lint(self):
         for mode in MODES:
-            project.run("helm", "lint", "--strict", project.DEPLOY / "chart",
-                        "--set=" + ",".join((*REQUIRED, mode)))
+            project.run(
+                "helm",
+                "lint",
+                "--strict",
+                project.DEPLOY / "chart",
+                "--set=" + ",".join((*REQUIRED, mode)),
+            )
 
     def test_bad_values_are_refused(self):
-        for word, setting in (("sise", "archive.sise=1Ti"), ("size", "archive.size=200"),
-                              ("mode", "mode=daemonset"), ("path", "daemonSet.path=/var"),
-                              ("user", "user=0"), ("mountPath", "moreFolders[0].name=media"),
-                              ("name", "moreFolders[0].name=home,moreFolders[0].mountPath=/m")):
+        for word, setting in (
+            ("sise", "archive.sise=1Ti"),
+            ("size", "archive.size=200"),
+            ("mode", "mode=daemonset"),
+            ("path", "daemonSet.path=/var"),
+            ("user", "user=0"),
+            ("mountPath", "moreFolders[0].name=media"),
+            ("name", "moreFolders[0].name=home,moreFolders[0].mountPath=/m"),
+        ):
             self.assert_refused(word, *REQUIRED, setting)
 
     def test_the_archive_does_not_bootstrap_unless_told(self):
@@ -77,9 +124,14 @@ class Chart(unittest.TestCase):
 
     def test_settings_reach_every_pod(self):
         for mode in MODES:
-            objects = render(mode, "imagePullSecrets[0].name=mine", "extraEnv[0].name=SYNCLINE_LOG",
-                             "extraEnv[0].value=debug", "moreFolders[0].name=media",
-                             "moreFolders[0].mountPath=/media")
+            objects = render(
+                mode,
+                "imagePullSecrets[0].name=mine",
+                "extraEnv[0].name=SYNCLINE_LOG",
+                "extraEnv[0].value=debug",
+                "moreFolders[0].name=media",
+                "moreFolders[0].mountPath=/media",
+            )
             site = pod_of(patched(objects))
             own = [pod_of(each) for each in objects.values() if each["kind"].endswith("Set")]
             move_in = json.loads(objects["ConfigMap/farm-sidecar"]["data"]["move-in"])["spec"]
@@ -88,16 +140,21 @@ class Chart(unittest.TestCase):
             self.assertIn({"name": "own"}, site["imagePullSecrets"])
             for variables in map(variables_of, nodes_of(objects)):
                 self.assertEqual("debug", variables["SYNCLINE_LOG"])
-                self.assertEqual(variables["SYNCLINE_FOLDER"].replace("uploads", "media"),
-                                 variables["SYNCLINE_MORE_FOLDERS"])
-            self.assertEqual(["uploads", "media"],
-                             [mount["subPath"] for mount in site["containers"][0]["volumeMounts"]])
+                self.assertEqual(
+                    variables["SYNCLINE_FOLDER"].replace("uploads", "media"),
+                    variables["SYNCLINE_MORE_FOLDERS"],
+                )
+            self.assertEqual(
+                ["uploads", "media"],
+                [mount["subPath"] for mount in site["containers"][0]["volumeMounts"]],
+            )
 
     def test_the_site_of_a_daemon_set_gets_neither_key_nor_home(self):
         objects = render("mode=daemonSet", "daemonSet.siteNamespace=site", "daemonSet.path=/mnt/a")
         self.assertEqual(
             [{"name": "syncline-data", "persistentVolumeClaim": {"claimName": "farm-site"}}],
-            pod_of(patched(objects))["volumes"])
+            pod_of(patched(objects))["volumes"],
+        )
         claim = objects["PersistentVolumeClaim/farm-site"]
         self.assertEqual("site", claim["metadata"]["namespace"])
         volume = objects[f"PersistentVolume/{claim['spec']['volumeName']}"]
@@ -113,7 +170,8 @@ class Chart(unittest.TestCase):
                 labels = workload["spec"]["template"]["metadata"]["labels"]
                 return selector["matchLabels"].items() <= labels.items() and all(
                     labels.get(each["key"]) in each["values"]
-                    for each in selector.get("matchExpressions", []))
+                    for each in selector.get("matchExpressions", [])
+                )
 
             self.assertTrue(selects(objects["StatefulSet/farm-archive"]))
             self.assertEqual(site_pods, selects(patched(objects)))
@@ -123,11 +181,13 @@ class Chart(unittest.TestCase):
             with tempfile.TemporaryDirectory() as directory:
                 top = pathlib.Path(directory)
                 (top / "syncline").mkdir()
-                component = project.run(*template(*REQUIRED, mode, "kustomizeFor=web"),
-                                        "-s", "templates/component.yaml")
+                component = project.run(
+                    *template(*REQUIRED, mode, "kustomizeFor=web"), "-s", "templates/component.yaml"
+                )
                 (top / "syncline/kustomization.yaml").write_text(component)
                 (top / "web.json").write_text(json.dumps(WEB))
                 (top / "kustomization.yaml").write_text(
-                    "resources: [web.json]\ncomponents: [syncline]\n")
+                    "resources: [web.json]\ncomponents: [syncline]\n"
+                )
                 built = objects_of(project.run("kubectl", "kustomize", top))["Deployment/web"]
             self.assertEqual(patched(render(mode)), built)

@@ -24,14 +24,23 @@ class ComposeTest(PodmanTest):
         os.chown(self.key, ADMINISTRATOR, ADMINISTRATOR)
         self.key.chmod(0o600)
         socket = self.directory / "engine"
-        service = subprocess.Popen(["podman", "system", "service", "--time=0", f"unix://{socket}"],
-                                   stderr=subprocess.DEVNULL)
+        service = subprocess.Popen(
+            ["podman", "system", "service", "--time=0", f"unix://{socket}"],
+            stderr=subprocess.DEVNULL,
+        )
         self.addCleanup(service.wait)
         self.addCleanup(service.terminate)
         wait_until(socket.exists, "Podman listens", PATIENCE)
-        self.enterContext(unittest.mock.patch.dict(
-            os.environ, DOCKER_HOST=f"unix://{socket}", COMPOSE="docker-compose", DOCKER="podman",
-            COMPOSE_HTTP_TIMEOUT=str(PATIENCE), PATIENCE=str(2 * PATIENCE)))
+        self.enterContext(
+            unittest.mock.patch.dict(
+                os.environ,
+                DOCKER_HOST=f"unix://{socket}",
+                COMPOSE="docker-compose",
+                DOCKER="podman",
+                COMPOSE_HTTP_TIMEOUT=str(PATIENCE),
+                PATIENCE=str(2 * PATIENCE),
+            )
+        )
         self.began = time.monotonic()
 
     def compose(self, *arguments, **options):
@@ -42,13 +51,19 @@ class ComposeTest(PodmanTest):
         return [Container(name) for name in names.split()]
 
     def report(self):
-        return (f"uploads {self.visitors.uploads}, reads {self.visitors.reads}" +
-                "".join(one.report() for one in self.running("archive") + self.running("web")) +
-                project.attempt("podman", "logs", "--tail=25", "farm_balancer_1").stdout)
+        return (
+            f"uploads {self.visitors.uploads}, reads {self.visitors.reads}"
+            + "".join(one.report() for one in self.running("archive") + self.running("web"))
+            + project.attempt("podman", "logs", "--tail=25", "farm_balancer_1").stdout
+        )
 
     def wait_until_ready(self, address):
-        wait_until(lambda: Visitors(address).request("GET", "/syncline-readyz")[0] == 200,
-                   self.report, PATIENCE, interval=0.2)
+        wait_until(
+            lambda: Visitors(address).request("GET", "/syncline-readyz")[0] == 200,
+            self.report,
+            PATIENCE,
+            interval=0.2,
+        )
 
     def scale(self, count):
         self.compose("up", "-d", "--scale", f"web={count}")
@@ -72,8 +87,11 @@ class ComposeTest(PodmanTest):
         confirmed = self.visitors.confirmed
         goal = len(confirmed) + 10
         wait_until(lambda: len(confirmed) >= goal, self.report, PATIENCE, interval=0.2)
-        print(f"{time.monotonic() - self.began:4.0f} s, {after}: uploads "
-              f"{dict(self.visitors.uploads)}, reads {dict(self.visitors.reads)}", flush=True)
+        print(
+            f"{time.monotonic() - self.began:4.0f} s, {after}: uploads "
+            f"{dict(self.visitors.uploads)}, reads {dict(self.visitors.reads)}",
+            flush=True,
+        )
 
     def assert_nothing_failed(self, after):
         self.wait_for_uploads(after)
@@ -97,8 +115,11 @@ class ComposeTest(PodmanTest):
 
     def assert_has_all(self, server):
         def lacking():
-            return [path for path, file in self.visitors.confirmed
-                    if not (server.folder / path).exists()
-                    or (server.folder / path).read_bytes() != file.content()]
+            return [
+                path
+                for path, file in self.visitors.confirmed
+                if not (server.folder / path).exists()
+                or (server.folder / path).read_bytes() != file.content()
+            ]
 
         wait_until(lambda: not lacking(), lambda: f"{lacking()[:10]} {server.report()}", PATIENCE)

@@ -9,8 +9,12 @@ import project
 from farm.cluster import wait_until
 from podman import PATIENCE, Container, PodmanTest, podman
 
-CONFINED = ("--cap-drop=all", "--security-opt=no-new-privileges", "--read-only",
-            "--read-only-tmpfs=false")
+CONFINED = (
+    "--cap-drop=all",
+    "--security-opt=no-new-privileges",
+    "--read-only",
+    "--read-only-tmpfs=false",
+)
 ROUNDS, ROUNDS_AT_ONCE = 30, 10
 
 
@@ -33,9 +37,17 @@ class Image(PodmanTest):
 
     def create(self, key, *options):
         """The members of a farm have the name of their key's file."""
-        return podman("create", *CONFINED, "--network=farm", f"--network-alias={key.name}",
-                      f"--volume={key}:/key:ro", "--env=SYNCLINE_KEY_FILE=/key",
-                      f"--env=SYNCLINE_DISCOVER={key.name}", *options, project.IMAGE).strip()
+        return podman(
+            "create",
+            *CONFINED,
+            "--network=farm",
+            f"--network-alias={key.name}",
+            f"--volume={key}:/key:ro",
+            "--env=SYNCLINE_KEY_FILE=/key",
+            f"--env=SYNCLINE_DISCOVER={key.name}",
+            *options,
+            project.IMAGE,
+        ).strip()
 
     def start(self, name):
         podman("start", name)
@@ -53,16 +65,21 @@ class Image(PodmanTest):
         def healthy():
             return project.attempt("podman", "healthcheck", "run", node.id).returncode == 0
 
-        wait_until(lambda: "NOT READY" in project.attempt(
-            "podman", "exec", node.id, "syncline", "ready").stdout, node.report, PATIENCE)
+        wait_until(
+            lambda: "NOT READY"
+            in project.attempt("podman", "exec", node.id, "syncline", "ready").stdout,
+            node.report,
+            PATIENCE,
+        )
         self.assertFalse(healthy(), "an empty node is not the truth")
         node.syncline("bootstrap")
         wait_until(healthy, node.report, PATIENCE)
 
     def test_a_container_hands_over_and_may_start_again(self):
         key = self.new_key(self.directory / "farm")
-        persistent = self.start(self.create(key, "--env=SYNCLINE_EPHEMERAL=false",
-                                         "--env=SYNCLINE_BOOTSTRAP=true"))
+        persistent = self.start(
+            self.create(key, "--env=SYNCLINE_EPHEMERAL=false", "--env=SYNCLINE_BOOTSTRAP=true")
+        )
         name = self.create(key)
         for start in ("first", "second"):
             node = self.start(name)
@@ -98,5 +115,7 @@ class Image(PodmanTest):
 
     def test_three_equal_containers_form_one_cluster(self):
         seconds = sorted(in_parallel(self.one_round, range(ROUNDS), ROUNDS_AT_ONCE))
-        print(f"one cluster in each of {len(seconds)} rounds, "
-              f"after {seconds[0]:.0f} to {seconds[-1]:.0f} s")
+        print(
+            f"one cluster in each of {len(seconds)} rounds, "
+            f"after {seconds[0]:.0f} to {seconds[-1]:.0f} s"
+        )

@@ -60,16 +60,34 @@ NODE_FILES = {
         sandbox_image = "{BUSYBOX}"
         cni.bin_dir = "/usr/lib/cni"
         """,
-    "etc/cni/net.d/pods.conflist": json.dumps({"cniVersion": "1.0.0", "name": "pods", "plugins": [
-        {"type": "bridge", "isDefaultGateway": True,
-         "ipam": {"type": "host-local", "subnet": "10.26.NUMBER.0/24"}}]}),
-    "etc/kubelet.yaml": json.dumps({
-        "apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration",
-        "clusterDomain": "cluster.local", "clusterDNS": [HERE], "makeIPTablesUtilChains": False,
-        "cgroupsPerQOS": False, "enforceNodeAllocatable": [], "runtimeRequestTimeout": "10m",
-        "localStorageCapacityIsolation": False,
-        "authentication": {"anonymous": {"enabled": True}, "webhook": {"enabled": False}},
-        "authorization": {"mode": "AlwaysAllow"}}),
+    "etc/cni/net.d/pods.conflist": json.dumps(
+        {
+            "cniVersion": "1.0.0",
+            "name": "pods",
+            "plugins": [
+                {
+                    "type": "bridge",
+                    "isDefaultGateway": True,
+                    "ipam": {"type": "host-local", "subnet": "10.26.NUMBER.0/24"},
+                }
+            ],
+        }
+    ),
+    "etc/kubelet.yaml": json.dumps(
+        {
+            "apiVersion": "kubelet.config.k8s.io/v1beta1",
+            "kind": "KubeletConfiguration",
+            "clusterDomain": "cluster.local",
+            "clusterDNS": [HERE],
+            "makeIPTablesUtilChains": False,
+            "cgroupsPerQOS": False,
+            "enforceNodeAllocatable": [],
+            "runtimeRequestTimeout": "10m",
+            "localStorageCapacityIsolation": False,
+            "authentication": {"anonymous": {"enabled": True}, "webhook": {"enabled": False}},
+            "authorization": {"mode": "AlwaysAllow"},
+        }
+    ),
 }
 
 
@@ -143,8 +161,13 @@ class Kubernetes:
         name = log or command[0]
         with open(self._directory / f"{name}.log", "wb") as file:
             self._processes[name] = subprocess.Popen(
-                command, cwd=self._directory, stdin=subprocess.DEVNULL, stdout=file, stderr=file,
-                preexec_fn=die_with_parent)
+                command,
+                cwd=self._directory,
+                stdin=subprocess.DEVNULL,
+                stdout=file,
+                stderr=file,
+                preexec_fn=die_with_parent,
+            )
 
     def _wait_for(self, *arguments):
         def succeeds():
@@ -160,14 +183,29 @@ class Kubernetes:
         project.run("openssl", "genrsa", "-out", self._directory / "accounts.key")
         self._kubeconfig = self._directory / "kubeconfig"
         self._kubeconfig.touch(0o600)
-        self._kubeconfig.write_text(json.dumps({
-            "apiVersion": "v1", "kind": "Config", "current-context": "test",
-            "contexts": [{"name": "test", "context": {"cluster": "test", "user": "admin"}}],
-            "users": [{"name": "admin", "user": {"token": token}}],
-            "clusters": [{"name": "test", "cluster": {"server": f"https://{HERE}:6443",
-                                                      "insecure-skip-tls-verify": True}}]}))
-        os.environ.update(KUBECONFIG=str(self._kubeconfig),
-                          KUBECACHEDIR=str(self._directory / "cache"))
+        self._kubeconfig.write_text(
+            json.dumps(
+                {
+                    "apiVersion": "v1",
+                    "kind": "Config",
+                    "current-context": "test",
+                    "contexts": [{"name": "test", "context": {"cluster": "test", "user": "admin"}}],
+                    "users": [{"name": "admin", "user": {"token": token}}],
+                    "clusters": [
+                        {
+                            "name": "test",
+                            "cluster": {
+                                "server": f"https://{HERE}:6443",
+                                "insecure-skip-tls-verify": True,
+                            },
+                        }
+                    ],
+                }
+            )
+        )
+        os.environ.update(
+            KUBECONFIG=str(self._kubeconfig), KUBECACHEDIR=str(self._directory / "cache")
+        )
 
     def _write_busybox_image(self, path):
         """The image of the test's application. Asleep, it also holds each pod's namespaces."""
@@ -176,8 +214,7 @@ class Kubernetes:
         shutil.copy(shutil.which("busybox"), tree / "bin")
         for name in set(project.run("busybox", "--list").split()) - {"busybox"}:
             (tree / "bin" / name).symlink_to("busybox")
-        image.write_archive(path, BUSYBOX, tree, {
-            "Env": ["PATH=/bin"], "Cmd": ["sleep", "1000d"]})
+        image.write_archive(path, BUSYBOX, tree, {"Env": ["PATH=/bin"], "Cmd": ["sleep", "1000d"]})
 
     def _make_disk(self, system, fill_disk):
         root = self._directory / "root"
@@ -194,8 +231,19 @@ class Kubernetes:
         self._write_busybox_image(root / "images/busybox.tar")
         (kernel,) = (root / "boot").glob("vmlinuz-*")
         # The package's own initrd has the drivers for this machine's disk, not for qemu's.
-        project.run("chroot", root, "mktirfs", "-o", "/initrd", "-m", "no", "-M", "no",
-                    "--include-modules=virtio_pci,virtio_blk", kernel.name.removeprefix("vmlinuz-"))
+        project.run(
+            "chroot",
+            root,
+            "mktirfs",
+            "-o",
+            "/initrd",
+            "-m",
+            "no",
+            "-M",
+            "no",
+            "--include-modules=virtio_pci,virtio_blk",
+            kernel.name.removeprefix("vmlinuz-"),
+        )
         kernel.rename(self._directory / "kernel")
         (root / "initrd").rename(self._directory / "initrd")
         project.run("mkfs.ext4", "-q", "-d", root, self._directory / "disk", "20G")
@@ -207,27 +255,47 @@ class Kubernetes:
         project.run("ip", "link", "set", tap, "master", "farm", "up")
         project.run("ip", "route", "add", f"10.26.{number}.0/24", "via", f"10.23.0.{number}")
         self._spawn(
-            "qemu-system-x86_64", "-accel", "tcg", "-m", "2G", "-nographic", "-no-reboot",
-            "-kernel", "kernel", "-initrd", "initrd", "-append",
+            "qemu-system-x86_64",
+            "-accel",
+            "tcg",
+            "-m",
+            "2G",
+            "-nographic",
+            "-no-reboot",
+            "-kernel",
+            "kernel",
+            "-initrd",
+            "initrd",
+            "-append",
             "root=/dev/vda init=/init console=ttyS0 quiet panic=-1 mitigations=off "
             f"number={number}",
-            "-drive", "file=disk,format=raw,if=virtio,snapshot=on", "-nic",
+            "-drive",
+            "file=disk,format=raw,if=virtio,snapshot=on",
+            "-nic",
             f"tap,ifname={tap},script=no,downscript=no,model=virtio,mac={_mac(number)}",
-            log=tap)
+            log=tap,
+        )
 
     def _start_control_plane(self):
         self._spawn("etcd", "--data-dir=etcd", "--unsafe-no-fsync")
         self._spawn(
-            "kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", "--cert-dir=certificates",
-            f"--advertise-address={HERE}", "--service-cluster-ip-range=10.27.0.0/24",
-            "--token-auth-file=tokens", "--kubelet-preferred-address-types=InternalIP",
-            "--service-account-issuer=test", "--service-account-key-file=accounts.key",
+            "kube-apiserver",
+            "--etcd-servers=http://127.0.0.1:2379",
+            "--cert-dir=certificates",
+            f"--advertise-address={HERE}",
+            "--service-cluster-ip-range=10.27.0.0/24",
+            "--token-auth-file=tokens",
+            "--kubelet-preferred-address-types=InternalIP",
+            "--service-account-issuer=test",
+            "--service-account-key-file=accounts.key",
             "--service-account-signing-key-file=accounts.key",
-            "--disable-admission-plugins=ServiceAccount")
+            "--disable-admission-plugins=ServiceAccount",
+        )
         self._wait_for("get", "--raw=/readyz")
         alone = ("--kubeconfig=kubeconfig", "--leader-elect=false", "--secure-port=0")
         self._spawn("kube-controller-manager", *alone, "--node-monitor-grace-period=10m")
         self._spawn("kube-scheduler", *alone)
         (self._directory / "Corefile").write_text(
-            ". {\n kubernetes cluster.local {\n  kubeconfig kubeconfig test\n }\n}\n")
+            ". {\n kubernetes cluster.local {\n  kubeconfig kubeconfig test\n }\n}\n"
+        )
         self._spawn("coredns")

@@ -62,20 +62,31 @@ class Sidecar(SiteTest):
         for file in files:
             text = "".join(f"{file} {line}\n" for line in range(1, 2001))
             for name, pod in pods.items():
-                self.until(lambda: get(f"http://{pod['status']['podIP']}:8080/{file}") == text,
-                           f"{name} has {file}")
+                self.until(
+                    lambda: get(f"http://{pod['status']['podIP']}:8080/{file}") == text,
+                    f"{name} has {file}",
+                )
         self.say(f"{after}: both pods have all {len(files)} files")
 
     def assert_metrics_and_budget(self):
         address = self.pods("app.kubernetes.io/name=syncline")[0]["status"]["podIP"]
-        self.assertIn(address, self.in_chart("get", "endpointslices", "-l",
-                                             "kubernetes.io/service-name=farm-metrics"))
+        self.assertIn(
+            address,
+            self.in_chart("get", "endpointslices", "-l", "kubernetes.io/service-name=farm-metrics"),
+        )
         url = f"http://{address}:7441/metrics"
         self.assertEqual(401, get(url))
         self.assertIn("\nsyncline_ready 1", get(url, Authorization=f"Bearer {TOKEN}"))
-        self.until(lambda: self.in_chart(
-            "get", "poddisruptionbudget/farm-members", "-o",
-            "jsonpath={.status.expectedPods} {.status.disruptionsAllowed}") == "3 1", "the budget")
+        self.until(
+            lambda: self.in_chart(
+                "get",
+                "poddisruptionbudget/farm-members",
+                "-o",
+                "jsonpath={.status.expectedPods} {.status.disruptionsAllowed}",
+            )
+            == "3 1",
+            "the budget",
+        )
 
     def test_pods_come_and_go(self):
         self.make_namespace(self.chart, "restricted")
@@ -133,8 +144,11 @@ END
         return get(f"http://{pod['status']['podIP']}:8080/cgi-bin/site?{query}", PATIENCE)
 
     def assert_has(self, pod, path, data):
-        self.assertEqual(hashlib.md5(data).hexdigest(), self.visit(pod, f"read={path}"),
-                         f"{path} on {pod['spec']['nodeName']}")
+        self.assertEqual(
+            hashlib.md5(data).hexdigest(),
+            self.visit(pod, f"read={path}"),
+            f"{path} on {pod['spec']['nodeName']}",
+        )
 
     def move_in(self):
         """Runs the command of the manual, as root and with files of root."""
@@ -146,15 +160,19 @@ END
         command = command.replace("/srv/uploads", str(old))
         command = command.replace("kubectl ", f"kubectl -n {self.chart} ")
         command = command.replace(
-            "=busybox", f"={BUSYBOX} --image-pull-policy=Never --pod-running-timeout=9m")
+            "=busybox", f"={BUSYBOX} --image-pull-policy=Never --pod-running-timeout=9m"
+        )
         subprocess.run(["bash", "-ec", command], check=True, timeout=PATIENCE)
 
     def assert_site_waits_for_its_files(self):
         def relays_refuse():
             addresses = [pod["status"].get("podIP") for pod in self.pods()]
             return len(addresses) == 2 and all(
-                each and get(f"http://{each}:7441/healthz") == "ok\n" and
-                get(f"http://{each}:7441/readyz") == 503 for each in addresses)
+                each
+                and get(f"http://{each}:7441/healthz") == "ok\n"
+                and get(f"http://{each}:7441/readyz") == 503
+                for each in addresses
+            )
 
         self.until(relays_refuse, "both machines run, and are not ready")
         for pod in self.pods():
@@ -162,10 +180,17 @@ END
 
     def assert_site_is_shut_in(self, pod):
         found = self.in_site(
-            "exec", pod, "-c", "app", "--", "sh", "-c",
+            "exec",
+            pod,
+            "-c",
+            "app",
+            "--",
+            "sh",
+            "-c",
             "stat -c %u:%g /uploads/2026 /uploads/2026/old.jpg; "
             "find / -path /proc -prune -o -path /sys -prune -o "
-            r"\( -name key -o -name identity -o -name '*.sock' \) -print")
+            r"\( -name key -o -name identity -o -name '*.sock' \) -print",
+        )
         self.assertEqual(["33:33", "33:33"], found.split())
 
     def assert_deployment_copies_nothing(self):
@@ -201,10 +226,14 @@ END
                 ended.set()
             for visitor in visitors:
                 visitor.result()
-        self.assertEqual(sorted(map(ready_since, pods.values())),
-                         sorted(str(ready_since(pod)) for pod in self.pods()))
-        self.say(f"an update of the DaemonSet has failed none of {len(seconds)} uploads and "
-                 f"{3 * len(seconds)} reads; the longest wait was {max(seconds):.0f} s")
+        self.assertEqual(
+            sorted(map(ready_since, pods.values())),
+            sorted(str(ready_since(pod)) for pod in self.pods()),
+        )
+        self.say(
+            f"an update of the DaemonSet has failed none of {len(seconds)} uploads and "
+            f"{3 * len(seconds)} reads; the longest wait was {max(seconds):.0f} s"
+        )
 
     def assert_drain_hands_over(self, pods):
         stays, goes = sorted(pods.values(), key=lambda pod: pod["spec"]["nodeName"])
@@ -220,8 +249,17 @@ END
     def test_a_deployment_copies_nothing(self):
         self.make_namespace(self.chart, "baseline")
         self.make_namespace(self.site, "restricted")
-        self.install(self.APPLICATION, {"mode": "daemonSet", "daemonSet": {
-            "path": "/srv/machine", "siteNamespace": self.site, "holdSeconds": 300}})
+        self.install(
+            self.APPLICATION,
+            {
+                "mode": "daemonSet",
+                "daemonSet": {
+                    "path": "/srv/machine",
+                    "siteNamespace": self.site,
+                    "holdSeconds": 300,
+                },
+            },
+        )
         self.assert_site_waits_for_its_files()
         self.say("the site waits")
         self.move_in()

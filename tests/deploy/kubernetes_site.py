@@ -11,42 +11,94 @@ from farm.cluster import wait_until
 from kubernetes import BUSYBOX, PATIENCE, kubectl
 
 TOKEN = "a-token-for-the-metrics"
-VALUES = {"image": project.IMAGE, "imagePullPolicy": "Never", "archive": {"size": "10Gi"},
-          "sidecar": {"mountPath": "/uploads"},
-          "moreFolders": [{"name": "media", "mountPath": "/media"}],
-          # An emulated node can take more than 10 s to start a probe's process.
-          "probeSeconds": 20, "probeTimeoutSeconds": 60, "handOverSeconds": 120}
+VALUES = {
+    "image": project.IMAGE,
+    "imagePullPolicy": "Never",
+    "archive": {"size": "10Gi"},
+    "sidecar": {"mountPath": "/uploads"},
+    "moreFolders": [{"name": "media", "mountPath": "/media"}],
+    # An emulated node can take more than 10 s to start a probe's process.
+    "probeSeconds": 20,
+    "probeTimeoutSeconds": 60,
+    "handOverSeconds": 120,
+}
 
 
 def disk(name):
     """Returns a volume for an archive, at /srv/NAME on node1."""
-    return {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": name}, "spec": {
-        "capacity": {"storage": "10Gi"}, "accessModes": ["ReadWriteOnce"],
-        "storageClassName": name, "local": {"path": f"/srv/{name}"},
-        "nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [
-            {"key": "kubernetes.io/hostname", "operator": "In", "values": ["node1"]}]}]}}}}
+    return {
+        "apiVersion": "v1",
+        "kind": "PersistentVolume",
+        "metadata": {"name": name},
+        "spec": {
+            "capacity": {"storage": "10Gi"},
+            "accessModes": ["ReadWriteOnce"],
+            "storageClassName": name,
+            "local": {"path": f"/srv/{name}"},
+            "nodeAffinity": {
+                "required": {
+                    "nodeSelectorTerms": [
+                        {
+                            "matchExpressions": [
+                                {
+                                    "key": "kubernetes.io/hostname",
+                                    "operator": "In",
+                                    "values": ["node1"],
+                                }
+                            ]
+                        }
+                    ]
+                }
+            },
+        },
+    }
 
 
 def deployment(script):
     """Returns a Deployment without pods. The script must listen at 8080, and may write to /www."""
-    return {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"}, "spec": {
-        "replicas": 0, "progressDeadlineSeconds": PATIENCE,
-        "selector": {"matchLabels": {"app": "web"}},
-        "template": {"metadata": {"labels": {"app": "web"}}, "spec": {
-            "topologySpreadConstraints": [{
-                "maxSkew": 1, "topologyKey": "kubernetes.io/hostname",
-                "whenUnsatisfiable": "DoNotSchedule", "matchLabelKeys": ["pod-template-hash"],
-                "labelSelector": {"matchLabels": {"app": "web"}}}],
-            "volumes": [{"name": "www", "emptyDir": {}}],
-            "containers": [{
-                "name": "app", "image": BUSYBOX, "imagePullPolicy": "Never",
-                "command": ["sh", "-c", script],
-                "volumeMounts": [{"name": "www", "mountPath": "/www"}],
-                "readinessProbe": {"tcpSocket": {"port": 8080}, "timeoutSeconds": 10},
-                "securityContext": {"runAsUser": 33, "runAsGroup": 33, "runAsNonRoot": True,
-                                    "allowPrivilegeEscalation": False,
-                                    "capabilities": {"drop": ["ALL"]},
-                                    "seccompProfile": {"type": "RuntimeDefault"}}}]}}}}
+    return {
+        "apiVersion": "apps/v1",
+        "kind": "Deployment",
+        "metadata": {"name": "web"},
+        "spec": {
+            "replicas": 0,
+            "progressDeadlineSeconds": PATIENCE,
+            "selector": {"matchLabels": {"app": "web"}},
+            "template": {
+                "metadata": {"labels": {"app": "web"}},
+                "spec": {
+                    "topologySpreadConstraints": [
+                        {
+                            "maxSkew": 1,
+                            "topologyKey": "kubernetes.io/hostname",
+                            "whenUnsatisfiable": "DoNotSchedule",
+                            "matchLabelKeys": ["pod-template-hash"],
+                            "labelSelector": {"matchLabels": {"app": "web"}},
+                        }
+                    ],
+                    "volumes": [{"name": "www", "emptyDir": {}}],
+                    "containers": [
+                        {
+                            "name": "app",
+                            "image": BUSYBOX,
+                            "imagePullPolicy": "Never",
+                            "command": ["sh", "-c", script],
+                            "volumeMounts": [{"name": "www", "mountPath": "/www"}],
+                            "readinessProbe": {"tcpSocket": {"port": 8080}, "timeoutSeconds": 10},
+                            "securityContext": {
+                                "runAsUser": 33,
+                                "runAsGroup": 33,
+                                "runAsNonRoot": True,
+                                "allowPrivilegeEscalation": False,
+                                "capabilities": {"drop": ["ALL"]},
+                                "seccompProfile": {"type": "RuntimeDefault"},
+                            },
+                        }
+                    ],
+                },
+            },
+        },
+    }
 
 
 def get(url, timeout=60, **headers):
@@ -63,8 +115,14 @@ def get(url, timeout=60, **headers):
 
 def ready_since(pod):
     """Returns None if the pod is not ready."""
-    return next((each["lastTransitionTime"] for each in pod["status"].get("conditions", [])
-                 if each["type"] == "Ready" and each["status"] == "True"), None)
+    return next(
+        (
+            each["lastTransitionTime"]
+            for each in pod["status"].get("conditions", [])
+            if each["type"] == "Ready" and each["status"] == "True"
+        ),
+        None,
+    )
 
 
 class SiteTest(unittest.TestCase):
@@ -82,10 +140,21 @@ class SiteTest(unittest.TestCase):
         return wait_until(condition, lambda: what + self.report(), PATIENCE, interval=5)
 
     def report(self):
-        asked = (("get", "pods", "-A", "-o", "wide"),
-                 ("get", "events", "-A", "--field-selector=type=Warning"),
-                 ("logs", "-n", self.chart, "-l", "syncline/farm", "-c", "syncline", "--prefix",
-                  "--tail=20"))
+        asked = (
+            ("get", "pods", "-A", "-o", "wide"),
+            ("get", "events", "-A", "--field-selector=type=Warning"),
+            (
+                "logs",
+                "-n",
+                self.chart,
+                "-l",
+                "syncline/farm",
+                "-c",
+                "syncline",
+                "--prefix",
+                "--tail=20",
+            ),
+        )
         return "".join("\n" + project.attempt("kubectl", *arguments).stdout for arguments in asked)
 
     def in_chart(self, *arguments, **options):
@@ -108,20 +177,37 @@ class SiteTest(unittest.TestCase):
 
     def install(self, script, values):
         key = project.run(os.path.join(os.environ["SYNCLINE_BIN"], "syncline"), "key", "new")
-        self.in_chart("create", "secret", "generic", "syncline", "--from-file=key=/dev/stdin",
-                      f"--from-literal=http-token={TOKEN}", input=key)
+        self.in_chart(
+            "create",
+            "secret",
+            "generic",
+            "syncline",
+            "--from-file=key=/dev/stdin",
+            f"--from-literal=http-token={TOKEN}",
+            input=key,
+        )
         for thing in (disk(self.chart), deployment(script)):
             self.in_site("apply", "-f", "-", input=json.dumps(thing))
-        project.run("helm", "install", "-n", self.chart, "farm", project.DEPLOY / "chart",
-                    f"--set=archive.storageClass={self.chart}", "-f", "-",
-                    input=json.dumps(VALUES | values))
+        project.run(
+            "helm",
+            "install",
+            "-n",
+            self.chart,
+            "farm",
+            project.DEPLOY / "chart",
+            f"--set=archive.storageClass={self.chart}",
+            "-f",
+            "-",
+            input=json.dumps(VALUES | values),
+        )
         self.in_site("patch", "deployment", "web", "--patch", self.printed("patch"))
         self.in_site("scale", "deployment/web", "--replicas=2")
         self.until(lambda: self.on_archive("status").returncode == 0, "the archive runs")
 
     def on_archive(self, *arguments):
-        return project.attempt("kubectl", "-n", self.chart, "exec", "farm-archive-0", "--",
-                               "syncline", *arguments)
+        return project.attempt(
+            "kubectl", "-n", self.chart, "exec", "farm-archive-0", "--", "syncline", *arguments
+        )
 
     def bootstrap(self):
         done = self.on_archive("bootstrap")
@@ -129,6 +215,7 @@ class SiteTest(unittest.TestCase):
 
     def wait_for_site(self, after, new_pods):
         """Waits for two ready pods, of which `new_pods` are new. Returns {name: pod}."""
+
         def settled():
             found = self.pods()
             ready = {pod["metadata"]["name"]: pod for pod in found if ready_since(pod)}

@@ -30,14 +30,17 @@ def configure():
         project.run("mount", "--bind", containers.CGROUPS / "unified", containers.CGROUPS)
     STORE.mkdir(parents=True, exist_ok=True)
     files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
-    (STORE / "storage.conf").write_text(f"""
+    (STORE / "storage.conf").write_text(
+        f"""
         [storage]
         driver = "overlay"
         graphroot = "{STORE}/storage"
         runroot = "/run/containers/storage"
-        """)
+        """
+    )
     # No cgroups, journal or raised limits: a machine for tests may have none to give.
-    (STORE / "containers.conf").write_text(f"""
+    (STORE / "containers.conf").write_text(
+        f"""
         [containers]
         cgroups = "disabled"
         log_driver = "k8s-file"
@@ -49,9 +52,12 @@ def configure():
         [network]
         network_backend = "netavark"
         network_config_dir = "/run/containers/networks"
-        """)
-    os.environ.update(CONTAINERS_CONF=str(STORE / "containers.conf"),
-                      CONTAINERS_STORAGE_CONF=str(STORE / "storage.conf"))
+        """
+    )
+    os.environ.update(
+        CONTAINERS_CONF=str(STORE / "containers.conf"),
+        CONTAINERS_STORAGE_CONF=str(STORE / "storage.conf"),
+    )
 
 
 def podman(*arguments, **options):
@@ -60,8 +66,18 @@ def podman(*arguments, **options):
 
 def build(context, tag, *options):
     """Needs the network only for steps that are not in the cache."""
-    podman("build", "--pull-never", "--layers", "--network=host", "--isolation=chroot",
-           "--format=docker", f"--tag={tag}", *options, context, timeout=3600)
+    podman(
+        "build",
+        "--pull-never",
+        "--layers",
+        "--network=host",
+        "--isolation=chroot",
+        "--format=docker",
+        f"--tag={tag}",
+        *options,
+        context,
+        timeout=3600,
+    )
 
 
 def remove_all():
@@ -77,8 +93,11 @@ class Container:
         (facts,) = json.loads(podman("container", "inspect", name))
         (network,) = facts["NetworkSettings"]["Networks"].values()
         self.id, self.pid, self.address = facts["Id"], facts["State"]["Pid"], network["IPAddress"]
-        self.data = next(pathlib.Path(mount["Source"]) for mount in facts["Mounts"]
-                         if mount["Destination"] == "/data")
+        self.data = next(
+            pathlib.Path(mount["Source"])
+            for mount in facts["Mounts"]
+            if mount["Destination"] == "/data"
+        )
         self.folder = self.data / "uploads"
 
     def syncline(self, *arguments):
@@ -88,8 +107,10 @@ class Container:
         return project.attempt("podman", "exec", self.id, "syncline", "ready").returncode == 0
 
     def report(self):
-        asked = (project.attempt("podman", "exec", self.id, "syncline", "status"),
-                 project.attempt("podman", "logs", "--tail=25", self.id))
+        asked = (
+            project.attempt("podman", "exec", self.id, "syncline", "status"),
+            project.attempt("podman", "logs", "--tail=25", self.id),
+        )
         return f"\n--- {self.id[:12]}\n" + "".join(done.stdout + done.stderr for done in asked)
 
 

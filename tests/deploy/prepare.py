@@ -10,10 +10,12 @@ def import_debian():
     """Puts a system from debootstrap in the place of Debian's image, so no registry is needed."""
     if project.attempt("podman", "image", "exists", "debian:12").returncode == 0:
         return
-    with subprocess.Popen(["tar", "-c", "-C", images.minimal(images.DEBIAN_12), "."],
-                          stdout=subprocess.PIPE) as tar:
-        subprocess.run(["podman", "import", "--quiet", "-", "debian:12"], stdin=tar.stdout,
-                       check=True)
+    with subprocess.Popen(
+        ["tar", "-c", "-C", images.minimal(images.DEBIAN_12), "."], stdout=subprocess.PIPE
+    ) as tar:
+        subprocess.run(
+            ["podman", "import", "--quiet", "-", "debian:12"], stdin=tar.stdout, check=True
+        )
 
 
 if __name__ == "__main__":

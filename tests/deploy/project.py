@@ -13,14 +13,23 @@ sys.path += [str(ROOT / "scripts" / "lib"), str(ROOT / "tests" / "package"), str
 
 def attempt(*command, input="", timeout=600, **options):
     """Returns the ended process, even if it has failed."""
-    return subprocess.run(list(map(str, command)), input=input, capture_output=True, text=True,
-                          errors="replace", timeout=timeout, **options)
+    return subprocess.run(
+        list(map(str, command)),
+        input=input,
+        capture_output=True,
+        text=True,
+        errors="replace",
+        timeout=timeout,
+        **options,
+    )
 
 
 def run(*command, **options):
     """Returns the standard output of a command that must succeed."""
     done = attempt(*command, **options)
     if done.returncode != 0:
-        raise AssertionError(f"{' '.join(done.args)}: exit status {done.returncode}\n"
-                             f"{done.stdout[-4000:]}{done.stderr[-4000:]}")
+        raise AssertionError(
+            f"{' '.join(done.args)}: exit status {done.returncode}\n"
+            f"{done.stdout[-4000:]}{done.stderr[-4000:]}"
+        )
     return done.stdout

@@ -16,11 +16,15 @@ import images
 import pages
 from visitors import Visitors
 
-FILES = ("mkdir -p /srv/uploads/2026; cd /srv/uploads; "
-         "for i in $(seq 50); do head -c ${i}K /dev/urandom > 2026/$i.jpg; done; "
-         "chmod 640 2026/7.jpg; ln -s 2026/7.jpg logo.jpg; chown -hR www-data: .")
-LISTING = ("cd /srv/uploads; find . -name .syncline -prune -o -printf '%p %u %m %l\\n' "
-           "-type f -printf '%p %T@\\n' -exec sha256sum {} + | sort")
+FILES = (
+    "mkdir -p /srv/uploads/2026; cd /srv/uploads; "
+    "for i in $(seq 50); do head -c ${i}K /dev/urandom > 2026/$i.jpg; done; "
+    "chmod 640 2026/7.jpg; ln -s 2026/7.jpg logo.jpg; chown -hR www-data: ."
+)
+LISTING = (
+    "cd /srv/uploads; find . -name .syncline -prune -o -printf '%p %u %m %l\\n' "
+    "-type f -printf '%p %T@\\n' -exec sha256sum {} + | sort"
+)
 METADATA = ("169.254.169.254", "fd00:ec2::254")
 # Stands in for the cloud's command. Whoever reaches the metadata service gets the key.
 AWS = """#!/usr/bin/python3
@@ -38,9 +42,15 @@ HOSTS = {"archive": 1, "web1": 2, "web2": 3}  # the last number of each address
 
 def setUpModule():
     """Makes the image here, which saves the other tests a minute. That needs the network."""
-    project.run("nsenter", f"--net={containers.enter_test_network()}", sys.executable, "-Bc",
-                "import images; images.managed_server()", cwd=project.ROOT / "tests/package",
-                timeout=3600)
+    project.run(
+        "nsenter",
+        f"--net={containers.enter_test_network()}",
+        sys.executable,
+        "-Bc",
+        "import images; images.managed_server()",
+        cwd=project.ROOT / "tests/package",
+        timeout=3600,
+    )
     for address in METADATA:
         project.run("ip", "address", "add", address, "dev", "lo")
     project.run("ip", "address", "add", "fd23::254/64", "dev", "farm", "nodad")
@@ -59,9 +69,11 @@ class MetadataService(http.server.ThreadingHTTPServer):
 
 
 def route_to_metadata(server):
-    server.run("ip route add default via 10.23.0.254; "
-               f"ip address add fd23::{HOSTS[server.name]}/64 dev host0 nodad; "
-               "ip route add default via fd23::254")
+    server.run(
+        "ip route add default via 10.23.0.254; "
+        f"ip address add fd23::{HOSTS[server.name]}/64 dev host0 nodad; "
+        "ip route add default via fd23::254"
+    )
 
 
 class Servers(containers.ServerTest):
@@ -90,18 +102,43 @@ class Servers(containers.ServerTest):
     def play(self, servers, *options):
         """Returns the number of changed tasks on each server."""
         inventory = self.directory / "inventory.json"
-        inventory.write_text(json.dumps({"syncline": {
-            "hosts": {server.name: {"ansible_host": server.address} for server in servers},
-            "vars": {"syncline_package": str(self.package), "syncline_key": self.key,
-                     "syncline_ready_seconds": containers.PATIENCE,
-                     "ansible_user": "root", "ansible_python_interpreter": "/usr/bin/python3"}}}))
+        inventory.write_text(
+            json.dumps(
+                {
+                    "syncline": {
+                        "hosts": {
+                            server.name: {"ansible_host": server.address} for server in servers
+                        },
+                        "vars": {
+                            "syncline_package": str(self.package),
+                            "syncline_key": self.key,
+                            "syncline_ready_seconds": containers.PATIENCE,
+                            "ansible_user": "root",
+                            "ansible_python_interpreter": "/usr/bin/python3",
+                        },
+                    }
+                }
+            )
+        )
         output = project.run(
-            "ansible-playbook", "-i", inventory, "--private-key", self.directory / "ssh", *options,
+            "ansible-playbook",
+            "-i",
+            inventory,
+            "--private-key",
+            self.directory / "ssh",
+            *options,
             project.DEPLOY / "ansible/farm.yml",
-            env={**os.environ, "LC_ALL": "C.UTF-8", "ANSIBLE_HOME": str(self.directory),
-                 "ANSIBLE_PIPELINING": "1", "ANSIBLE_HOST_KEY_CHECKING": "0",
-                 "ANSIBLE_TIMEOUT": "60", "ANSIBLE_SSH_CONTROL_PATH_DIR": str(self.directory),
-                 "ANSIBLE_SSH_COMMON_ARGS": "-o UserKnownHostsFile=/dev/null"})
+            env={
+                **os.environ,
+                "LC_ALL": "C.UTF-8",
+                "ANSIBLE_HOME": str(self.directory),
+                "ANSIBLE_PIPELINING": "1",
+                "ANSIBLE_HOST_KEY_CHECKING": "0",
+                "ANSIBLE_TIMEOUT": "60",
+                "ANSIBLE_SSH_CONTROL_PATH_DIR": str(self.directory),
+                "ANSIBLE_SSH_COMMON_ARGS": "-o UserKnownHostsFile=/dev/null",
+            },
+        )
         self.assertNotIn(self.key.strip(), output)
         return [int(count) for count in re.findall(r" changed=(\d+) ", output)]
 
@@ -140,8 +177,10 @@ class Servers(containers.ServerTest):
     def assert_a_reboot_waits_for_the_files(self, server, other):
         server.halt(orderly=True)
         other.run("syncline config set upload '1 MiB/s'")  # so that nginx would be first
-        other.run("cd /srv/uploads; head -c 12M /dev/urandom >new.mp4; syncline wait new.mp4 "
-                  "--timeout 2m")
+        other.run(
+            "cd /srv/uploads; head -c 12M /dev/urandom >new.mp4; syncline wait new.mp4 "
+            "--timeout 2m"
+        )
         server.boot()
         route_to_metadata(server)
         self.assertIn("new.mp4", server.run("systemctl is-active nginx; cat at-start"))
@@ -152,11 +191,18 @@ class Servers(containers.ServerTest):
         archive.run("mv /srv /data; ln -s data /srv")  # a symlink does not make it another folder
         archive.run(f"{FILES}; apt install -y /root/syncline_*.deb; syncline init /srv/uploads")
         listing = archive.run(LISTING)
-        self.assertRaisesRegex(AssertionError, '"stderr": "syncline_key is of another cluster',
-                               self.play, servers)
+        self.assertRaisesRegex(
+            AssertionError, '"stderr": "syncline_key is of another cluster', self.play, servers
+        )
         self.key = archive.run("syncline key issue")
-        self.assertRaisesRegex(AssertionError, '"stderr": "syncline_folder .* to /srv/uploads"',
-                               self.play, servers, "-e", "syncline_folder=/srv/other")
+        self.assertRaisesRegex(
+            AssertionError,
+            '"stderr": "syncline_folder .* to /srv/uploads"',
+            self.play,
+            servers,
+            "-e",
+            "syncline_folder=/srv/other",
+        )
         for server in servers:
             server.run("test ! -e /etc/syncline/key")
         self.play(servers)

@@ -22,8 +22,10 @@ class Visitors:
         self.uploads, self.reads = collections.Counter(), collections.Counter()  # by status
         self.wrong = []  # reads of a confirmed upload that got an error or other bytes
         self._stopping = threading.Event()
-        self._threads = [threading.Thread(target=work)
-                         for work in (self._upload_site, self._read_newest, self._read_any)]
+        self._threads = [
+            threading.Thread(target=work)
+            for work in (self._upload_site, self._read_newest, self._read_any)
+        ]
 
     def start(self):
         for thread in self._threads:
@@ -57,13 +59,21 @@ class Visitors:
             self.wrong.append((path, status))
 
     def post_file(self, url, file, **headers):
-        head = ('--boundary\r\nContent-Disposition: form-data; name="file"; '
-                f'filename="{file.path.rpartition("/")[2]}"\r\n\r\n')
+        head = (
+            '--boundary\r\nContent-Disposition: form-data; name="file"; '
+            f'filename="{file.path.rpartition("/")[2]}"\r\n\r\n'
+        )
         # Each file has a visitor of its own: one whose server was killed is refused for minutes.
         return self.request(
-            "POST", url, head.encode() + file.content() + b"\r\n--boundary--\r\n",
-            {"Content-Type": "multipart/form-data; boundary=boundary",
-             "User-Agent": f"visitor of {file.path}", **headers})
+            "POST",
+            url,
+            head.encode() + file.content() + b"\r\n--boundary--\r\n",
+            {
+                "Content-Type": "multipart/form-data; boundary=boundary",
+                "User-Agent": f"visitor of {file.path}",
+                **headers,
+            },
+        )
 
     def files(self):
         return model_site.with_thumbnails(model_site.archive(PHOTOS, "compose"))

@@ -22,8 +22,12 @@ defined('ABSPATH') || define('ABSPATH', __DIR__ . '/');
 require_once ABSPATH . 'wp-settings.php';
 """
 IMAGE = "localhost/syncline-wordpress:latest"
-OVERRIDE = {"services": {"web": {"image": IMAGE, "environment": {"DATABASE": "database"}},
-                         "database": {"image": project.WORDPRESS_IMAGE}}}
+OVERRIDE = {
+    "services": {
+        "web": {"image": IMAGE, "environment": {"DATABASE": "database"}},
+        "database": {"image": project.WORDPRESS_IMAGE},
+    }
+}
 
 
 def put_into(farm):
@@ -53,11 +57,17 @@ class Editors(Visitors):
 
     def install_and_log_in(self):
         browser, site, password = web_farm.Browser(), f"http://{self.address}", "only-for-this-test"
-        browser.text(f"{site}/wp-admin/install.php?step=2", weblog_title="Farm", user_name="admin",
-                     admin_password=password, admin_password2=password,
-                     admin_email="admin@example.org")
-        browser.text(f"{site}/wp-login.php", log="admin", pwd=password,
-                     redirect_to="/wp-admin/upload.php")
+        browser.text(
+            f"{site}/wp-admin/install.php?step=2",
+            weblog_title="Farm",
+            user_name="admin",
+            admin_password=password,
+            admin_password2=password,
+            admin_email="admin@example.org",
+        )
+        browser.text(
+            f"{site}/wp-login.php", log="admin", pwd=password, redirect_to="/wp-admin/upload.php"
+        )
         nonce = browser.text(f"{site}/wp-admin/admin-ajax.php?action=rest-nonce")
         cookies = "; ".join(f"{cookie.name}={cookie.value}" for cookie in browser.cookies)
         self._log_in = {"Cookie": cookies, "X-WP-Nonce": nonce}

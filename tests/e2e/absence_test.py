@@ -26,11 +26,17 @@ class Absence(leaping_farm.LeapingFarmTest):
         self.start(second)
         self.pass_time(2 * leaping_farm.HOUR)
         for node in (first, second):
-            self.until(lambda: self.has_forgotten(node, sessions[0]), f"{node.name} has forgotten the sessions")
+            self.until(
+                lambda: self.has_forgotten(node, sessions[0]),
+                f"{node.name} has forgotten the sessions",
+            )
 
         self.start(away)
-        self.assertEqual([], [path for path in sessions if (away.folder.parent / path).exists()],
-                         "it is ready with sessions that have ended")
+        self.assertEqual(
+            [],
+            [path for path in sessions if (away.folder.parent / path).exists()],
+            "it is ready with sessions that have ended",
+        )
         self.assert_healthy_after_return()
 
     def test_an_old_cluster_takes_a_new_site_with_old_files(self):
@@ -40,7 +46,9 @@ class Absence(leaping_farm.LeapingFarmTest):
         self.delete(first, "uploads/deleted.jpg")
         for _ in range(3):
             self.pass_time(32 * 24 * leaping_farm.HOUR)
-        self.until(lambda: self.has_forgotten(first, "uploads/deleted.jpg"), "the deletion is forgotten")
+        self.until(
+            lambda: self.has_forgotten(first, "uploads/deleted.jpg"), "the deletion is forgotten"
+        )
         site = first.folder.with_name("new-site")
         site.mkdir()
         (site / "2001.jpg").write_text("old")

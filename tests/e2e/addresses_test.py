@@ -30,13 +30,20 @@ class Addresses(e2e_case.ClusterTest):
 
     def move(self, host, address):
         self.ip(host, "addr flush dev eth0 scope global")
-        self.ip(host, f"addr add {address}/64 dev eth0 nodad" if ":" in address else f"addr add {address}/24 dev eth0")
+        self.ip(
+            host,
+            f"addr add {address}/64 dev eth0 nodad"
+            if ":" in address
+            else f"addr add {address}/24 dev eth0",
+        )
 
     def form(self, count):
         for _ in range(count):
             node, founder = self.farm.new_node(), self.farm.nodes[0]
             words = ["init"] if node is founder else ["join", founder.invite()]
-            node.command(*words, node.folder, "--name", node.name, "--http", f"127.0.0.1:{node.http_port}")
+            node.command(
+                *words, node.folder, "--name", node.name, "--http", f"127.0.0.1:{node.http_port}"
+            )
             node.start()
             node.wait_ready(self.deadline(30))
         self.farm.wait_linked(self.deadline(30))
@@ -51,9 +58,19 @@ class Addresses(e2e_case.ClusterTest):
 
     def wait_published(self, node, *addresses):
         for other in self.farm.nodes:
+
             def listed():
-                return next(m["addresses"] for m in other.json("members")["members"] if m["name"] == node.name)
-            e2e_case.wait_until(lambda: listed() == list(addresses), lambda: f"{other.name} lists {listed()}", self.deadline(20))
+                return next(
+                    m["addresses"]
+                    for m in other.json("members")["members"]
+                    if m["name"] == node.name
+                )
+
+            e2e_case.wait_until(
+                lambda: listed() == list(addresses),
+                lambda: f"{other.name} lists {listed()}",
+                self.deadline(20),
+            )
 
     def test_one_after_the_other(self):
         first, second, third = self.form(3)
@@ -80,9 +97,17 @@ class Addresses(e2e_case.ClusterTest):
     def wait_balanced_at(self, pattern):
         expected = [pattern.format(node.number) for node in self.farm.nodes]
         for node in self.farm.nodes:
+
             def balanced():
-                return re.findall(r"server web\d ([\d.]+):80 check inter", node.command("lb", "haproxy"))
-            e2e_case.wait_until(lambda: balanced() == expected, lambda: f"{node.name} names {balanced()}", self.deadline(20))
+                return re.findall(
+                    r"server web\d ([\d.]+):80 check inter", node.command("lb", "haproxy")
+                )
+
+            e2e_case.wait_until(
+                lambda: balanced() == expected,
+                lambda: f"{node.name} names {balanced()}",
+                self.deadline(20),
+            )
 
     def test_the_private_network_is_preferred(self):
         self.give_two_networks("10.77.0.{}")
@@ -96,18 +121,26 @@ class Addresses(e2e_case.ClusterTest):
                 complaints = other.log.read_text().count("no answer from")
                 node.stop()
                 # After that, the other node rarely dials, so the starting one chooses the address.
-                e2e_case.wait_until(lambda: other.log.read_text().count("no answer from") > complaints,
-                                    "the other node has backed off", self.deadline(30))
+                e2e_case.wait_until(
+                    lambda: other.log.read_text().count("no answer from") > complaints,
+                    "the other node has backed off",
+                    self.deadline(30),
+                )
                 node.start()
                 self.farm.wait_linked(self.deadline(30))
-            self.assertEqual([f"{network}.2:7440", f"{network}.1:7440"], [n.status()["peers"][0]["address"] for n in nodes])
+            self.assertEqual(
+                [f"{network}.2:7440", f"{network}.1:7440"],
+                [n.status()["peers"][0]["address"] for n in nodes],
+            )
 
         for number, host in enumerate(self.network.hosts, 1):
             self.move(host, f"198.51.100.{number}")
         nodes = self.form(2)
         for node in nodes:
             self.ip(node.host, f"addr add 10.8.0.{node.number}/24 dev eth0")
-            self.wait_published(node, f"198.51.100.{node.number}:7440", f"10.8.0.{node.number}:7440")
+            self.wait_published(
+                node, f"198.51.100.{node.number}:7440", f"10.8.0.{node.number}:7440"
+            )
         restart_and_expect("198.51.100")
         for node in nodes:
             configure(node, listen=f"10.8.0.{node.number}:7440")
@@ -121,7 +154,11 @@ class Addresses(e2e_case.ClusterTest):
 
     def test_doctor_objects_to_listening_on_loopback(self):
         def objections(node):
-            return [f["text"] for f in json.loads(node.cli("doctor", "--json").stdout) if "loopback" in f["text"]]
+            return [
+                f["text"]
+                for f in json.loads(node.cli("doctor", "--json").stdout)
+                if "loopback" in f["text"]
+            ]
 
         _, second = self.form(2)
         self.assertEqual([], objections(second))
@@ -152,15 +189,27 @@ class Addresses(e2e_case.ClusterTest):
         for node in (first, second):
             self.move(node.host, f"10.77.0.1{node.number}")
             node.start()
-        e2e_case.wait_until(lambda: "run: syncline cluster address web2 HOST" in first.cli("status").stdout,
-                            lambda: first.cli("status").stdout, self.deadline(20))
-        for words, complaint in ((("web9", "10.77.0.12"), "no server web9"), (("web1", "10.77.0.12"), "this server"),
-                                 (("web2", "no such"), "HOST:PORT"), (("web2", "0.0.0.0"), "cannot connect to")):
+        e2e_case.wait_until(
+            lambda: "run: syncline cluster address web2 HOST" in first.cli("status").stdout,
+            lambda: first.cli("status").stdout,
+            self.deadline(20),
+        )
+        for words, complaint in (
+            (("web9", "10.77.0.12"), "no server web9"),
+            (("web1", "10.77.0.12"), "this server"),
+            (("web2", "no such"), "HOST:PORT"),
+            (("web2", "0.0.0.0"), "cannot connect to"),
+        ):
             self.assertIn(complaint, first.cli("cluster", "address", *words).stderr)
-        self.assertIn("connecting to web2 at 10.77.0.12:7440", first.command("cluster", "address", "web2", "10.77.0.12"))
+        self.assertIn(
+            "connecting to web2 at 10.77.0.12:7440",
+            first.command("cluster", "address", "web2", "10.77.0.12"),
+        )
         self.assert_syncs()
-        self.assertEqual({"name": "web2", "address": "10.77.0.12:7440", "linked": True},
-                         first.json("cluster", "address", "web2", "fd77::2"))
+        self.assertEqual(
+            {"name": "web2", "address": "10.77.0.12:7440", "linked": True},
+            first.json("cluster", "address", "web2", "fd77::2"),
+        )
 
     def test_only_ipv6(self):
         needs.that(pathlib.Path("/proc/sys/net/ipv6").exists(), "IPv6")
@@ -171,7 +220,10 @@ class Addresses(e2e_case.ClusterTest):
         first, second = self.form(2)
         self.wait_published(second, "[fd77::2]:7440")
         self.assert_syncs()
-        self.assertIn("server web1 [fd77::1]:80", first.command("lb", "haproxy", "--app-server", "nginx", "--part", "balancer"))
+        self.assertIn(
+            "server web1 [fd77::1]:80",
+            first.command("lb", "haproxy", "--app-server", "nginx", "--part", "balancer"),
+        )
 
     def test_the_web_page_stays_on_loopback_if_http_is_opened_for_prometheus(self):
         node = self.farm.new_node()

@@ -37,8 +37,12 @@ class Archive(recovery_test.BadDay):
         self.wait_equal()
         self.delete(web1, "passport.jpg")
         self.wait_equal()
-        self.assert_refused(web1.cli("history", "purge", "passport.jpg", "--yes"), 1,
-                            "the archive archive still has", "history purge uploads/passport.jpg")
+        self.assert_refused(
+            web1.cli("history", "purge", "passport.jpg", "--yes"),
+            1,
+            "the archive archive still has",
+            "history purge uploads/passport.jpg",
+        )
         archive.command("history", "purge", "uploads/passport.jpg", "--yes")
         self.until(lambda: not archive.json("history", "passport.jpg")["versions"], "it is gone")
 
@@ -55,11 +59,17 @@ class Archive(recovery_test.BadDay):
         archive.start()
         self.farm.wait_linked(self.deadline(60))
         for name in unseen:
-            self.until(lambda: "archive" in archive.json("history", name)["versions"][-1]["kept_on"],
-                       f"the archive has fetched {name}")
+            self.until(
+                lambda: "archive" in archive.json("history", name)["versions"][-1]["kept_on"],
+                f"the archive has fetched {name}",
+            )
 
         self.say("the attack")
-        for key, value in (("protect_after_seconds", "99999999"), ("max_versions", "1"), ("acls", "false")):
+        for key, value in (
+            ("protect_after_seconds", "99999999"),
+            ("max_versions", "1"),
+            ("acls", "false"),
+        ):
             web2.command("config", "set", key, value)
         web2.command("config", "set", "disposable", "true", "--folder", "uploads")
         photos = [name for name in self.expected if name.endswith(".jpg")]
@@ -73,14 +83,18 @@ class Archive(recovery_test.BadDay):
             self.assertIn("may keep its own", node.command("config", "set", "days", "0", "--yes"))
         (web1.folder / ".synclineignore").write_text("*.jpg\n")
         self.wait_equal()
-        self.until(lambda: "set days to 0" in archive.log.read_text(), "the archive has heard it all")
+        self.until(
+            lambda: "set days to 0" in archive.log.read_text(), "the archive has heard it all"
+        )
         for node in (web1, web2):
             self.until(lambda: node.status()["folders"][0]["history"]["bytes"] == 0, "it is empty")
         web1.command("cluster", "evict", "archive")
         self.until(lambda: "out of the cluster" in archive.cli("status").stdout, "it is evicted")
         archive.stop()
         archive.start()
-        self.until(lambda: archive.cli("config", "get", "days").stdout == "30\n", "it keeps 30 days")
+        self.until(
+            lambda: archive.cli("config", "get", "days").stdout == "30\n", "it keeps 30 days"
+        )
 
         self.say("the way back")
         for node in (web1, web2):

@@ -11,8 +11,7 @@ from e2e_case import tree
 from watching import configure
 
 # A filter rule makes rsync compare system.* as well.
-COMPARE = ["rsync", "-aAXOnic", "--delete", "--exclude=/.syncline/",
-           "--filter=-x system.*"]
+COMPARE = ["rsync", "-aAXOnic", "--delete", "--exclude=/.syncline/", "--filter=-x system.*"]
 
 TREE = """
 mkdir -p shared/inner closed plain
@@ -37,7 +36,11 @@ def shell(script, directory):
 
 def rights(path):
     stat = path.lstat()
-    return pwd.getpwuid(stat.st_uid).pw_name, grp.getgrgid(stat.st_gid).gr_name, stat.st_mode & 0o777
+    return (
+        pwd.getpwuid(stat.st_uid).pw_name,
+        grp.getgrgid(stat.st_gid).gr_name,
+        stat.st_mode & 0o777,
+    )
 
 
 class Attributes(e2e_case.ClusterTest):
@@ -55,6 +58,7 @@ class Attributes(e2e_case.ClusterTest):
                 return find() == expected
             except (OSError, subprocess.CalledProcessError):  # a file is on its way
                 return False
+
         try:
             e2e_case.wait_until(is_so, "", self.deadline(30), interval=0.1)
         except AssertionError:
@@ -89,7 +93,10 @@ class Attributes(e2e_case.ClusterTest):
         shell("touch edited removed; echo old > rewritten", self.b.folder)
         self.a.start()
         self.wait_equal(30)
-        self.assertEqual({"edited": tree.digest(b"new\n"), "rewritten": tree.digest(b"old\n")}, tree.contents(self.a.folder))
+        self.assertEqual(
+            {"edited": tree.digest(b"new\n"), "rewritten": tree.digest(b"old\n")},
+            tree.contents(self.a.folder),
+        )
 
     def test_a_tree_written_by_rsync_is_equal_everywhere(self):
         source = self.farm.directory / "source"
@@ -109,8 +116,11 @@ class Attributes(e2e_case.ClusterTest):
                 self.assertLess((node.folder / name).stat().st_blocks * 512, 64 << 10)
 
         self.say("only attributes change, from another server")
-        shell("setfacl -b granted; setfacl -k shared; setfacl -m u:bin:r plain plain/1; "
-              "chown -h bin:bin link closed numbered", source)
+        shell(
+            "setfacl -b granted; setfacl -k shared; setfacl -m u:bin:r plain plain/1; "
+            "chown -h bin:bin link closed numbered",
+            source,
+        )
         os.removexattr(source / "shared", "user.origin")
         os.setxattr(source / "read-only", "user.origin", b"new")
         subprocess.run([*copy, self.b.folder], check=True)
@@ -131,13 +141,19 @@ class Attributes(e2e_case.ClusterTest):
 
     def test_chown_on_all_servers_at_once_reads_no_file_again(self):
         count, size = 600, 300_000
-        shell(f"mkdir ../in; seq {count} | split -l 1 -a 4 - ../in/; truncate -s {size} ../in/*; "
-              "mv ../in .", self.a.folder)
+        shell(
+            f"mkdir ../in; seq {count} | split -l 1 -a 4 - ../in/; truncate -s {size} ../in/*; "
+            "mv ../in .",
+            self.a.folder,
+        )
         self.wait_like(self.a.folder)
 
         def read_bytes():
-            return sum(int(Path(f"/proc/{node.process.pid}/io").read_text().split()[1])
-                       for node in self.farm.nodes)
+            return sum(
+                int(Path(f"/proc/{node.process.pid}/io").read_text().split()[1])
+                for node in self.farm.nodes
+            )
+
         before = read_bytes()
         shell(f"chown -R daemon {self.a.folder}/in & chown -R daemon {self.b.folder}/in; wait", "/")
         for node in self.farm.nodes:  # the last changes that each server has heard of
@@ -149,19 +165,23 @@ class Attributes(e2e_case.ClusterTest):
     def with_other_accounts(self):
         """A prefix for a command that knows no `mail`, and `daemon` by the number 4001."""
         needs.mounts()
-        shell("for f in passwd group; do "
-              "sed '/^mail:/d; s/^daemon:x:1:/daemon:x:4001:/' /etc/$f > $f; done",
-              self.farm.directory)
-        script = f'for f in passwd group; do mount --bind {self.farm.directory}/$f /etc/$f; done'
+        shell(
+            "for f in passwd group; do "
+            "sed '/^mail:/d; s/^daemon:x:1:/daemon:x:4001:/' /etc/$f > $f; done",
+            self.farm.directory,
+        )
+        script = f"for f in passwd group; do mount --bind {self.farm.directory}/$f /etc/$f; done"
         return ["unshare", "--mount", "sh", "-ec", script + '; exec "$@"', "sh"]
 
     def test_owners_travel_by_name_and_an_unknown_one_is_not_fought_over(self):
         self.restart(self.b, prefix=self.with_other_accounts())
         shell("install -d -o www-data -g www-data ../d; mv ../d .", self.a.folder)
         self.spread(self.a, "d")
-        shell("install -o daemon -g daemon -m 640 /etc/passwd d/known; "
-              "install -o mail -g mail -m 640 /etc/passwd d/unknown; cp -a d/unknown d/given",
-              self.a.folder)
+        shell(
+            "install -o daemon -g daemon -m 640 /etc/passwd d/known; "
+            "install -o mail -g mail -m 640 /etc/passwd d/unknown; cp -a d/unknown d/given",
+            self.a.folder,
+        )
         self.spread(self.a, "d/known")
         self.spread(self.a, "d/unknown")
         known = (self.b.folder / "d/known").stat()
@@ -188,19 +208,28 @@ class Attributes(e2e_case.ClusterTest):
     def test_a_file_that_is_renamed_while_it_gets_its_owner_stays_closed(self):
         self.restart(self.b, prefix=self.with_other_accounts())
         numbers = range(100, 400)
-        shell("mkdir ../d; for i in $(seq 100 399); do echo $i > ../d/$i; done; chmod 640 ../d/*; "
-              "chown mail: ../d/*; mv ../d .", self.a.folder)
+        shell(
+            "mkdir ../d; for i in $(seq 100 399); do echo $i > ../d/$i; done; chmod 640 ../d/*; "
+            "chown mail: ../d/*; mv ../d .",
+            self.a.folder,
+        )
         self.wait_for(len(numbers), lambda: len(list((self.b.folder / "d").iterdir())))
         self.b.stop()
         self.b.start()
-        e2e_case.wait_until(lambda: rights(self.b.folder / "d/100")[0] == "mail",
-                            "web2 begins to set owners", self.deadline(30), interval=0)
+        e2e_case.wait_until(
+            lambda: rights(self.b.folder / "d/100")[0] == "mail",
+            "web2 begins to set owners",
+            self.deadline(30),
+            interval=0,
+        )
         for number in reversed(numbers):
             (self.b.folder / f"d/{number}").rename(self.b.folder / f"d/{number}.jpg")
         # A rename that the node takes for a new file spreads the stand-in: see attributes.md.
         allowed = {("mail", "mail", 0o640), ("root", "root", 0o600)}
-        self.wait_for(set(), lambda: {rights(self.a.folder / f"d/{number}.jpg")
-                                      for number in numbers} - allowed)
+        self.wait_for(
+            set(),
+            lambda: {rights(self.a.folder / f"d/{number}.jpg") for number in numbers} - allowed,
+        )
 
     def test_owners_travel_by_number_on_request(self):
         self.restart(self.a, owners="number")
@@ -212,8 +241,10 @@ class Attributes(e2e_case.ClusterTest):
     def test_what_is_turned_off_is_neither_applied_nor_removed_elsewhere(self):
         self.restart(self.b, owners="off", acls=False, xattrs=False, holes=False)
         here, there = self.a.folder / "file", self.b.folder / "file"
-        shell("truncate -s 1M file; chmod 600 file; chown bin: file; setfacl -m u:mail:rw file",
-              self.a.folder)
+        shell(
+            "truncate -s 1M file; chmod 600 file; chown bin: file; setfacl -m u:mail:rw file",
+            self.a.folder,
+        )
         os.setxattr(here, "user.kept", b"1")
         acl = shell("getfacl file", self.a.folder)
         self.spread(self.a, "file")
@@ -222,9 +253,14 @@ class Attributes(e2e_case.ClusterTest):
         self.assertGreaterEqual(there.stat().st_blocks * 512, 1 << 20)
         shell("echo edit > file", self.b.folder)
         self.spread(self.b, "file")
-        self.assertEqual(("edit\n", acl, b"1"),
-                         (here.read_text(), shell("getfacl file", self.a.folder),
-                          os.getxattr(here, "user.kept")))
+        self.assertEqual(
+            ("edit\n", acl, b"1"),
+            (
+                here.read_text(),
+                shell("getfacl file", self.a.folder),
+                os.getxattr(here, "user.kept"),
+            ),
+        )
 
     def test_a_copy_made_by_root_takes_the_owners_of_the_cluster(self):
         shell("mkdir d; echo x > d/file; chown -R www-data: d", self.a.folder)
@@ -238,10 +274,12 @@ class Attributes(e2e_case.ClusterTest):
         self.assertEqual([], self.a.conflicts())
 
     def test_all_names_of_a_file_follow_a_change(self):
-        for script in ("mkdir d; echo x > a; ln a d/a; : > empty; ln empty d/empty; echo y > b",
-                       "echo more >> a; echo first > empty",
-                       "chown bin d/a; setfacl -m u:mail:r d/empty",
-                       "ln b d/b; echo through the new name >> d/b"):
+        for script in (
+            "mkdir d; echo x > a; ln a d/a; : > empty; ln empty d/empty; echo y > b",
+            "echo more >> a; echo first > empty",
+            "chown bin d/a; setfacl -m u:mail:r d/empty",
+            "ln b d/b; echo through the new name >> d/b",
+        ):
             shell(script, self.a.folder)
             self.wait_like(self.a.folder)
 
@@ -253,8 +291,13 @@ class Attributes(e2e_case.ClusterTest):
         self.assert_refused(self.a.cli("wait", "d/outside"), 1, "never be replicated", self.b.name)
         self.assertEqual(409, self.a.http("/v1/wait", {"path": "d/outside"})[0])
         for node in self.farm.nodes:
-            self.wait_for(True, lambda: all(words in node.cli("status").stdout for words in
-                                            ("d/outside", "local", "points outside the folder")))
+            self.wait_for(
+                True,
+                lambda: all(
+                    words in node.cli("status").stdout
+                    for words in ("d/outside", "local", "points outside the folder")
+                ),
+            )
         self.assertEqual(["inside"], os.listdir(self.b.folder / "d"))
         self.assertFalse((self.a.folder / "local").is_symlink())
         self.assertTrue(self.b.ready())
@@ -302,23 +345,33 @@ class BootScripts(e2e_case.ClusterTest):
         needs.root()
         super().setUp()
         self.a, self.b, self.c = self.farm.nodes
-        shell("umask 022; mkdir -p gone/empty old/inner; "
-              "for f in deleted edited secret kept gone/f old/inner/f; do echo old > $f; done",
-              self.a.folder)
+        shell(
+            "umask 022; mkdir -p gone/empty old/inner; "
+            "for f in deleted edited secret kept gone/f old/inner/f; do echo old > $f; done",
+            self.a.folder,
+        )
         self.wait_equal()
 
     def work(self):
         shell("rm -r deleted gone; mv old new; chmod 600 secret; echo new > edited", self.a.folder)
-        e2e_case.wait_until(lambda: tree.snapshot(self.a.folder) == tree.snapshot(self.b.folder),
-                            "the work has spread", self.deadline(30))
+        e2e_case.wait_until(
+            lambda: tree.snapshot(self.a.folder) == tree.snapshot(self.b.folder),
+            "the work has spread",
+            self.deadline(30),
+        )
 
     def expect_the_work(self, edited_mode):
         modes = {"edited": edited_mode, "secret": 0o620, "kept": 0o664}
-        self.wait_equal(also=lambda: all(rights(self.a.folder / name)[2] == mode
-                                         for name, mode in modes.items()))
+        self.wait_equal(
+            also=lambda: all(
+                rights(self.a.folder / name)[2] == mode for name, mode in modes.items()
+            )
+        )
         for node in self.farm.nodes:
-            self.assertEqual(["edited", "kept", "new", "new/inner", "new/inner/f", "secret"],
-                             sorted(tree.snapshot(node.folder)))
+            self.assertEqual(
+                ["edited", "kept", "new", "new/inner", "new/inner/f", "secret"],
+                sorted(tree.snapshot(node.folder)),
+            )
             self.assertEqual("new\n", (node.folder / "edited").read_text())
             self.assertEqual("www-data", rights(node.folder / "kept")[0])
             self.assertEqual([], node.conflicts())
@@ -340,18 +393,25 @@ class BootScripts(e2e_case.ClusterTest):
         self.expect_the_work(0o600)
 
     def test_all_servers_at_once_cause_no_conflict(self):
-        shell("umask 022; for d in $(seq 10); do mkdir $d; for f in $(seq 30); do echo $f > $d/$f; "
-              "done; done", self.a.folder)
+        shell(
+            "umask 022; for d in $(seq 10); do mkdir $d; for f in $(seq 30); do echo $f > $d/$f; "
+            "done; done",
+            self.a.folder,
+        )
         self.wait_equal()
         scripts = [subprocess.Popen(["sh", "-ec", self.FIX], cwd=n.folder) for n in self.farm.nodes]
         self.assertEqual([0, 0, 0], [script.wait() for script in scripts])
-        paths = [node.folder / path for node in self.farm.nodes for path in tree.snapshot(node.folder)]
+        paths = [
+            node.folder / path for node in self.farm.nodes for path in tree.snapshot(node.folder)
+        ]
         for node in self.farm.nodes:
             for path in ("10/30", "secret", "old"):
                 node.command("wait", path, "--nodes", "3")
         self.wait_equal()
-        self.assertEqual({("www-data", "www-data", 0o664), ("www-data", "www-data", 0o775)},
-                         set(map(rights, paths)))
+        self.assertEqual(
+            {("www-data", "www-data", 0o664), ("www-data", "www-data", 0o775)},
+            set(map(rights, paths)),
+        )
         self.assertEqual([[], [], []], [node.conflicts() for node in self.farm.nodes])
 
 

@@ -88,7 +88,9 @@ class Http(e2e_case.ClusterTest):
         depth = int(32_000 / e2e_case.SLOWER)
         # The fields after the nested one make the parser copy it.
         body = '{"x":%s,"path":"a","nodes":"none"}' % (depth * "[" + depth * "]")
-        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", node.http_port, self.deadline(10))) as client:
+        with contextlib.closing(
+            http.client.HTTPConnection("127.0.0.1", node.http_port, self.deadline(10))
+        ) as client:
             client.request("POST", "/v1/wait", body, {"Content-Type": "application/json"})
             self.assertIn(b"nodes must be", client.getresponse().read())
         self.assertEqual(200, node.http("/healthz")[0])
@@ -99,14 +101,17 @@ class Http(e2e_case.ClusterTest):
         resource.setrlimit(resource.RLIMIT_NOFILE, (limits[1], limits[1]))
         node.stop()
         config = node.home / "config.toml"
-        config.write_text(config.read_text().replace(f"127.0.0.1:{node.http_port}",
-                                                     f"0.0.0.0:{node.http_port}"))
+        config.write_text(
+            config.read_text().replace(f"127.0.0.1:{node.http_port}", f"0.0.0.0:{node.http_port}")
+        )
         node.start()
         node.wait_ready()
 
         def connect(source, target):
             # The settings for HAProxy give a check 2 s.
-            client = socket.create_connection((target, node.http_port), self.deadline(2), (source, 0))
+            client = socket.create_connection(
+                (target, node.http_port), self.deadline(2), (source, 0)
+            )
             self.addCleanup(client.close)
             return client
 
@@ -123,7 +128,9 @@ class Home(e2e_case.ClusterTest):
     nodes = 0
 
     def init(self, node, folder, **options):
-        return self.farm.syncline("init", folder, *node._addresses(), "--home", node.home, **options)
+        return self.farm.syncline(
+            "init", folder, *node._addresses(), "--home", node.home, **options
+        )
 
     def test_folder_missing_or_no_directory(self):
         node = self.farm.new_node()
@@ -139,7 +146,11 @@ class Home(e2e_case.ClusterTest):
         # Root may write anywhere, so run as another user, with binaries that this user can read.
         if os.geteuid() == 0:
             binaries = self.farm.directory / "bin"
-            shutil.copytree(self.farm.binaries, binaries, ignore=lambda _, names: set(names) - {"syncline", "synclined"})
+            shutil.copytree(
+                self.farm.binaries,
+                binaries,
+                ignore=lambda _, names: set(names) - {"syncline", "synclined"},
+            )
             self.farm.binaries = binaries
             os.chown(node.home.parent, NOBODY, NOBODY)
             options = {"user": NOBODY, "group": NOBODY, "extra_groups": []}
@@ -157,8 +168,16 @@ class Home(e2e_case.ClusterTest):
         node.found()
         config = node.home / "config.toml"
         good = config.read_text()
-        for broken, what in (("listen = = 3", None), ('no_such_key = "x"', "no_such_key"), ('listen = "nonsense"', None)):
-            lines = [line for line in good.splitlines() if "listen" not in broken or not re.match(r"listen\s*=", line)]
+        for broken, what in (
+            ("listen = = 3", None),
+            ('no_such_key = "x"', "no_such_key"),
+            ('listen = "nonsense"', None),
+        ):
+            lines = [
+                line
+                for line in good.splitlines()
+                if "listen" not in broken or not re.match(r"listen\s*=", line)
+            ]
             config.write_text("\n".join([broken, *lines]) + "\n")
             done = node.cli("run", timeout=20)
             self.assert_refused(done, 1, "config.toml:1", *([what] if what else []))

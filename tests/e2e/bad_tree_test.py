@@ -10,8 +10,19 @@ import e2e_case
 import needs
 from farm import tree
 
-CONTROL_NAMES = [b"line\nbreak", b"tab\tname", b"escape\x1b[31mred", b"bell\x07", b"back\\slash", b"quote\"'`$", b"-rf",
-                 b" ", b"...", b"trailing ", b"trailing."]
+CONTROL_NAMES = [
+    b"line\nbreak",
+    b"tab\tname",
+    b"escape\x1b[31mred",
+    b"bell\x07",
+    b"back\\slash",
+    b"quote\"'`$",
+    b"-rf",
+    b" ",
+    b"...",
+    b"trailing ",
+    b"trailing.",
+]
 NOT_UTF8 = [b"latin-\xe9\xe8", b"\xff\xfe", b"half-\xc3"]
 LONG = [b"x" * 255, "é".encode() * 127]
 MAX_DEPTH = 128
@@ -45,11 +56,19 @@ class BadTree(e2e_case.ClusterTest):
         def problems():
             return [problem["path"] for problem in first.status()["problems"]]
 
-        e2e_case.wait_until((second.folder / deepest).exists, "the rest is synced", self.deadline(60))
-        e2e_case.wait_until(lambda: problems() == [deepest + "/d"], "status names the first one beyond", self.deadline(60))
+        e2e_case.wait_until(
+            (second.folder / deepest).exists, "the rest is synced", self.deadline(60)
+        )
+        e2e_case.wait_until(
+            lambda: problems() == [deepest + "/d"],
+            "status names the first one beyond",
+            self.deadline(60),
+        )
         self.assertEqual([], os.listdir(second.folder / deepest))
         shutil.rmtree(first.folder / "d")
-        e2e_case.wait_until(lambda: not (second.folder / "d").exists(), "it is removed", self.deadline(60))
+        e2e_case.wait_until(
+            lambda: not (second.folder / "d").exists(), "it is removed", self.deadline(60)
+        )
 
     def test_attributes(self):
         first, second = self.farm.nodes
@@ -83,19 +102,38 @@ class BadTree(e2e_case.ClusterTest):
         first, second = self.farm.nodes
         first.stop()
         with open(first.log, "ab") as log:
-            first.process = first.host.popen(["setpriv", "--bounding-set", "-lease", "--inh-caps", "-lease", self.farm.binaries / "syncline", "run",
-                                              "--home", first.home], stdout=log, stderr=log)
+            first.process = first.host.popen(
+                [
+                    "setpriv",
+                    "--bounding-set",
+                    "-lease",
+                    "--inh-caps",
+                    "-lease",
+                    self.farm.binaries / "syncline",
+                    "run",
+                    "--home",
+                    first.home,
+                ],
+                stdout=log,
+                stderr=log,
+            )
         first.wait_ready(self.deadline(30))
         with open(first.folder / "upload", "w") as upload:
             os.fchown(upload.fileno(), 65534, 65534)
             upload.write("half")
             upload.flush()
-            e2e_case.wait_until(lambda: "CAP_LEASE" in first.log.read_text(), "it has looked, and says what it cannot see", self.deadline(20))
+            e2e_case.wait_until(
+                lambda: "CAP_LEASE" in first.log.read_text(),
+                "it has looked, and says what it cannot see",
+                self.deadline(20),
+            )
             (first.folder / "picture").write_text("complete")
             self.assertEqual(0, first.cli("wait", "picture").returncode)
             self.assertEqual(["picture"], list(tree.contents(second.folder)))
             upload.write(" and half")
-        e2e_case.wait_until((second.folder / "upload").exists, "it comes when it is closed", self.deadline(5))
+        e2e_case.wait_until(
+            (second.folder / "upload").exists, "it comes when it is closed", self.deadline(5)
+        )
         self.assertEqual("half and half", (second.folder / "upload").read_text())
 
     def test_kinds_that_are_not_synced(self):
@@ -106,15 +144,25 @@ class BadTree(e2e_case.ClusterTest):
             (first.folder / "picture").write_text("goes on")
 
             def named():
-                return {"fifo", "socket"} <= {problem["path"] for problem in first.status()["problems"]}
+                return {"fifo", "socket"} <= {
+                    problem["path"] for problem in first.status()["problems"]
+                }
 
-            e2e_case.wait_until(named, lambda: f"status names them; it says {first.status()['problems']}", self.deadline(20))
-        e2e_case.wait_until((second.folder / "picture").exists, "the rest is synced", self.deadline(20))
+            e2e_case.wait_until(
+                named,
+                lambda: f"status names them; it says {first.status()['problems']}",
+                self.deadline(20),
+            )
+        e2e_case.wait_until(
+            (second.folder / "picture").exists, "the rest is synced", self.deadline(20)
+        )
         self.assertEqual({"picture"}, set(tree.contents(second.folder)))
         self.assertFalse((second.folder / "fifo").exists() or (second.folder / "socket").exists())
         os.unlink(first.folder / "fifo")
         os.unlink(first.folder / "socket")
-        e2e_case.wait_until(lambda: not first.status()["problems"], "the problems are gone", self.deadline(20))
+        e2e_case.wait_until(
+            lambda: not first.status()["problems"], "the problems are gone", self.deadline(20)
+        )
 
     def test_a_directory_replaces_a_file_and_back(self):
         first, second = self.farm.nodes

@@ -32,9 +32,23 @@ class Site:
 
     def rehearse(self):
         """Returns the names of a few operations, and their calls for oracle_bursts.play()."""
-        operations = (self.refill, self.move, self.move_and_back, self.move_and_make_again, self.move_and_link,
-                      self.nest, self.swap, self.deploy, self.chmod, self.append, self.replace_files,
-                      self.gather_files, self.rotate_files, self.files_to_directories, self.directory_to_file)
+        operations = (
+            self.refill,
+            self.move,
+            self.move_and_back,
+            self.move_and_make_again,
+            self.move_and_link,
+            self.nest,
+            self.swap,
+            self.deploy,
+            self.chmod,
+            self.append,
+            self.replace_files,
+            self.gather_files,
+            self.rotate_files,
+            self.files_to_directories,
+            self.directory_to_file,
+        )
         chosen = self.random.sample(operations, 3)
         self.calls = []
         for operation in chosen:
@@ -60,11 +74,16 @@ class Site:
         return self.random.randbytes(self.random.choices((0, 300, 300_000), (3, 200, 1))[0])
 
     def files_in(self, album):
-        return sorted(f"{album}/{path}" for path, entry in tree.walk(self.twin / album) if entry.is_file())
+        return sorted(
+            f"{album}/{path}" for path, entry in tree.walk(self.twin / album) if entry.is_file()
+        )
 
     def albums(self):
-        return sorted(entry.name for entry in os.scandir(self.twin)
-                      if entry.is_dir(follow_symlinks=False) and self.files_in(entry.name))
+        return sorted(
+            entry.name
+            for entry in os.scandir(self.twin)
+            if entry.is_dir(follow_symlinks=False) and self.files_in(entry.name)
+        )
 
     def fill(self, album):
         in_each = self.random.choice((5, 50, self.files))
@@ -150,11 +169,18 @@ class Site:
 
 def _without_times(directory):
     digests = tree.contents(directory)
-    return {path: (mode, target, digests.get(path)) for path, (mode, _, _, target) in tree.snapshot(directory).items()}
+    return {
+        path: (mode, target, digests.get(path))
+        for path, (mode, _, _, target) in tree.snapshot(directory).items()
+    }
 
 
 def _work(directory, calls):
-    failed = [(paths, outcome) for (_, paths, _), outcome in zip(calls, play(directory, calls)) if outcome != "ok"]
+    failed = [
+        (paths, outcome)
+        for (_, paths, _), outcome in zip(calls, play(directory, calls))
+        if outcome != "ok"
+    ]
     if failed:
         raise AssertionError(f"{len(failed)} calls have failed in {directory}: {failed[:5]}")
 
@@ -178,8 +204,12 @@ def _play_round(farm, plans, rng, deadline):
 def bulk(farm, seed, rounds, files, deadline):
     """Returns the names of the operations. Raises AssertionError, which names them too."""
     rng = random.Random(seed)
-    sites = [Site(farm.directory / "twin" / name, rng.random(), files) for name in ("left", "right")]
-    for node in farm.nodes:  # or a node that was down while its files were deleted would stop and ask
+    sites = [
+        Site(farm.directory / "twin" / name, rng.random(), files) for name in ("left", "right")
+    ]
+    for (
+        node
+    ) in farm.nodes:  # or a node that was down while its files were deleted would stop and ask
         node.command("config", "set", "mass_delete_percent", "100")
     for site in sites:
         (farm.nodes[0].folder / site.twin.name).mkdir()
@@ -194,8 +224,14 @@ def bulk(farm, seed, rounds, files, deadline):
             _play_round(farm, plans, rng, deadline)
         except AssertionError as error:
             raise AssertionError(f"after {played}: {error}") from error
-        wanted, found = _without_times(farm.directory / "twin"), _without_times(farm.nodes[0].folder)
-        wrong = sorted(path for path in wanted.keys() | found.keys() if wanted.get(path) != found.get(path))
+        wanted, found = _without_times(farm.directory / "twin"), _without_times(
+            farm.nodes[0].folder
+        )
+        wrong = sorted(
+            path for path in wanted.keys() | found.keys() if wanted.get(path) != found.get(path)
+        )
         if wrong:
-            raise AssertionError(f"after {played}: {len(wrong)} paths differ from the twin: {wrong[:8]}")
+            raise AssertionError(
+                f"after {played}: {len(wrong)} paths differ from the twin: {wrong[:8]}"
+            )
     return played

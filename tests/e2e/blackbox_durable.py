@@ -36,14 +36,19 @@ def durable(farm, seed, turns, deadline):
         if absent:
             farm.reunite(absent)
         for node in others:
-            wait_until(lambda: acknowledged.items() <= tree.contents(node.folder).items(),
-                       lambda: f"{node.name} has all that was acknowledged, lacks "
-                               f"{sorted(acknowledged.keys() - tree.contents(node.folder).keys())}", deadline(30))
+            wait_until(
+                lambda: acknowledged.items() <= tree.contents(node.folder).items(),
+                lambda: f"{node.name} has all that was acknowledged, lacks "
+                f"{sorted(acknowledged.keys() - tree.contents(node.folder).keys())}",
+                deadline(30),
+            )
         writer.start()
         farm.wait_linked(deadline(30))
     farm.wait_equal(deadline(30))
     for node in farm.nodes:
         if tree.contents(node.folder) != acknowledged or node.conflicts():
-            raise AssertionError(f"{node.name} has {tree.contents(node.folder)} and {node.conflicts()}, "
-                                 f"acknowledged were {acknowledged}")
+            raise AssertionError(
+                f"{node.name} has {tree.contents(node.folder)} and {node.conflicts()}, "
+                f"acknowledged were {acknowledged}"
+            )
     return len(acknowledged)

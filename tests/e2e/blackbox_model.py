@@ -58,7 +58,11 @@ class Model:
     def possible(self, node, path, value):
         """The events that a read of this value on the node may mean."""
         behind = self.behind.setdefault((node, path), set())
-        return [event for event in self.events.get(path, []) if event.value == value and event not in behind]
+        return [
+            event
+            for event in self.events.get(path, [])
+            if event.value == value and event not in behind
+        ]
 
     def read(self, node, path, value):
         """What the node shows. Returns the event, None where that cannot be told."""
@@ -68,7 +72,9 @@ class Model:
         if not events:
             known = [event for event in self.events.get(path, []) if event.value == value]
             what = f"again {known[0]}" if known else f"#{value}, which nobody wrote there"
-            self.faults.append(f"{node} shows at {path} {what}; last seen there: {self.shown.get((node, path))}")
+            self.faults.append(
+                f"{node} shows at {path} {what}; last seen there: {self.shown.get((node, path))}"
+            )
             return known[0] if known else None
         self.show(node, path, events[0])
         return events[0]
@@ -96,7 +102,9 @@ class Model:
     def has_deleted_rival(self, head):
         """Returns whether an event that the head's writer had not seen was deleted."""
         seen = set(head.ancestors())
-        return any(event.value is None and event.parent not in seen for event in self.events[head.path])
+        return any(
+            event.value is None and event.parent not in seen for event in self.events[head.path]
+        )
 
     def stable_faults(self, values, conflicts, history_of, conflicts_ever):
         """Explains why a node's state cannot be final.
@@ -116,13 +124,17 @@ class Model:
             lost = wanted - listed
             if lost:
                 is_crowded = conflicts_ever(path) > OPEN_CONFLICTS_OF_A_PATH
-                lost -= {head.value for head in heads if is_crowded or self.has_deleted_rival(head)} & history_of(path)
+                lost -= {
+                    head.value for head in heads if is_crowded or self.has_deleted_rival(head)
+                } & history_of(path)
             if lost:
                 faults.append(f"{path} shows {live}; lost: {sorted(lost)} of {heads}")
             extra = listed - wanted
             written = {event.value for event in self.events[path]}
             if not extra <= written:
-                faults.append(f"{path} shows {live}; listed is what nobody wrote: {extra - written}")
+                faults.append(
+                    f"{path} shows {live}; listed is what nobody wrote: {extra - written}"
+                )
             self.needless = max(self.needless, len(extra))
         for path in conflicts.keys() - self.events.keys():
             faults.append(f"a conflict at {path}, where nobody wrote")

@@ -63,7 +63,9 @@ def obstruct(farm, seed, obstacles, deadline):
     """Tries the obstacles one after the other, each on random nodes. Raises AssertionError."""
     rng = random.Random(seed)
     (farm.nodes[0].folder / ".synclineignore").write_text(_IGNORED + "\n")
-    farm.wait_equal(deadline(30), also=lambda: all(node.status()["folders"][0]["rules"] for node in farm.nodes))
+    farm.wait_equal(
+        deadline(30), also=lambda: all(node.status()["folders"][0]["rules"] for node in farm.nodes)
+    )
     for obstacle in rng.sample(obstacles, len(obstacles)):
         writer, victim = rng.sample(farm.nodes, 2)
         here, there = (node.folder / obstacle.__name__ for node in (writer, victim))

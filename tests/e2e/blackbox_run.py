@@ -45,7 +45,11 @@ def value_bytes(value):
 
 def value_of_size(size):
     """Which value has this size."""
-    return next(size - base for rest, base in enumerate(_SIZES) if (size - base) % 4 == rest and 0 < size - base < 2_000)
+    return next(
+        size - base
+        for rest, base in enumerate(_SIZES)
+        if (size - base) % 4 == rest and 0 < size - base < 2_000
+    )
 
 
 def value_of(data):
@@ -59,8 +63,17 @@ def value_of(data):
 def draw(seed, count, nodes, kills=True, cuts=True):
     """`count` operations, as tuples; a rerun may leave some of them out."""
     rng = random.Random(seed)
-    weights = {"write": 45, "read": 25, "delete": 10, "pause": 12, "cut": 3 * cuts, "heal": 3 * cuts, "kill": 2 * kills,
-               "start": 2 * kills, "stabilize": 1}
+    weights = {
+        "write": 45,
+        "read": 25,
+        "delete": 10,
+        "pause": 12,
+        "cut": 3 * cuts,
+        "heal": 3 * cuts,
+        "kill": 2 * kills,
+        "start": 2 * kills,
+        "stabilize": 1,
+    }
     operations = []
     for number in range(count):
         kind = rng.choices(list(weights), list(weights.values()))[0]
@@ -98,9 +111,11 @@ class Run:
 
     def summary(self):
         events = self.model.events
-        return (f"{sum(map(len, events.values()))} writes and deletions, "
-                f"{sum(len(self.model.heads(path)) for path in events)} heads in the end, "
-                f"at most {self.model.needless} needless conflicts of a path")
+        return (
+            f"{sum(map(len, events.values()))} writes and deletions, "
+            f"{sum(len(self.model.heads(path)) for path in events)} heads in the end, "
+            f"at most {self.model.needless} needless conflicts of a path"
+        )
 
     def check(self, faults):
         if faults:
@@ -132,7 +147,9 @@ class Run:
             self.stabilize()
 
     def note(self, text):
-        self.trace.append(f"{time.strftime('%H:%M:%S')}.{time.time_ns() // 1_000_000 % 1000:03} {text}")
+        self.trace.append(
+            f"{time.strftime('%H:%M:%S')}.{time.time_ns() // 1_000_000 % 1000:03} {text}"
+        )
 
     def read(self, node, path):
         try:
@@ -227,21 +244,34 @@ class Run:
                 conflicts.setdefault(conflict["path"], set()).add(value)
                 # Of an entry that should not be there (see the model) the bytes may be gone: they
                 # were overwritten.
-                if not kept and value in [head.value for head in self.model.heads(conflict["path"])]:
+                if not kept and value in [
+                    head.value for head in self.model.heads(conflict["path"])
+                ]:
                     faults.append(f"{node.name} lacks the bytes of {conflict}")
-            found = self.model.stable_faults(values, conflicts, functools.partial(self.history_of, node), self.conflicts_ever)
+            found = self.model.stable_faults(
+                values, conflicts, functools.partial(self.history_of, node), self.conflicts_ever
+            )
             faults += [f"{node.name}: {fault}" for fault in found]
         return faults
 
     def history_of(self, node, path):
         """Returns the earlier values of the path whose bytes some node keeps."""
-        return {value_of_size(version["size"]) for version in node.json("history", path)["versions"]
-                if version["kept_on"]}
+        return {
+            value_of_size(version["size"])
+            for version in node.json("history", path)["versions"]
+            if version["kept_on"]
+        }
 
     def conflicts_ever(self, path):
         """Returns the most conflicts of the path that one node has logged."""
-        logs = [map(json.loads, node.command("events", "--json", "--since", "0").splitlines()) for node in self.farm.nodes]
-        return max(sum(event["type"] == "conflict" and event["path"] == path for event in log) for log in logs)
+        logs = [
+            map(json.loads, node.command("events", "--json", "--since", "0").splitlines())
+            for node in self.farm.nodes
+        ]
+        return max(
+            sum(event["type"] == "conflict" and event["path"] == path for event in log)
+            for log in logs
+        )
 
     def loser_of(self, node, conflict):
         """(value, whether the node has its bytes)"""

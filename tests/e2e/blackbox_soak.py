@@ -47,12 +47,21 @@ class Soak:
     def once(self, seed):
         """Prints the failures of this seed. Returns True if there are none."""
         operations = draw(seed, OPERATIONS, NODES)
-        kinds = {"model": lambda log: self.play(operations, log),
-                 "trees": lambda log: self.on_a_cluster(lambda farm: garden(farm, seed, 8, _deadline), log),
-                 "durable": lambda log: self.on_a_cluster(lambda farm: durable(farm, seed, 5, _deadline), log),
-                 "bulk": lambda log: self.on_a_cluster(lambda farm: bulk(farm, seed, 4, BULK_FILES, _deadline), log),
-                 "obstacles": lambda log: self.on_a_cluster(
-                     lambda farm: obstruct(farm, seed, [ALL[seed % len(ALL)]], _deadline), log)}
+        kinds = {
+            "model": lambda log: self.play(operations, log),
+            "trees": lambda log: self.on_a_cluster(
+                lambda farm: garden(farm, seed, 8, _deadline), log
+            ),
+            "durable": lambda log: self.on_a_cluster(
+                lambda farm: durable(farm, seed, 5, _deadline), log
+            ),
+            "bulk": lambda log: self.on_a_cluster(
+                lambda farm: bulk(farm, seed, 4, BULK_FILES, _deadline), log
+            ),
+            "obstacles": lambda log: self.on_a_cluster(
+                lambda farm: obstruct(farm, seed, [ALL[seed % len(ALL)]], _deadline), log
+            ),
+        }
         good = True
         for kind, run in kinds.items():
             log = self.logs / f"{kind}-{seed}.log"
@@ -70,7 +79,7 @@ class Soak:
         size = len(operations) // 2
         while size > 0 and time.monotonic() < self.ends:
             for start in range(0, len(operations), size):
-                fewer = operations[:start] + operations[start + size:]
+                fewer = operations[:start] + operations[start + size :]
                 if any(self.play(fewer) for _ in range(TRIES)):
                     operations = fewer
                     break
@@ -79,9 +88,15 @@ class Soak:
             else:
                 size //= 2
         with open(log, "a") as file:
-            file.write(f"fails with {len(operations)} operations:\n" + "".join(f"{operation}\n" for operation in operations))
-        print(f"fails with {len(operations)} operations: "
-              f"{operations if len(operations) < 20 else 'see the log'}", flush=True)
+            file.write(
+                f"fails with {len(operations)} operations:\n"
+                + "".join(f"{operation}\n" for operation in operations)
+            )
+        print(
+            f"fails with {len(operations)} operations: "
+            f"{operations if len(operations) < 20 else 'see the log'}",
+            flush=True,
+        )
 
 
 def _deadline(seconds):

@@ -23,15 +23,30 @@ def silent_differences(farm, ignored=None):
     pattern in .synclineignore.
     """
     statuses = [node.status() for node in farm.nodes if node.running()]
-    excused = {node.name for node in farm.nodes
-               if all(peer["state"] in _STATES_WITHOUT_REPLICATION
-                      for status in statuses for peer in status["peers"] if peer["name"] == node.name)}
-    named = [problem["path"] for status in statuses for problem in status["problems"] if problem["path"]]
+    excused = {
+        node.name
+        for node in farm.nodes
+        if all(
+            peer["state"] in _STATES_WITHOUT_REPLICATION
+            for status in statuses
+            for peer in status["peers"]
+            if peer["name"] == node.name
+        )
+    }
+    named = [
+        problem["path"] for status in statuses for problem in status["problems"] if problem["path"]
+    ]
     trees = [_entries(node) for node in farm.nodes if node.name not in excused]
-    differing = [pathlib.PurePath(path) for path in set().union(*trees)
-                 if len({entries.get(path) for entries in trees}) > 1]
-    return sorted(str(path) for path in differing
-                  if not (ignored and path.match(ignored)) and not any(map(path.is_relative_to, named)))
+    differing = [
+        pathlib.PurePath(path)
+        for path in set().union(*trees)
+        if len({entries.get(path) for entries in trees}) > 1
+    ]
+    return sorted(
+        str(path)
+        for path in differing
+        if not (ignored and path.match(ignored)) and not any(map(path.is_relative_to, named))
+    )
 
 
 def wait_equal_or_explained(farm, timeout, ignored=None):
@@ -41,8 +56,17 @@ def wait_equal_or_explained(farm, timeout, ignored=None):
     def holds():
         try:
             silent[:] = silent_differences(farm, ignored)
-        except (FileNotFoundError, NotADirectoryError, IsADirectoryError):  # a node is changing its tree
+        except (
+            FileNotFoundError,
+            NotADirectoryError,
+            IsADirectoryError,
+        ):  # a node is changing its tree
             return False
         return not silent
 
-    wait_until(holds, lambda: f"some status says why {len(silent)} paths differ: {silent[:8]}", timeout, interval=0.1)
+    wait_until(
+        holds,
+        lambda: f"some status says why {len(silent)} paths differ: {silent[:8]}",
+        timeout,
+        interval=0.1,
+    )

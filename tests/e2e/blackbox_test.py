@@ -24,8 +24,10 @@ class Blackbox(e2e_case.ClusterTest):
         self.say(f"{operations} operations, equal: {files} files, {conflicts} conflicts")
 
     def test_what_is_durable_survives_kill_9(self):
-        self.say(f"{durable(self.farm, self.seed, 3, self.deadline)} files were acknowledged as "
-                 "durable, all are there")
+        self.say(
+            f"{durable(self.farm, self.seed, 3, self.deadline)} files were acknowledged as "
+            "durable, all are there"
+        )
 
     def test_bulk_operations_end_as_on_one_server(self):
         self.say(", ".join(bulk(self.farm, self.seed, 1, 60, self.deadline)))
@@ -34,8 +36,11 @@ class Blackbox(e2e_case.ClusterTest):
         obstruct(self.farm, self.seed, QUICK, self.deadline)
         # No status mentions an ignored file, so it shows that the check can fail.
         (self.farm.nodes[1].folder / "unmentioned.tmp").touch()
-        e2e_case.wait_until(lambda: silent_differences(self.farm) == ["unmentioned.tmp"], "the check objects",
-                            self.deadline(30))
+        e2e_case.wait_until(
+            lambda: silent_differences(self.farm) == ["unmentioned.tmp"],
+            "the check objects",
+            self.deadline(30),
+        )
 
 
 if __name__ == "__main__":

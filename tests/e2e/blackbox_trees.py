@@ -8,7 +8,15 @@ from farm import tree
 from farm.cluster import wait_until
 
 # Another node was quicker, or a directory would go into itself.
-_LOST_RACES = {errno.ENOENT, errno.EEXIST, errno.ENOTDIR, errno.EISDIR, errno.ENOTEMPTY, errno.ELOOP, errno.EINVAL}
+_LOST_RACES = {
+    errno.ENOENT,
+    errno.EEXIST,
+    errno.ENOTDIR,
+    errno.EISDIR,
+    errno.ENOTEMPTY,
+    errno.ELOOP,
+    errno.EINVAL,
+}
 # A directory may get them too. Only root can work in one that its owner may not search.
 _MODES = (0o644, 0o600, 0o755) if os.geteuid() == 0 else (0o744, 0o700, 0o755)
 
@@ -71,7 +79,9 @@ class Gardener(threading.Thread):
 
     def write(self, path, flags):
         """In place."""
-        with open(os.open(path, os.O_RDWR | os.O_NOFOLLOW | flags, 0o644), "r+b", buffering=0) as file:
+        with open(
+            os.open(path, os.O_RDWR | os.O_NOFOLLOW | flags, 0o644), "r+b", buffering=0
+        ) as file:
             file.write(self.data())
             file.seek(0)
             self.written.add(tree.digest(file.read()))
@@ -115,7 +125,10 @@ def garden(farm, seed, rounds, deadline):
 
 
 def _listings_agree(farm):
-    return len({str(sorted(conflict["id"] for conflict in node.conflicts())) for node in farm.nodes}) == 1
+    return (
+        len({str(sorted(conflict["id"] for conflict in node.conflicts())) for node in farm.nodes})
+        == 1
+    )
 
 
 def _disturb(farm, gardeners, rng, deadline):

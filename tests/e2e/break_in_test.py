@@ -38,7 +38,13 @@ class BreakIn(e2e_case.ClusterTest):
 
     def test_hidden_damage_is_named_and_refilled(self):
         archive, web = self.farm.nodes
-        good = {"garbled": "a", "d/mapped": "b" * 100, "d/linked": "c", "d/equal": "e", "e/gone": "f"}
+        good = {
+            "garbled": "a",
+            "d/mapped": "b" * 100,
+            "d/linked": "c",
+            "d/equal": "e",
+            "e/gone": "f",
+        }
         self.write(web, good)
         self.wait_equal()
         expected, mode, then = tree.contents(web.folder), (web.folder / "d").stat().st_mode, mark()
@@ -66,13 +72,19 @@ class BreakIn(e2e_case.ClusterTest):
         inode = (web.folder / "d/equal").stat().st_ino
         changes = changes_seen(archive)
         refilled = web.json("folder", "refill")
-        self.assertEqual(["d/.syncline", "d/linked", "d/mapped", "garbled", "new", "pipe"], sorted(refilled["paths"]))
+        self.assertEqual(
+            ["d/.syncline", "d/linked", "d/mapped", "garbled", "new", "pipe"],
+            sorted(refilled["paths"]),
+        )
         self.assertEqual("new", pathlib.Path(refilled["directory"], "new/shell.php").read_text())
         mapping[:1] = b"y"
         (self.farm.directory / "outside").write_text("y")
         self.assert_contents(expected, web)
         self.assertEqual([], list(web.folder.rglob("shell.php")))
-        self.assertEqual((mode, inode), ((web.folder / "d").stat().st_mode, (web.folder / "d/equal").stat().st_ino))
+        self.assertEqual(
+            (mode, inode),
+            ((web.folder / "d").stat().st_mode, (web.folder / "d/equal").stat().st_ino),
+        )
         self.assertIn("done: 0 files restored, 0 reverted, 0 removed", archive.command(*rewind))
         self.assertEqual(changes, changes_seen(archive))
 

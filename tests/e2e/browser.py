@@ -6,22 +6,45 @@ import select
 import signal
 import subprocess
 
-_FLAGS = ["--headless", "--remote-debugging-pipe", "--disable-gpu", "--disable-quic", "--no-first-run",
-          "--disable-background-networking", "--disable-component-update", "--disable-sync",
-          "--disable-dev-shm-usage", "--hide-scrollbars", "--no-proxy-server",
-          "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"]
+_FLAGS = [
+    "--headless",
+    "--remote-debugging-pipe",
+    "--disable-gpu",
+    "--disable-quic",
+    "--no-first-run",
+    "--disable-background-networking",
+    "--disable-component-update",
+    "--disable-sync",
+    "--disable-dev-shm-usage",
+    "--hide-scrollbars",
+    "--no-proxy-server",
+    "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
+]
 
 
 class Browser:
     """One tab. `events` collects what the browser reports by itself."""
 
     def __init__(self, profile, timeout):
-        flags = [*_FLAGS, f"--user-data-dir={profile}", *(["--no-sandbox"] if os.geteuid() == 0 else [])]
+        flags = [
+            *_FLAGS,
+            f"--user-data-dir={profile}",
+            *(["--no-sandbox"] if os.geteuid() == 0 else []),
+        ]
         # Chromium reads commands from descriptor 3 and answers on 4.
         self.process = subprocess.Popen(
-            ["sh", "-c", 'exec chromium "$@" about:blank 3<&0 4>&1 </dev/null >/dev/null 2>&1', "sh", *flags],
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True,
-            env={**os.environ, "HOME": str(profile), "TMPDIR": str(profile)})
+            [
+                "sh",
+                "-c",
+                'exec chromium "$@" about:blank 3<&0 4>&1 </dev/null >/dev/null 2>&1',
+                "sh",
+                *flags,
+            ],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            start_new_session=True,
+            env={**os.environ, "HOME": str(profile), "TMPDIR": str(profile)},
+        )
         self.timeout, self.unread, self.events, self.last_id, self.session = timeout, b"", [], 0, {}
         target = self.call("Target.createTarget", url="about:blank")
         self.session = self.call("Target.attachToTarget", flatten=True, **target)
@@ -36,7 +59,9 @@ class Browser:
 
     def _receive(self):
         while b"\0" not in self.unread:
-            assert select.select([self.process.stdout], [], [], self.timeout)[0], "Chromium is silent"
+            assert select.select([self.process.stdout], [], [], self.timeout)[
+                0
+            ], "Chromium is silent"
             piece = os.read(self.process.stdout.fileno(), 1 << 20)
             assert piece, "Chromium has ended"
             self.unread += piece
@@ -59,30 +84,41 @@ class Browser:
     def open(self, url):
         """Returns once the document is loaded."""
         loader = self.call("Page.navigate", url=url)["loaderId"]
-        while not any((e["name"], e["loaderId"]) == ("load", loader) for e in self.reported("Page.lifecycleEvent")):
+        while not any(
+            (e["name"], e["loaderId"]) == ("load", loader)
+            for e in self.reported("Page.lifecycleEvent")
+        ):
             self.events.append(self._receive())
 
     def value(self, expression):
-        reply = self.call("Runtime.evaluate", expression=expression, returnByValue=True, awaitPromise=True)
+        reply = self.call(
+            "Runtime.evaluate", expression=expression, returnByValue=True, awaitPromise=True
+        )
         assert "exceptionDetails" not in reply, f"{expression}: {reply}"
         return reply["result"].get("value")
 
     def text(self, selector):
         """The text of all visible elements that match."""
-        return self.value(f"[...document.querySelectorAll({json.dumps(selector)})]"
-                          ".filter(e => e.checkVisibility()).map(e => e.innerText).join('\\n')")
+        return self.value(
+            f"[...document.querySelectorAll({json.dumps(selector)})]"
+            ".filter(e => e.checkVisibility()).map(e => e.innerText).join('\\n')"
+        )
 
     def press(self, key):
         code, text = {"Tab": (9, ""), "Enter": (13, "\r")}[key]
-        self.call("Input.dispatchKeyEvent", type="keyDown", key=key, windowsVirtualKeyCode=code, text=text)
+        self.call(
+            "Input.dispatchKeyEvent", type="keyDown", key=key, windowsVirtualKeyCode=code, text=text
+        )
         self.call("Input.dispatchKeyEvent", type="keyUp", key=key, windowsVirtualKeyCode=code)
 
     def tab_to(self, label):
         """Presses Tab until the focus is on a control with this in its label."""
         for _ in range(80):
             self.press("Tab")
-            if label in self.value("(e => e === document.body ? '' : e.ariaLabel ?? e.innerText)"
-                                   "(document.activeElement)"):
+            if label in self.value(
+                "(e => e === document.body ? '' : e.ariaLabel ?? e.innerText)"
+                "(document.activeElement)"
+            ):
                 return
         raise AssertionError(f"the keyboard does not reach {label!r}")
 
@@ -92,11 +128,20 @@ class Browser:
 
     def screenshot(self, file, width, scheme="light"):
         """Saves the whole page, and returns how wide its content is."""
-        def resize(height):
-            self.call("Emulation.setDeviceMetricsOverride", width=width, height=height,
-                      deviceScaleFactor=1, mobile=False)
 
-        self.call("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
+        def resize(height):
+            self.call(
+                "Emulation.setDeviceMetricsOverride",
+                width=width,
+                height=height,
+                deviceScaleFactor=1,
+                mobile=False,
+            )
+
+        self.call(
+            "Emulation.setEmulatedMedia",
+            features=[{"name": "prefers-color-scheme", "value": scheme}],
+        )
         resize(600)
         resize(self.value("document.documentElement.scrollHeight"))
         file.parent.mkdir(parents=True, exist_ok=True)

@@ -39,11 +39,15 @@ class Burst(e2e_case.ClusterTest):
                 missing.pop()
             return not missing
 
-        e2e_case.wait_until(upload_until_all_have_arrived, "the burst has arrived", self.deadline(120), interval=0.2)
+        e2e_case.wait_until(
+            upload_until_all_have_arrived, "the burst has arrived", self.deadline(120), interval=0.2
+        )
         self.wait_equal()
         arrivals = [file.stat().st_ctime_ns for file in reader.folder.glob("2027/cache/*/*")]
         for upload in uploads:
-            written, there = ((node.folder / upload).stat().st_ctime_ns for node in (writer, reader))
+            written, there = (
+                (node.folder / upload).stat().st_ctime_ns for node in (writer, reader)
+            )
             self.assertLess(sum(written < each < there for each in arrivals), MOST_PASSING, upload)
 
     def test_without_the_barrier(self):

@@ -46,8 +46,11 @@ class Row:
         e2e_case.wait_until(condition, what, 150 * e2e_case.SLOWER, interval=0.3)
 
     def add_folders(self):
-        nodes = [node for node in self.farm.nodes
-                 if self.obstacle is not lacks_folder or node not in self.victims]
+        nodes = [
+            node
+            for node in self.farm.nodes
+            if self.obstacle is not lacks_folder or node not in self.victims
+        ]
         for node in nodes:
             (self.media(node) / "dir").mkdir(parents=True)
             (self.media(node) / "dir/old").write_text("old")
@@ -59,12 +62,18 @@ class Row:
                 mode = "send-only"
             node.command("folder", "add", self.media(node), "--mode", mode)
         for node in nodes:
-            self.until(lambda: node.cli("wait", *LONG_TIMEOUT).returncode == 0, "the folder is in sync")
+            self.until(
+                lambda: node.cli("wait", *LONG_TIMEOUT).returncode == 0, "the folder is in sync"
+            )
         self.farm.wait_linked(30 * e2e_case.SLOWER)
 
     def holders(self):
         files = {node.name: self.media(node) / UPLOAD for node in self.farm.nodes}
-        return {name for name, file in files.items() if file.exists() and file.read_bytes() == self.content}
+        return {
+            name
+            for name, file in files.items()
+            if file.exists() and file.read_bytes() == self.content
+        }
 
     def reachable(self):
         return [node for node in self.farm.nodes if node.name not in self.unreachable]
@@ -75,6 +84,7 @@ class Row:
 
 
 # The obstacles.
+
 
 def nothing(row):
     pass
@@ -129,13 +139,26 @@ def writer_only_receives(row):
 
 
 ONE, BOTH = {"web2"}, {"web2", "web3"}
-ROWS = [(nothing, set()), (down, ONE), (frozen, BOTH), (paused, ONE), (paused, BOTH),
-        (lacks_folder, ONE), (lacks_folder, BOTH), (removed_folder, ONE), (only_sends, BOTH),
-        (immutable_directory, ONE), (immutable_directory, BOTH), (slow_line, BOTH),
-        (writer_paused, BOTH), (writer_only_receives, BOTH)]
+ROWS = [
+    (nothing, set()),
+    (down, ONE),
+    (frozen, BOTH),
+    (paused, ONE),
+    (paused, BOTH),
+    (lacks_folder, ONE),
+    (lacks_folder, BOTH),
+    (removed_folder, ONE),
+    (only_sends, BOTH),
+    (immutable_directory, ONE),
+    (immutable_directory, BOTH),
+    (slow_line, BOTH),
+    (writer_paused, BOTH),
+    (writer_only_receives, BOTH),
+]
 
 
 # The columns. Each returns the servers that have the upload if the command is to be believed.
+
 
 def named(done, field):
     return set(json.loads(done.stdout or "{}").get(field, ()))
@@ -174,7 +197,9 @@ def wait_for_the_root_on_web3(row):
 
 def wait_over_http(row):
     timeout_ms = 1000 * int(row.timeout(ALL)[1][:-1])
-    code, text = row.writer.http("/v1/wait", {"path": str(row.media(row.writer)), "timeout_ms": timeout_ms}, 60)
+    code, text = row.writer.http(
+        "/v1/wait", {"path": str(row.media(row.writer)), "timeout_ms": timeout_ms}, 60
+    )
     return set(json.loads(text)["have"]) if code == 200 else set()
 
 
@@ -182,32 +207,44 @@ def wait_for_everything_on_web2(row):
     """A receive-only writer does not publish its upload, and a server needs no folder that it does
     not have.
     """
-    if "web2" in row.unreachable or row.obstacle in (writer_only_receives, lacks_folder, removed_folder):
+    if "web2" in row.unreachable or row.obstacle in (
+        writer_only_receives,
+        lacks_folder,
+        removed_folder,
+    ):
         return set()
-    return {"web2"} if row.reader.cli("wait", "--strict", *row.timeout(ONE)).returncode == 0 else set()
+    return (
+        {"web2"} if row.reader.cli("wait", "--strict", *row.timeout(ONE)).returncode == 0 else set()
+    )
 
 
 def explain(row):
-    servers = json.loads(row.writer.cli("explain", row.media(row.writer) / UPLOAD, "--json").stdout)["servers"]
+    servers = json.loads(
+        row.writer.cli("explain", row.media(row.writer) / UPLOAD, "--json").stdout
+    )["servers"]
     return {server["server"] for server in servers if server["reason"] == "synced"}
 
 
 def verify(row):
     """Runs on all servers at once, because each run may wait for changes in flight."""
+
     def claim(node):
         done = node.cli("verify", "--json", timeout=200)
         declined = {entry.split()[-1] for entry in named(done, "declined")}
         if done.returncode == 0 and not (row.obstacle is removed_folder and node in row.victims):
             return ALL - declined
         return named(done, "agree") - declined if node is row.writer else set()
+
     with concurrent.futures.ThreadPoolExecutor(3) as pool:
         return set().union(*pool.map(claim, row.reachable()))
 
 
 def status(row):
     """Claims that all have the upload unless the writer's status comes to warn."""
+
     def warns():
         return row.writer.cli("status", "--check").returncode != 0
+
     if row.obstacle in (nothing, removed_folder):
         row.until(lambda: not warns(), "the status is OK")
         return ALL - {node.name for node in row.victims}
@@ -223,7 +260,9 @@ def copies_in_the_metrics(row):
         return set()
     for node in row.farm.nodes:
         line = f"syncline_fully_synced_copies {len(row.holders())}"
-        row.until(lambda: line in node.http("/metrics")[1].splitlines(), f"{node.name} says: {line}")
+        row.until(
+            lambda: line in node.http("/metrics")[1].splitlines(), f"{node.name} says: {line}"
+        )
     return row.holders()
 
 
@@ -275,8 +314,15 @@ def folder_remove(row):
 
 # By command. A server may be out of service for a while after `drain`, so that comes late.
 COLUMNS = {
-    "wait": [wait_for_the_file, wait_for_the_directory, wait_for_the_root, wait_over_http,
-             wait_for_the_directory_on_web2, wait_for_the_root_on_web3, wait_for_everything_on_web2],
+    "wait": [
+        wait_for_the_file,
+        wait_for_the_directory,
+        wait_for_the_root,
+        wait_over_http,
+        wait_for_the_directory_on_web2,
+        wait_for_the_root_on_web3,
+        wait_for_everything_on_web2,
+    ],
     "explain": [explain],
     "verify": [verify],
     "status": [status, copies_in_the_metrics],
@@ -289,19 +335,69 @@ NEED_ONE_COPY = {hand_over, drain, folder_remove}
 # The commands whose claim is about a change that they make themselves, and not about an upload.
 # These tests hold them against the disks.
 CHECKED_ELSEWHERE = {
-    "restore": "outcomes_test.py", "conflicts restore": "outcomes_test.py", "history purge": "outcomes_test.py",
-    "rewind": "break_in_test.py", "reject": "history_test.py", "folder refill": "break_in_test.py"}
+    "restore": "outcomes_test.py",
+    "conflicts restore": "outcomes_test.py",
+    "history purge": "outcomes_test.py",
+    "rewind": "break_in_test.py",
+    "reject": "history_test.py",
+    "folder refill": "break_in_test.py",
+}
 # The commands that only list something, or say that an order is given or that work has begun. A
 # group does not stand for its commands, so that each new one must be judged.
 WITHOUT_A_CLAIM = {
-    "init", "run", "restart", "cluster", "cluster invite", "cluster join", "cluster members",
-    "cluster address", "cluster evict", "key", "key new", "key issue", "key list", "key revoke", "ready",
-    "config", "config list", "config get", "config set", "config unset", "ui", "events", "monitoring",
-    "monitoring scrape", "monitoring alerts", "monitoring dashboard", "conflicts", "conflicts list",
-    "conflicts show", "conflicts diff", "conflicts drop", "history", "deleted", "approve", "doctor",
-    "folder", "folder list", "folder add", "folder pause", "folder resume", "folder revert", "resume",
-    "bootstrap", "lb", "lb nginx", "lb haproxy", "lb apache", "lb caddy", "lb traefik", "lb iis", "lb check",
-    "import"}
+    "init",
+    "run",
+    "restart",
+    "cluster",
+    "cluster invite",
+    "cluster join",
+    "cluster members",
+    "cluster address",
+    "cluster evict",
+    "key",
+    "key new",
+    "key issue",
+    "key list",
+    "key revoke",
+    "ready",
+    "config",
+    "config list",
+    "config get",
+    "config set",
+    "config unset",
+    "ui",
+    "events",
+    "monitoring",
+    "monitoring scrape",
+    "monitoring alerts",
+    "monitoring dashboard",
+    "conflicts",
+    "conflicts list",
+    "conflicts show",
+    "conflicts diff",
+    "conflicts drop",
+    "history",
+    "deleted",
+    "approve",
+    "doctor",
+    "folder",
+    "folder list",
+    "folder add",
+    "folder pause",
+    "folder resume",
+    "folder revert",
+    "resume",
+    "bootstrap",
+    "lb",
+    "lb nginx",
+    "lb haproxy",
+    "lb apache",
+    "lb caddy",
+    "lb traefik",
+    "lb iis",
+    "lb check",
+    "import",
+}
 
 
 def wrong_cells(obstacle, victims):
@@ -333,7 +429,9 @@ class Claims(unittest.TestCase):
                 self.assertEqual([], row.result())
 
     def test_every_command_has_a_column_or_makes_no_claim(self):
-        commands = re.findall(r"(?m)^\[syncline (.*)\]$", (e2e_case.ROOT / "cli/help.txt").read_text())
+        commands = re.findall(
+            r"(?m)^\[syncline (.*)\]$", (e2e_case.ROOT / "cli/help.txt").read_text()
+        )
         known = COLUMNS.keys() | CHECKED_ELSEWHERE.keys() | WITHOUT_A_CLAIM
         self.assertEqual([], [name for name in commands if name not in known])
 

@@ -20,8 +20,11 @@ class CommandLine(e2e_case.ClusterTest):
         first = self.farm.nodes[0]
         (first.folder / "a").write_bytes(b"12345")
         first.command("wait", "a")
-        e2e_case.wait_until(lambda: all(peer["behind"] == 0 for peer in first.status()["peers"]), "no peer is behind",
-                            self.deadline(20))
+        e2e_case.wait_until(
+            lambda: all(peer["behind"] == 0 for peer in first.status()["peers"]),
+            "no peer is behind",
+            self.deadline(20),
+        )
         status = first.status()
         self.assertEqual("web1", status["node"])
         self.assertIs(True, status["ready"])
@@ -38,7 +41,14 @@ class CommandLine(e2e_case.ClusterTest):
 
     def test_status_watch(self):
         first = self.farm.nodes[0]
-        command = [self.farm.binaries / "syncline", "status", "--watch", "--json", "--home", first.home]
+        command = [
+            self.farm.binaries / "syncline",
+            "status",
+            "--watch",
+            "--json",
+            "--home",
+            first.home,
+        ]
         with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as watch:
             lines = [json.loads(watch.stdout.readline()) for _ in range(2)]
             watch.terminate()
@@ -74,15 +84,27 @@ class CommandLine(e2e_case.ClusterTest):
         self.assertLessEqual({"node", "time"}, conflict["winner"].keys())
         self.assertLessEqual({"node", "time", "size"}, conflict["loser"].keys())
         self.assertRegex(conflict["loser"]["time"], ISO_TIME)
-        self.assertEqual([conflict], json.loads(request(second, "/v1/conflicts", http_token(second))[1]))
+        self.assertEqual(
+            [conflict], json.loads(request(second, "/v1/conflicts", http_token(second))[1])
+        )
         self.assertIn(conflict["id"], second.command("conflicts"))
 
     def test_usage_errors(self):
         first = self.farm.nodes[0]
-        for arguments in (["no-such-command"], ["status", "--no-such-option"], ["wait", ""], ["conflicts", "restore"],
-                          ["cluster", "join"], ["wait", "a", "--nodes", "zero"], ["wait", "a", "--timeout", "soon"],
-                          ["cluster", "invite", "--uses", "0"], ["conflicts", "restore", "1", "--as", ""], ["conflicts", "drop", ""],
-                          ["folder", "revert", ""], ["wait", "a", "--folder="]):
+        for arguments in (
+            ["no-such-command"],
+            ["status", "--no-such-option"],
+            ["wait", ""],
+            ["conflicts", "restore"],
+            ["cluster", "join"],
+            ["wait", "a", "--nodes", "zero"],
+            ["wait", "a", "--timeout", "soon"],
+            ["cluster", "invite", "--uses", "0"],
+            ["conflicts", "restore", "1", "--as", ""],
+            ["conflicts", "drop", ""],
+            ["folder", "revert", ""],
+            ["wait", "a", "--folder="],
+        ):
             done = first.cli(*arguments)
             self.assertEqual(2, done.returncode, f"{arguments}: {done.stdout}{done.stderr}")
             self.assertTrue(done.stderr.strip(), arguments)
@@ -91,7 +113,9 @@ class CommandLine(e2e_case.ClusterTest):
 
     def test_home_by_environment_and_before_the_command(self):
         first = self.farm.nodes[0]
-        by_environment = self.farm.syncline("status", "--json", env={**os.environ, "SYNCLINE_HOME": str(first.home)})
+        by_environment = self.farm.syncline(
+            "status", "--json", env={**os.environ, "SYNCLINE_HOME": str(first.home)}
+        )
         before = self.farm.syncline("--home", first.home, "status", "--json")
         for done in (by_environment, before):
             self.assertEqual("web1", json.loads(done.stdout)["node"], done.stderr)
@@ -109,7 +133,9 @@ class CommandLine(e2e_case.ClusterTest):
     def test_readiness_needs_a_majority(self):
         first = self.farm.nodes[0]
         self.farm.isolate(first)
-        e2e_case.wait_until(lambda: not first.ready(), "the one cut off is not ready", self.deadline(30))
+        e2e_case.wait_until(
+            lambda: not first.ready(), "the one cut off is not ready", self.deadline(30)
+        )
         self.assertEqual(200, first.http("/healthz")[0])
         self.assertTrue(self.farm.nodes[1].ready(), "the majority stays ready")
         self.farm.reunite(first)
@@ -129,7 +155,10 @@ class CommandLine(e2e_case.ClusterTest):
         (second.folder / "own").write_text("y")
         second.start()
         second.wait_ready(self.deadline(30))
-        self.wait_equal(30, also=lambda: (first.folder / "own").exists() and (second.folder / "meanwhile").exists())
+        self.wait_equal(
+            30,
+            also=lambda: (first.folder / "own").exists() and (second.folder / "meanwhile").exists(),
+        )
 
 
 if __name__ == "__main__":

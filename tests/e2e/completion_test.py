@@ -8,7 +8,9 @@ import e2e_case
 
 
 def offers(*words):
-    lines = subprocess.check_output([e2e_case.BINARIES / "syncline", "__complete", *words], text=True)
+    lines = subprocess.check_output(
+        [e2e_case.BINARIES / "syncline", "__complete", *words], text=True
+    )
     return [line.split("\t")[0] for line in lines.splitlines()]
 
 
@@ -32,12 +34,16 @@ class Completion(unittest.TestCase):
 
     def test_help_names_every_command_and_begins_with_those_for_newcomers(self):
         def help_of(*words):
-            return subprocess.check_output([e2e_case.BINARIES / "syncline", *words, "--help"], text=True)
+            return subprocess.check_output(
+                [e2e_case.BINARIES / "syncline", *words, "--help"], text=True
+            )
 
         text = help_of()
-        first = ("init invite join import lb status ui explain doctor conflicts deleted "
-                 "restore rewind").split()
-        self.assertEqual(first, re.findall(r"(?m)^  (\w+) ", text)[:len(first)])
+        first = (
+            "init invite join import lb status ui explain doctor conflicts deleted "
+            "restore rewind"
+        ).split()
+        self.assertEqual(first, re.findall(r"(?m)^  (\w+) ", text)[: len(first)])
         named = set(re.findall(r"(?m)(?:^  |[:,]\s)(\w+)", text))
         self.assertEqual({"reject"}, set(offers("")) - named)
         self.assertNotIn("--durability", help_of("folder", "add"))
@@ -49,7 +55,11 @@ class Completion(unittest.TestCase):
         for top in ("protocol", "storage", "node", "cli"):
             for file in (e2e_case.ROOT / top).rglob("*.cpp"):
                 code = re.sub(r'(?m)^\s*//.*|"\s*\n\s*"', "", file.read_text())
-                named.update(re.findall(r"(?:`|: |  )syncline ((?:[a-z]+ ?)+)((?:(?:[A-Z{}]+|--[a-z-]+) ?)*)", code))
+                named.update(
+                    re.findall(
+                        r"(?:`|: |  )syncline ((?:[a-z]+ ?)+)((?:(?:[A-Z{}]+|--[a-z-]+) ?)*)", code
+                    )
+                )
         self.assertIn(("verify ", "--repair"), named)
         for command, rest in sorted(named):
             words = command.split()[:2]

@@ -14,15 +14,20 @@ class Configure(unittest.TestCase):
         self.build = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
 
     def configure(self, *options, status=0, **environment):
-        done = subprocess.run(["cmake", "-S", e2e_case.ROOT, "-B", self.build, *options],
-                              env={**os.environ, **environment}, capture_output=True, text=True)
+        done = subprocess.run(
+            ["cmake", "-S", e2e_case.ROOT, "-B", self.build, *options],
+            env={**os.environ, **environment},
+            capture_output=True,
+            text=True,
+        )
         self.assertEqual(status, done.returncode, done.stderr)
         return done.stderr
 
     def test_the_conventional_commands_register_only_the_unit_tests(self):
         self.configure()
-        listed = subprocess.run(["ctest", "--test-dir", self.build, "-N"], check=True,
-                                capture_output=True, text=True).stdout
+        listed = subprocess.run(
+            ["ctest", "--test-dir", self.build, "-N"], check=True, capture_output=True, text=True
+        ).stdout
         for layer in ("protocol", "storage", "node", "cli"):
             self.assertIn(f": {layer}_tests", listed)
         self.assertNotIn("e2e.", listed)
@@ -31,12 +36,17 @@ class Configure(unittest.TestCase):
         enet = self.build / "older-enet"
         (enet / "include/enet").mkdir(parents=True)
         (enet / "protocol.c").touch()
-        (enet / "include/enet/enet.h").write_text("".join(
-            f"#define ENET_VERSION_{part}\n" for part in ("MAJOR 1", "MINOR 3", "PATCH 17")))
+        (enet / "include/enet/enet.h").write_text(
+            "".join(f"#define ENET_VERSION_{part}\n" for part in ("MAJOR 1", "MINOR 3", "PATCH 17"))
+        )
         error = self.configure(
-            "-DCMAKE_DISABLE_FIND_PACKAGE_CLI11=ON", "-DCMAKE_DISABLE_FIND_PACKAGE_GTest=ON",
-            f"-DSYNCLINE_ENET_SOURCES={enet}", status=1,
-            PKG_CONFIG_LIBDIR=str(self.build), PKG_CONFIG_PATH="")
+            "-DCMAKE_DISABLE_FIND_PACKAGE_CLI11=ON",
+            "-DCMAKE_DISABLE_FIND_PACKAGE_GTest=ON",
+            f"-DSYNCLINE_ENET_SOURCES={enet}",
+            status=1,
+            PKG_CONFIG_LIBDIR=str(self.build),
+            PKG_CONFIG_PATH="",
+        )
         self.assertEqual(1, error.count("CMake Error"), error)
         for name in ("CLI11", "libsodium", "lmdb", "ENet 1.3.18", "GoogleTest"):
             self.assertIn(name, error)
@@ -44,9 +54,12 @@ class Configure(unittest.TestCase):
     def test_the_preset_for_editors_lists_every_source_file(self):
         self.configure("--preset", "editor")
         commands = json.loads((self.build / "compile_commands.json").read_text())
-        sources = {file for folder in ("protocol", "storage", "node", "cli", "tests/unit")
-                   for file in (e2e_case.ROOT / folder).rglob("*.cpp")
-                   if not file.name.endswith("_win32.cpp")}
+        sources = {
+            file
+            for folder in ("protocol", "storage", "node", "cli", "tests/unit")
+            for file in (e2e_case.ROOT / folder).rglob("*.cpp")
+            if not file.name.endswith("_win32.cpp")
+        }
         self.assertTrue(sources)
         self.assertEqual(set(), sources - {pathlib.Path(entry["file"]) for entry in commands})
 

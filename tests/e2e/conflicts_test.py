@@ -22,7 +22,11 @@ class Conflicts(e2e_case.ClusterTest):
             else:
                 (node.folder / path).write_text(text)
             self.noticed(node, path, text)
-        e2e_case.wait_until(lambda: self.read(second, path) == third_text, "node 2 follows node 3", self.deadline(20))
+        e2e_case.wait_until(
+            lambda: self.read(second, path) == third_text,
+            "node 2 follows node 3",
+            self.deadline(20),
+        )
         self.farm.reunite(first)
 
     def noticed(self, node, path, text):
@@ -42,10 +46,17 @@ class Conflicts(e2e_case.ClusterTest):
         def all_have():
             return all(len(node.conflicts()) == count for node in self.farm.nodes)
 
-        e2e_case.wait_until(all_have, lambda: f"{count} conflicts on each: {[n.conflicts() for n in self.farm.nodes]}",
-                            self.deadline(30))
+        e2e_case.wait_until(
+            all_have,
+            lambda: f"{count} conflicts on each: {[n.conflicts() for n in self.farm.nodes]}",
+            self.deadline(30),
+        )
         self.wait_equal(30)
-        self.assertEqual(1, len({tuple(c["id"] for c in node.conflicts()) for node in self.farm.nodes}), "the same ids")
+        self.assertEqual(
+            1,
+            len({tuple(c["id"] for c in node.conflicts()) for node in self.farm.nodes}),
+            "the same ids",
+        )
         return self.farm.nodes[1].conflicts()
 
     def test_listed_everywhere_and_restored(self):
@@ -62,8 +73,11 @@ class Conflicts(e2e_case.ClusterTest):
         shown = second.command("conflicts", "show", conflict["id"])
         self.assertIn("page.html", shown)
         second.command("conflicts", "restore", conflict["id"], "--as", "page-1.html")
-        e2e_case.wait_until(lambda: not any(node.conflicts() for node in self.farm.nodes), "resolved everywhere",
-                            self.deadline(20))
+        e2e_case.wait_until(
+            lambda: not any(node.conflicts() for node in self.farm.nodes),
+            "resolved everywhere",
+            self.deadline(20),
+        )
         self.wait_equal(30)
         for node in self.farm.nodes:
             self.assertEqual("by node 1\n", self.read(node, "page-1.html"))
@@ -74,17 +88,27 @@ class Conflicts(e2e_case.ClusterTest):
         (first.folder / "private").mkdir(0o700)
         e2e_case.cluster.give_to_site(first.folder / "private")
         self.wait_equal(30)
-        for number, (directory, typed, expected) in enumerate((
-                ("/", "a.txt", "private/a.txt"), (second.folder, "b.txt", "private/b.txt"),
-                (second.folder, "./c.txt", "c.txt"))):
+        for number, (directory, typed, expected) in enumerate(
+            (
+                ("/", "a.txt", "private/a.txt"),
+                (second.folder, "b.txt", "private/b.txt"),
+                (second.folder, "./c.txt", "c.txt"),
+            )
+        ):
             self.edit_apart("private/offer.txt", f"loses {number}", f"wins {number}")
             (conflict,) = self.wait_conflicts(1)
-            self.assertEqual(f"restored {expected}\n",
-                             second.command("conflicts", "restore", conflict["id"], "--as", typed, cwd=directory))
+            self.assertEqual(
+                f"restored {expected}\n",
+                second.command(
+                    "conflicts", "restore", conflict["id"], "--as", typed, cwd=directory
+                ),
+            )
             self.wait_conflicts(0)
             self.assertEqual(f"loses {number}", self.read(first, expected))
         version = second.json("history", "private/offer.txt")["versions"][0]["id"]
-        second.command("restore", "private/offer.txt", "--version", version, "--as", "d.txt", cwd=second.folder)
+        second.command(
+            "restore", "private/offer.txt", "--version", version, "--as", "d.txt", cwd=second.folder
+        )
         self.wait_equal(30, also=(first.folder / "private/d.txt").exists)
         self.assertEqual([".syncline", "c.txt", "private"], sorted(os.listdir(first.folder)))
 
@@ -95,20 +119,36 @@ class Conflicts(e2e_case.ClusterTest):
         self.edit_apart("a", "first", "third")
         (conflict,) = self.wait_conflicts(1)
         third.command("conflicts", "restore", conflict["id"])
-        e2e_case.wait_until(lambda: all(self.read(node, "a") == "first" for node in self.farm.nodes),
-                            "the loser is live everywhere", self.deadline(20))
-        e2e_case.wait_until(lambda: not any(node.conflicts() for node in self.farm.nodes), "no conflict is left",
-                            self.deadline(20))
+        e2e_case.wait_until(
+            lambda: all(self.read(node, "a") == "first" for node in self.farm.nodes),
+            "the loser is live everywhere",
+            self.deadline(20),
+        )
+        e2e_case.wait_until(
+            lambda: not any(node.conflicts() for node in self.farm.nodes),
+            "no conflict is left",
+            self.deadline(20),
+        )
 
     def test_named_by_its_path(self):
         first, second, third = self.farm.nodes
         self.edit_apart("page.html", "first\n", "third\n")
         (conflict,) = self.wait_conflicts(1)
-        e2e_case.wait_until(lambda: second.json("conflicts", "show", conflict["id"])["loser_file"], "web2 has the loser",
-                            self.deadline(20))
-        for path in ("page.html", "uploads/page.html", second.folder / "page.html", conflict["id"][:6]):
+        e2e_case.wait_until(
+            lambda: second.json("conflicts", "show", conflict["id"])["loser_file"],
+            "web2 has the loser",
+            self.deadline(20),
+        )
+        for path in (
+            "page.html",
+            "uploads/page.html",
+            second.folder / "page.html",
+            conflict["id"][:6],
+        ):
             self.assertIn("+first\n", second.command("conflicts", "diff", path))
-        self.assertIn("+first\n", second.cli("conflicts", "diff", "./page.html", cwd=second.folder).stdout)
+        self.assertIn(
+            "+first\n", second.cli("conflicts", "diff", "./page.html", cwd=second.folder).stdout
+        )
         for path in ("age.html", self.farm.directory / "page.html"):
             self.assert_refused(second.cli("conflicts", "restore", path), 1, "no open conflict")
         # A path without a conflict is not taken for the first digits of an ID.
@@ -132,7 +172,11 @@ class Conflicts(e2e_case.ClusterTest):
         media = self.farm.directory / "media"
         media.mkdir()
         second.command("folder", "add", media)
-        self.assert_refused(second.cli("conflicts", "drop", conflict["id"], "--folder", "media"), 1, "no open conflict")
+        self.assert_refused(
+            second.cli("conflicts", "drop", conflict["id"], "--folder", "media"),
+            1,
+            "no open conflict",
+        )
         self.assertEqual([conflict["id"]], [each["id"] for each in second.conflicts()])
         second.command("conflicts", "drop", conflict["id"], "--folder", conflict["folder"])
         self.assertEqual([], second.conflicts())
@@ -146,14 +190,23 @@ class Conflicts(e2e_case.ClusterTest):
             self.assertNotIn(".synclineignore", second.cli("status").stdout)
             self.edit_apart(log, f"first {count}", f"third {count}")
             self.wait_conflicts(1 + min(count, 3))
-        advice = e2e_case.wait_until(lambda: re.search(r"on [^:]*web2[^:]*: .*add the line `(.*?)` .* as the site's user, "
-                                                       r"and run `syncline (.*?)`", second.cli("status").stdout),
-                                     lambda: "status names the log: " + second.cli("status").stdout, self.deadline(20))
+        advice = e2e_case.wait_until(
+            lambda: re.search(
+                r"on [^:]*web2[^:]*: .*add the line `(.*?)` .* as the site's user, "
+                r"and run `syncline (.*?)`",
+                second.cli("status").stdout,
+            ),
+            lambda: "status names the log: " + second.cli("status").stdout,
+            self.deadline(20),
+        )
         (second.folder / ".synclineignore").write_text(advice[1] + "\n")
         self.assertEqual("dropped 3 conflicts\n", second.command(*shlex.split(advice[2])))
         self.assertEqual(["page.html"], [conflict["path"] for conflict in self.wait_conflicts(1)])
-        e2e_case.wait_until(lambda: "ignore" in first.cli("explain", log).stdout and not first.status()["problems"],
-                            "the log is ignored, and no problem is left", self.deadline(20))
+        e2e_case.wait_until(
+            lambda: "ignore" in first.cli("explain", log).stdout and not first.status()["problems"],
+            "the log is ignored, and no problem is left",
+            self.deadline(20),
+        )
 
     def test_survives_restart_and_is_dropped(self):
         first, second, third = self.farm.nodes
@@ -178,8 +231,11 @@ class Conflicts(e2e_case.ClusterTest):
         (conflict,) = self.wait_conflicts(1)
         self.assertIsNone(self.read(first, "c"))
         second.command("conflicts", "restore", conflict["id"])
-        e2e_case.wait_until(lambda: all(self.read(node, "c") == "edited" for node in self.farm.nodes),
-                            "the edit is live again", self.deadline(20))
+        e2e_case.wait_until(
+            lambda: all(self.read(node, "c") == "edited" for node in self.farm.nodes),
+            "the edit is live again",
+            self.deadline(20),
+        )
 
     def test_equal_edits_are_no_conflict(self):
         first, second, third = self.farm.nodes

@@ -10,7 +10,9 @@ from farm import tree
 
 class CorruptIndex(e2e_case.ClusterTest):
     def index_files(self, node):
-        files = [path for path in node.home.rglob("data.mdb") if ".corrupt-" not in path.parent.name]
+        files = [
+            path for path in node.home.rglob("data.mdb") if ".corrupt-" not in path.parent.name
+        ]
         self.assertEqual(1, len(files), "the index of the node")
         return files
 
@@ -66,7 +68,9 @@ class CorruptIndex(e2e_case.ClusterTest):
         node.stop()
         newer = node.home / "index" / "wal-ffffffffffffffff"
         newer.write_bytes(b"SYNCWAL9")
-        self.assert_refused(node.cli("run"), 1, "newer program", "install", f"move {node.home}/index away")
+        self.assert_refused(
+            node.cli("run"), 1, "newer program", "install", f"move {node.home}/index away"
+        )
         self.assertEqual([], list(node.home.glob("index.corrupt-*")))
         newer.unlink()  # as that program would
         node.start()

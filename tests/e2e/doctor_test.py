@@ -14,8 +14,10 @@ from watching import WatchingTest, http_token
 SYNCLINE = e2e_case.BINARIES / "syncline"
 # Hides the web servers of this machine and of other tests.
 OWN_MACHINE = ["unshare", "--mount", "--pid", "--kill-child", "--mount-proc"]
-NO_WEB_SERVER = ("for d in nginx apache2 httpd caddy php; do test ! -d /etc/$d || "
-                 "mount -t tmpfs none /etc/$d; done")
+NO_WEB_SERVER = (
+    "for d in nginx apache2 httpd caddy php; do test ! -d /etc/$d || "
+    "mount -t tmpfs none /etc/$d; done"
+)
 
 
 class DoctorTest(WatchingTest):
@@ -25,12 +27,21 @@ class DoctorTest(WatchingTest):
         """Returns the findings of one check as lines: "GRADE TEXT -> CURE -> CURE"."""
         found = json.loads(done.stdout or self.fail(done.stderr))
         self.assertEqual(int(any(f["grade"] == "bad" for f in found)), done.returncode, done.stderr)
-        return "\n".join(" -> ".join([f"{f['grade']} {f['text']}", *f["cures"]]) for f in found if f["check"] == check)
+        return "\n".join(
+            " -> ".join([f"{f['grade']} {f['text']}", *f["cures"]])
+            for f in found
+            if f["check"] == check
+        )
 
     def shell(self, node, before, options="--json", within=OWN_MACHINE):
         script = f"set -e; {before}\n{SYNCLINE} doctor --home {node.home} {options}"
-        return subprocess.run([*within, "sh", "-c", script], capture_output=True, text=True, timeout=self.deadline(60),
-                              env=os.environ | {"PATH": os.environ["PATH"] + ":/usr/sbin:/sbin"})
+        return subprocess.run(
+            [*within, "sh", "-c", script],
+            capture_output=True,
+            text=True,
+            timeout=self.deadline(60),
+            env=os.environ | {"PATH": os.environ["PATH"] + ":/usr/sbin:/sbin"},
+        )
 
 
 class Cluster(DoctorTest):
@@ -42,24 +53,36 @@ class Cluster(DoctorTest):
 
     def test_links_and_clocks(self):
         first, second = self.farm.nodes
-        self.until_match(r"(?s)ok +service +web1 is ready\n"
-                         r"ok +UDP +web2 at \S+ answers.*ok +clock +agrees with web2\n",
-                         lambda: first.cli("doctor").stdout)
+        self.until_match(
+            r"(?s)ok +service +web1 is ready\n"
+            r"ok +UDP +web2 at \S+ answers.*ok +clock +agrees with web2\n",
+            lambda: first.cli("doctor").stdout,
+        )
         second.stop()
-        second.variables = {"LD_PRELOAD": str(self.farm.binaries / "shifted-clock.so"),
-                            "SHIFTED_CLOCKS": str(self.farm.directory), "ASAN_OPTIONS": "verify_asan_link_order=0"}
+        second.variables = {
+            "LD_PRELOAD": str(self.farm.binaries / "shifted-clock.so"),
+            "SHIFTED_CLOCKS": str(self.farm.directory),
+            "ASAN_OPTIONS": "verify_asan_link_order=0",
+        }
         second.start()
         self.farm.wait_linked(self.deadline(30))
         with open(self.farm.directory / str(second.process.pid), "a") as shift:
             shift.truncate(630)
-        self.until_found(first, "clock", r"bad web2 is 10m \d+s ahead of this server.* -> .*set-ntp")
+        self.until_found(
+            first, "clock", r"bad web2 is 10m \d+s ahead of this server.* -> .*set-ntp"
+        )
         self.until_found(second, "clock", r"bad web1 is 10m \d+s behind this server")
         os.truncate(shift.name, 0)
         self.farm.isolate(second)
-        self.until_found(first, "UDP", rf"bad web2 at .*no connection.*ufw allow {first.port}/udp.*evict web2")
+        self.until_found(
+            first, "UDP", rf"bad web2 at .*no connection.*ufw allow {first.port}/udp.*evict web2"
+        )
         self.farm.reunite(second)
         first.command("cluster", "evict", "web2")
-        self.until_match(r"\Abad +service .*evicted.*\n +-> .*join again.*\n\Z", lambda: second.cli("doctor").stdout)
+        self.until_match(
+            r"\Abad +service .*evicted.*\n +-> .*join again.*\n\Z",
+            lambda: second.cli("doctor").stdout,
+        )
 
 
 @e2e_case.own_folders
@@ -72,7 +95,10 @@ class Machine(DoctorTest):
 
     def found(self):
         """Most checks work without a running node, and are then quick."""
-        needs.that(subprocess.run([*OWN_MACHINE, "true"], capture_output=True).returncode == 0, "root with namespaces")
+        needs.that(
+            subprocess.run([*OWN_MACHINE, "true"], capture_output=True).returncode == 0,
+            "root with namespaces",
+        )
         self.node.found()
 
     def tools(self):
@@ -90,8 +116,10 @@ class Machine(DoctorTest):
         self.assert_refused(node.cli("doctor"), 1, "syncline init")
         self.assert_refused(self.farm.syncline("doctor", self.farm.directory / "typo"), 1, "typo")
         # Without a user, the web server of another test would count as the site.
-        self.assertIn("'a' and 'A' are two files",
-                      node.command("doctor", node.folder, "--user", node.folder.owner()))
+        self.assertIn(
+            "'a' and 'A' are two files",
+            node.command("doctor", node.folder, "--user", node.folder.owner()),
+        )
         self.assertEqual([], os.listdir(node.folder))
         node.found()
         before = (node.folder.stat().st_mtime_ns, sorted(node.folder.rglob("*")))
@@ -100,7 +128,10 @@ class Machine(DoctorTest):
         for check in ("replacing a file", "files being read", "modes", "symlinks", "flush"):
             self.assertRegex(self.findings(done, check), "^ok ")
         self.assertEqual(before, (node.folder.stat().st_mtime_ns, sorted(node.folder.rglob("*"))))
-        self.assertRegex(self.findings(node.cli("doctor", "--json"), "service"), "^bad .*not running.*syncline run")
+        self.assertRegex(
+            self.findings(node.cli("doctor", "--json"), "service"),
+            "^bad .*not running.*syncline run",
+        )
 
     def test_a_pause_and_the_limit_of_inotify(self):
         needs.user_namespaces()
@@ -110,9 +141,16 @@ class Machine(DoctorTest):
         self.node.found()
         self.run_node()
         self.node.command("folder", "pause")
-        self.assertRegex(self.findings(self.node.cli("doctor", "--json"), "service"), "^note .*paused.* -> syncline folder resume")
+        self.assertRegex(
+            self.findings(self.node.cli("doctor", "--json"), "service"),
+            "^note .*paused.* -> syncline folder resume",
+        )
         for limit, line in ((5, "bad 10 of 5 .*max_inotify_watches=20 "), (11, "note 10 of 11")):
-            done = self.shell(self.node, f"echo {limit} > /proc/sys/user/max_inotify_watches", within=needs.NAMESPACES)
+            done = self.shell(
+                self.node,
+                f"echo {limit} > /proc/sys/user/max_inotify_watches",
+                within=needs.NAMESPACES,
+            )
             self.assertRegex(self.findings(done, "inotify"), line)
 
     def test_a_full_disk_and_an_rsync_job(self):
@@ -120,21 +158,33 @@ class Machine(DoctorTest):
         folder = self.node.folder
         small = f"mount -t tmpfs -o size=1m,nr_inodes=20 none {folder}; cd {folder}"
         done = self.shell(self.node, f"{small}; head -c 1048576 /dev/zero > a")
-        self.assertRegex(self.findings(done, "disk space"), f"bad {folder}: 0 B of 1.0 MiB free -> enlarge")
+        self.assertRegex(
+            self.findings(done, "disk space"), f"bad {folder}: 0 B of 1.0 MiB free -> enlarge"
+        )
         self.assertIn(f"ok {folder}: 18 of 20", self.findings(done, "inodes"))
         self.assertRegex(self.findings(done, "rsync"), "^ok ")
-        done = self.shell(self.node, f"{small}; touch $(seq 19); mount -t tmpfs none /var/spool; mkdir /var/spool/cron;"
-                                     f"echo '* * * * * rsync -a --delete web9::up/ {folder}/' > /var/spool/cron/root")
+        done = self.shell(
+            self.node,
+            f"{small}; touch $(seq 19); mount -t tmpfs none /var/spool; mkdir /var/spool/cron;"
+            f"echo '* * * * * rsync -a --delete web9::up/ {folder}/' > /var/spool/cron/root",
+        )
         self.assertIn(f"bad {folder}: 0 of 20", self.findings(done, "inodes"))
-        self.assertRegex(self.findings(done, "rsync"), "note cron copies into this folder: /var/spool/cron/root:1.* -> ")
+        self.assertRegex(
+            self.findings(done, "rsync"),
+            "note cron copies into this folder: /var/spool/cron/root:1.* -> ",
+        )
 
     def nginx(self, user):
         """Returns commands that start a master and its worker, which runs no application."""
         needs.program("nginx")
         place = self.farm.directory
-        (place / f"{user}.conf").write_text(f"user {user} daemon; pid {place}/pid; error_log /dev/null; events {{}}")
-        return (f"nginx -e /dev/null -c {place}/{user}.conf; "
-                f"until grep -qs '^Uid:.'$(id -u {user}) /proc/[0-9]*/status; do sleep 0.02; done")
+        (place / f"{user}.conf").write_text(
+            f"user {user} daemon; pid {place}/pid; error_log /dev/null; events {{}}"
+        )
+        return (
+            f"nginx -e /dev/null -c {place}/{user}.conf; "
+            f"until grep -qs '^Uid:.'$(id -u {user}) /proc/[0-9]*/status; do sleep 0.02; done"
+        )
 
     def site(self, user):
         """Returns commands that start nginx, and an application server as the same user."""
@@ -164,7 +214,9 @@ class Machine(DoctorTest):
             return self.findings(self.shell(self.node, before, options), "site's user")
 
         def fix(finding):
-            subprocess.run(["sh", "-ec", "PATH=$PATH:/usr/sbin; " + finding.split(" -> ")[1]], check=True)
+            subprocess.run(
+                ["sh", "-ec", "PATH=$PATH:/usr/sbin; " + finding.split(" -> ")[1]], check=True
+            )
 
         outside.mkdir()
         (folder / "link").symlink_to(outside)
@@ -173,7 +225,9 @@ class Machine(DoctorTest):
         self.assertRegex(finding := line(), f"^bad nobody cannot write to {folder} ")
         fix(finding)
         self.assertEqual((f"ok nobody can write to {folder}", 0), (line(), outside.stat().st_uid))
-        self.assertRegex(line(self.site("daemon")), "^note no worker .* which nobody owns -> [^>]*--user NAME$")
+        self.assertRegex(
+            line(self.site("daemon")), "^note no worker .* which nobody owns -> [^>]*--user NAME$"
+        )
 
         (folder / "2026" / "$(id)\n\x1b[2J").mkdir(parents=True)
         shutil.chown(folder / "2026", "nobody")
@@ -192,10 +246,18 @@ class Machine(DoctorTest):
         self.found()
         fake = shutil.copy("/bin/sh", self.tools() / "php-fpm8.2")
         as_daemon = "setpriv --reuid daemon"
-        started = ">/dev/null 2>&1 &\nuntil grep -qsx tail /proc/[0-9]*/comm; do sleep 0.02; done; " + self.site("nobody")
-        for master, user in ((f"{fake} -c '{as_daemon} tail -f /dev/null; :'", "daemon"),
-                             (f"{as_daemon} {fake} -c 'tail -f /dev/null; :'", "nobody")):
-            self.assertRegex(self.findings(self.shell(self.node, master + started), "site's user"), f"^bad {user} cannot")
+        started = (
+            ">/dev/null 2>&1 &\nuntil grep -qsx tail /proc/[0-9]*/comm; do sleep 0.02; done; "
+            + self.site("nobody")
+        )
+        for master, user in (
+            (f"{fake} -c '{as_daemon} tail -f /dev/null; :'", "daemon"),
+            (f"{as_daemon} {fake} -c 'tail -f /dev/null; :'", "nobody"),
+        ):
+            self.assertRegex(
+                self.findings(self.shell(self.node, master + started), "site's user"),
+                f"^bad {user} cannot",
+            )
 
     def test_the_lines_of_the_web_server(self):
         self.found()
@@ -204,7 +266,9 @@ class Machine(DoctorTest):
         etc = self.farm.directory / "etc"
         (etc / "sites").mkdir(parents=True)
         os.mkfifo(etc / "sites" / "fifo")
-        (etc / "nginx.conf").write_text("http { include sites/*; include /dev/zero; include nginx.conf; }")
+        (etc / "nginx.conf").write_text(
+            "http { include sites/*; include /dev/zero; include nginx.conf; }"
+        )
 
         def install(program, *options):
             for part in self.node.json("lb", program, *options)["parts"]:
@@ -213,7 +277,9 @@ class Machine(DoctorTest):
                 file.write_text(part["text"].replace("/etc/syncline/", f"{etc}/"))
 
         def line(before=":", server="nginx"):
-            done = self.shell(self.node, f"{before}; {NO_WEB_SERVER}; mount --bind {etc} /etc/{server}")
+            done = self.shell(
+                self.node, f"{before}; {NO_WEB_SERVER}; mount --bind {etc} /etc/{server}"
+            )
             return self.findings(done, "web server")
 
         def change_port(name):
@@ -221,23 +287,36 @@ class Machine(DoctorTest):
             (etc / name).write_text((etc / name).read_text().replace(port, port + "0"))
 
         install("nginx", "--barrier")
-        (etc / "sites" / "shop").write_text("server {\n # include snippets/syncline-barrier-server.conf;\n}")
+        (etc / "sites" / "shop").write_text(
+            "server {\n # include snippets/syncline-barrier-server.conf;\n}"
+        )
         self.assertEqual("ok no Syncline configuration found; most sites need none", line())
         site = """server { include snippets/syncline-barrier-server.conf;
             location / { include snippets/syncline-barrier.conf; location /staff/ { %s } } }"""
         (etc / "sites" / "shop").write_text(site % "satisfy any;")
         self.assertRegex(line(), "^note .* too deeply nested")
         (etc / "nginx.conf").write_text("http { include sites/*; include /dev/zero; }")
-        self.assertRegex(line(), "^bad /etc/nginx/sites/shop:2: .*lets everybody in -> .*auth_request off;")
+        self.assertRegex(
+            line(), "^bad /etc/nginx/sites/shop:2: .*lets everybody in -> .*auth_request off;"
+        )
         (etc / "sites" / "shop").write_text(site % "")
         self.assertEqual("ok nginx has Syncline's configuration", line(self.nginx("nobody")))
-        self.assertRegex(line(f"{self.nginx('nobody')}; touch -d '1 hour' {etc}/snippets/*"),
-                         "^note nginx has not been reloaded .* -> systemctl reload nginx")
+        self.assertRegex(
+            line(f"{self.nginx('nobody')}; touch -d '1 hour' {etc}/snippets/*"),
+            "^note nginx has not been reloaded .* -> systemctl reload nginx",
+        )
         change_port("snippets/syncline-barrier-question.conf")
         self.assertRegex(line(), f"^bad .* Syncline's port {self.node.http_port} ")
         for server, word, file, text, script in (
-                ("apache2", "apache", "apache2.conf", "IncludeOptional conf-available/*", "fetch-on-miss.lua"),
-                ("caddy", "caddy", "Caddyfile", "import syncline.caddy", "syncline.caddy")):
+            (
+                "apache2",
+                "apache",
+                "apache2.conf",
+                "IncludeOptional conf-available/*",
+                "fetch-on-miss.lua",
+            ),
+            ("caddy", "caddy", "Caddyfile", "import syncline.caddy", "syncline.caddy"),
+        ):
             needs.program(server)
             install(word, "--fetch-on-miss")
             (etc / file).write_text(text)
@@ -262,8 +341,13 @@ class Machine(DoctorTest):
         self.assertRegex(line(), "^ok no Syncline configuration")
         settings.write_text(settings.read_text()[1:])
         self.assertRegex(line(), "^bad PHP loads .* is missing")
-        for port, expected in ((1, "^bad .* Syncline's port"), (self.node.http_port, "^note .*90-syncline.ini names the barrier")):
-            hook = self.node.command("lb", "nginx", "--barrier", "--part=php", f"--http-port={port}")
+        for port, expected in (
+            (1, "^bad .* Syncline's port"),
+            (self.node.http_port, "^note .*90-syncline.ini names the barrier"),
+        ):
+            hook = self.node.command(
+                "lb", "nginx", "--barrier", "--part=php", f"--http-port={port}"
+            )
             (etc / "syncline/barrier.php").write_text(hook)
             self.assertRegex(line(), expected)
 
@@ -286,27 +370,51 @@ class Machine(DoctorTest):
         node, tools = self.node, self.tools()
         (node.folder / "a.txt").write_text("private words")
         self.run_node()
-        self.restart(node, command=["/bin/sh", "-c", "echo hunter2 >&2; false"], user="nobody", events=["started"])
+        self.restart(
+            node,
+            command=["/bin/sh", "-c", "echo hunter2 >&2; false"],
+            user="nobody",
+            events=["started"],
+        )
         self.until(lambda: "hunter2" in node.log.read_text(), "the log has the hook's output")
         token, key = node.invite(), node.command("key", "issue").strip()
         os.mkfifo(node.folder / token[:200])
-        self.until(lambda: any(problem["path"] for problem in node.status()["problems"]),
-                   "the FIFO is reported")
-        for name, script in (("systemctl", "echo synclined.service"),
-                             ("journalctl", f"cat {node.log}")):
+        self.until(
+            lambda: any(problem["path"] for problem in node.status()["problems"]),
+            "the FIFO is reported",
+        )
+        for name, script in (
+            ("systemctl", "echo synclined.service"),
+            ("journalctl", f"cat {node.log}"),
+        ):
             (tools / name).write_text(f"#!/bin/sh\n{script}\n")
             (tools / name).chmod(0o755)
-        as_service = (f"PATH={tools}:$PATH; mount -t tmpfs none /run; mkdir -p /run/systemd/system;"
-                      "mount -t tmpfs none /var/lib; mkdir /var/lib/syncline; "
-                      f"mount --bind {node.home} /var/lib/syncline;"
-                      f"exec {SYNCLINE} doctor --report --home /var/lib/syncline")
+        as_service = (
+            f"PATH={tools}:$PATH; mount -t tmpfs none /run; mkdir -p /run/systemd/system;"
+            "mount -t tmpfs none /var/lib; mkdir /var/lib/syncline; "
+            f"mount --bind {node.home} /var/lib/syncline;"
+            f"exec {SYNCLINE} doctor --report --home /var/lib/syncline"
+        )
         done = self.shell(node, as_service)
         self.assertEqual(0, done.returncode, done.stderr)
-        self.assertRegex(done.stdout, r"(?s)## System\nsyncline \d.*## Checks.*FIFO.*flush.*## Status\n1 of 1"
-                                      r".*## Members.*web1.*## Settings.*days.*## Log.*the history directory is"
-                                      r".*standard error at event \d+: hook_stderr=\[removed")
-        in_home = re.findall(r"[0-9a-f]{64}", (node.home / "identity").read_text() + (node.home / "cluster").read_text())
-        for secret in ("private words", "hunter2", token[20:40], key[20:40], http_token(node), *in_home):
+        self.assertRegex(
+            done.stdout,
+            r"(?s)## System\nsyncline \d.*## Checks.*FIFO.*flush.*## Status\n1 of 1"
+            r".*## Members.*web1.*## Settings.*days.*## Log.*the history directory is"
+            r".*standard error at event \d+: hook_stderr=\[removed",
+        )
+        in_home = re.findall(
+            r"[0-9a-f]{64}",
+            (node.home / "identity").read_text() + (node.home / "cluster").read_text(),
+        )
+        for secret in (
+            "private words",
+            "hunter2",
+            token[20:40],
+            key[20:40],
+            http_token(node),
+            *in_home,
+        ):
             self.assertNotIn(secret, done.stdout)
 
 

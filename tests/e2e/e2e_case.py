@@ -25,7 +25,9 @@ from farm import cluster, tree  # noqa: E402  (the path is set above)
 
 BINARIES = pathlib.Path(os.environ.get("SYNCLINE_BIN", ROOT / "build" / "dev" / "bin")).resolve()
 SLOWER = float(os.environ.get("SYNCLINE_E2E_SLOWER", "1"))
-os.environ["TSAN_OPTIONS"] = f"suppressions='{ROOT}/tests/e2e/tsan_suppressions.txt' " + os.environ.get("TSAN_OPTIONS", "")
+os.environ[
+    "TSAN_OPTIONS"
+] = f"suppressions='{ROOT}/tests/e2e/tsan_suppressions.txt' " + os.environ.get("TSAN_OPTIONS", "")
 os.umask(0o022)  # the tests name modes, and Debian 13 gives its users 002
 
 Cluster = cluster.Cluster
@@ -71,11 +73,17 @@ class ClusterTest(unittest.TestCase):
     def setUp(self):
         if not (BINARIES / "syncline").exists():
             self.fail(f"no syncline in {BINARIES}: build first, or set SYNCLINE_BIN")
-        self.seed = int(os.environ.get("SYNCLINE_E2E_SEED", random.SystemRandom().randrange(1 << 32)))
+        self.seed = int(
+            os.environ.get("SYNCLINE_E2E_SEED", random.SystemRandom().randrange(1 << 32))
+        )
         self.random = random.Random(self.seed)
         self.started = time.monotonic()
-        self.farm = Cluster(BINARIES, links_can_be_cut=self.links_can_be_cut, parent=directory(self.many_files))
-        self.farm.sites_folders = not any(hasattr(part, "has_own_folders") for part in (self, getattr(self, self._testMethodName)))
+        self.farm = Cluster(
+            BINARIES, links_can_be_cut=self.links_can_be_cut, parent=directory(self.many_files)
+        )
+        self.farm.sites_folders = not any(
+            hasattr(part, "has_own_folders") for part in (self, getattr(self, self._testMethodName))
+        )
         self.addCleanup(self._close)
         if self.nodes:
             self.farm.form(self.nodes)
@@ -111,16 +119,26 @@ class ClusterTest(unittest.TestCase):
         for path in sorted(expected.keys() | found.keys()):
             wanted, got = expected.get(path), found.get(path)
             if wanted != got:
-                lines.append(f"{path}: has {known.get(got, got)}, expected {known.get(wanted, wanted)}")
+                lines.append(
+                    f"{path}: has {known.get(got, got)}, expected {known.get(wanted, wanted)}"
+                )
         conflicts = [conflict["path"] for conflict in node.conflicts()]
-        self.fail(f"{node.name}: {len(lines)} of {len(expected)} files are not what was written last: "
-                  f"{'; '.join(lines[:8])}"
-                  f"\n{len(conflicts)} conflicts: {conflicts[:8]}")
+        self.fail(
+            f"{node.name}: {len(lines)} of {len(expected)} files are not what was written last: "
+            f"{'; '.join(lines[:8])}"
+            f"\n{len(conflicts)} conflicts: {conflicts[:8]}"
+        )
 
     def answer_who_is_right(self, node, who):
         """Waits until `status` asks, and types its command for "the cluster" or "this folder"."""
-        offer = wait_until(lambda: re.search(rf"! on [^:]*\b{node.name}\b[^:]*: .*if {who} is right[^`]*`syncline (.*?)`", node.cli("status").stdout),
-                           lambda: f"{node.name} asks who is right: {node.cli('status').stdout}", self.deadline(30))
+        offer = wait_until(
+            lambda: re.search(
+                rf"! on [^:]*\b{node.name}\b[^:]*: .*if {who} is right[^`]*`syncline (.*?)`",
+                node.cli("status").stdout,
+            ),
+            lambda: f"{node.name} asks who is right: {node.cli('status').stdout}",
+            self.deadline(30),
+        )
         self.assertFalse(node.ready())
         node.command(*offer[1].split())
 
@@ -149,8 +167,10 @@ class _PartLoader(unittest.TestLoader):
 
     def loadTestsFromModule(self, *arguments, **options):
         number, count = map(int, os.environ.get("SYNCLINE_E2E_PART", "1/1").split("/"))
-        tests = [test for case in super().loadTestsFromModule(*arguments, **options) for test in case]
-        return self.suiteClass(tests[number - 1::count])
+        tests = [
+            test for case in super().loadTestsFromModule(*arguments, **options) for test in case
+        ]
+        return self.suiteClass(tests[number - 1 :: count])
 
 
 def main():

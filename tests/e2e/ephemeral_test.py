@@ -47,20 +47,28 @@ class Ephemeral(e2e_case.ClusterTest):
             (archive.folder / "export").write_bytes(os.urandom(3_000_000))
             archive.command("wait", "export", "--timeout", "60s")
         (archive.folder / "export").unlink()
-        self.until(lambda: not (pod.folder / "export").exists() and kept(pod) == 2 and
-                   pod.status()["folders"][0]["history"]["bytes"] <= 8 << 20, "it keeps what fits 8 MiB")
+        self.until(
+            lambda: not (pod.folder / "export").exists()
+            and kept(pod) == 2
+            and pod.status()["folders"][0]["history"]["bytes"] <= 8 << 20,
+            "it keeps what fits 8 MiB",
+        )
         self.assertEqual([], pod.status()["problems"])
 
     def test_sigterm_hands_over_and_a_restart_comes_back(self):
         archive = self.found()
         pod = self.add_pod(archive)
         pod.wait_ready(self.deadline(60))
-        self.until(lambda: "2 fully synced, 1 persistent" in archive.status()["summary"], "it counts")
+        self.until(
+            lambda: "2 fully synced, 1 persistent" in archive.status()["summary"], "it counts"
+        )
         upload = os.urandom(20_000_000)
         (pod.folder / "last").write_bytes(upload)
         self.assertEqual(0, pod.stop(self.deadline(60)))
         self.assertEqual(upload, (archive.folder / "last").read_bytes())
-        self.until(lambda: archive.http("/v1/fetch/uploads/none")[0] == 204, "the pod does not count")
+        self.until(
+            lambda: archive.http("/v1/fetch/uploads/none")[0] == 204, "the pod does not count"
+        )
         self.assertEqual(([], []), (archive.status()["peers"], archive.status()["absent"]))
         self.assertIn("stopped, ephemeral", archive.command("members"))
 
@@ -69,7 +77,9 @@ class Ephemeral(e2e_case.ClusterTest):
         with variables(ephemeral="true", grace_s="1"):
             pod.start()
         self.farm.wait_linked(self.deadline(60))
-        self.assertEqual([0, 0], [p.stat().st_mode & 0o77 for p in (pod.home, pod.home / "identity")])
+        self.assertEqual(
+            [0, 0], [p.stat().st_mode & 0o77 for p in (pod.home, pod.home / "identity")]
+        )
 
         self.say("nobody stays")
         archive.stop()
@@ -116,21 +126,34 @@ class Ephemeral(e2e_case.ClusterTest):
     def test_a_pod_in_whose_folder_root_has_written(self):
         needs.root()
         archive, pod = self.found(), self.farm.new_node()
-        programs = [shutil.copy(self.farm.binaries / name, self.farm.directory)
-                    for name in ("syncline", "synclined")]
+        programs = [
+            shutil.copy(self.farm.binaries / name, self.farm.directory)
+            for name in ("syncline", "synclined")
+        ]
         pod.join(archive.invite())
         give_away = ["chown", "-R", "www-data:", pod.home, pod.folder]
         subprocess.run(give_away, check=True)
-        as_site = ["setpriv", "--reuid=www-data", "--regid=www-data", "--clear-groups", "--pdeathsig=keep"]
+        as_site = [
+            "setpriv",
+            "--reuid=www-data",
+            "--regid=www-data",
+            "--clear-groups",
+            "--pdeathsig=keep",
+        ]
         with open(pod.log, "ab") as log, variables(ephemeral="true"):
-            pod.process = pod.host.popen([*as_site, programs[0], "run", "--home", pod.home], stdout=log, stderr=log)
+            pod.process = pod.host.popen(
+                [*as_site, programs[0], "run", "--home", pod.home], stdout=log, stderr=log
+            )
         pod.wait_ready(self.deadline(60))
 
         self.say("it cannot write")
         (pod.folder / "2026").mkdir()
         self.until((archive.folder / "2026").exists, "the directory arrives")
         (archive.folder / "2026" / "new").write_text("x")
-        self.until(lambda: "may not write to the directory of 2026/new" in pod.http("/readyz")[1], "it says so")
+        self.until(
+            lambda: "may not write to the directory of 2026/new" in pod.http("/readyz")[1],
+            "it says so",
+        )
         self.assertFalse(pod.ready())
         subprocess.run(give_away, check=True)
         pod.wait_ready(self.deadline(60))
@@ -143,10 +166,17 @@ class Ephemeral(e2e_case.ClusterTest):
             (pod.folder / name).mkdir(0o700)
             (pod.folder / name / "photo").touch()
         os.mkfifo(pod.folder / "fifo")
-        self.until(lambda: {"opened", "removed"} <= {p["path"] for p in pod.status()["problems"]}, "they are listed")
+        self.until(
+            lambda: {"opened", "removed"} <= {p["path"] for p in pod.status()["problems"]},
+            "they are listed",
+        )
         (pod.folder / "opened").chmod(0o644)
         (pod.folder / "removed").unlink()
-        lost = ("no other server has 2 paths", "/closed (cannot be read", "/private (cannot be read")
+        lost = (
+            "no other server has 2 paths",
+            "/closed (cannot be read",
+            "/private (cannot be read",
+        )
         self.assert_refused(pod.cli("cluster", "leave"), 1, *lost)
         self.assert_refused(pod.cli("drain"), 1, *lost)
         self.assertEqual(1, pod.stop(self.deadline(60)))

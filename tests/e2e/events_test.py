@@ -17,18 +17,23 @@ def events(node, *options):
 
 class Events(WatchingTest):
     def until_event(self, node, **fields):
-        return self.until(lambda: [e for e in events(node) if fields.items() <= e.items()],
-                          lambda: f"{fields} in {events(node)}")[0]
+        return self.until(
+            lambda: [e for e in events(node) if fields.items() <= e.items()],
+            lambda: f"{fields} in {events(node)}",
+        )[0]
 
     def test_each_type_and_the_cursor(self):
         first, second = self.farm.nodes
         self.upload(first, "a.jpg", b"12345")
         self.until_event(first, type="written", path="a.jpg", server="web1")
-        cursor = self.until_event(second, type="arrived", folder="uploads", path="a.jpg", size=5,
-                                  server="web1")["cursor"]
+        cursor = self.until_event(
+            second, type="arrived", folder="uploads", path="a.jpg", size=5, server="web1"
+        )["cursor"]
         (first.folder / "a.jpg").unlink()
         self.until_event(second, type="deleted")
-        self.assertEqual(["deleted"], [e["type"] for e in events(second, "--since", cursor) if e["path"]])
+        self.assertEqual(
+            ["deleted"], [e["type"] for e in events(second, "--since", cursor) if e["path"]]
+        )
         self.assertEqual(events(second)[0], events(second, "--since", "yesterday")[0])
         self.assertEqual([], events(second, "--since", "2999-01-01"))
         self.assertEqual("lost", events(second, "--since", 1)[0]["type"])
@@ -41,7 +46,9 @@ class Events(WatchingTest):
 
         self.make_conflicts({"c": (b"1", b"2")})
         for node in self.farm.nodes:
-            self.until_event(node, type="conflict", path="c", server="web2", text=first.conflicts()[0]["id"])
+            self.until_event(
+                node, type="conflict", path="c", server="web2", text=first.conflicts()[0]["id"]
+            )
         second.kill9()
         self.until_match("unhealthy +web2 +down", lambda: first.command("events"))
         second.start()
@@ -60,8 +67,19 @@ class Events(WatchingTest):
         first, second = self.farm.nodes
         output = self.farm.directory / "followed"
         with open(output, "w") as file:
-            follower = subprocess.Popen([e2e_case.BINARIES / "syncline", "events", "--follow", "--since", "0",
-                                         "--json", "--home", second.home], stdout=file)
+            follower = subprocess.Popen(
+                [
+                    e2e_case.BINARIES / "syncline",
+                    "events",
+                    "--follow",
+                    "--since",
+                    "0",
+                    "--json",
+                    "--home",
+                    second.home,
+                ],
+                stdout=file,
+            )
         self.addCleanup(follower.wait)
         self.addCleanup(follower.kill)
         self.until(output.read_text, "the follower is connected")
@@ -69,17 +87,26 @@ class Events(WatchingTest):
         def until_seen(kind, directory):
             def seen():
                 followed = map(json.loads, output.read_text().split("\n")[:-1])
-                return sorted(e["path"] for e in followed if e["type"] == kind and e["path"].startswith(directory))
+                return sorted(
+                    e["path"]
+                    for e in followed
+                    if e["type"] == kind and e["path"].startswith(directory)
+                )
 
             wanted = sorted(f"{directory}/{n}" for n in range(600))
-            self.until(lambda: seen() == wanted, lambda: f"{kind}: {len(seen())}, {set(wanted) - set(seen())}")
+            self.until(
+                lambda: seen() == wanted,
+                lambda: f"{kind}: {len(seen())}, {set(wanted) - set(seen())}",
+            )
 
         draft = self.farm.directory / "old"
         draft.mkdir()
         for n in range(600):
             (draft / str(n)).write_text(str(n))
         draft.rename(first.folder / "old")
-        e2e_case.wait_until(lambda: any(second.folder.glob("old/*")), "a file arrives", self.deadline(30), 0.001)
+        e2e_case.wait_until(
+            lambda: any(second.folder.glob("old/*")), "a file arrives", self.deadline(30), 0.001
+        )
         second.kill9()
         second.start()
         until_seen("arrived", "old")
@@ -90,36 +117,53 @@ class Events(WatchingTest):
 
 
 class Hook(WatchingTest):
-    def install(self, script, user=pwd.getpwuid(os.geteuid()).pw_name, events=("arrived",),
-                **settings):
+    def install(
+        self, script, user=pwd.getpwuid(os.geteuid()).pw_name, events=("arrived",), **settings
+    ):
         """Gives web2 a hook, which runs in the returned directory."""
         place = self.farm.directory / "a $place; for the hook"
         place.mkdir()
         place.chmod(0o777)
         (place / "hook").write_text(f'#!/bin/sh\ncd "$1"\n{script}\n')
         (place / "hook").chmod(0o755)
-        self.restart(self.farm.nodes[1], command=[str(place / "hook"), str(place)], user=user,
-                     events=events, **settings)
+        self.restart(
+            self.farm.nodes[1],
+            command=[str(place / "hook"), str(place)],
+            user=user,
+            events=events,
+            **settings,
+        )
         return place
 
     def test_it_runs_as_its_user_with_nothing_of_the_node(self):
         needs.root()
-        place = self.install('id -u > user; id -G > groups; ls -l /proc/self/fd > open; env > environment\n'
-                             'printf %s "$SYNCLINE_FILE" > name; touch done', user="nobody")
+        place = self.install(
+            "id -u > user; id -G > groups; ls -l /proc/self/fd > open; env > environment\n"
+            'printf %s "$SYNCLINE_FILE" > name; touch done',
+            user="nobody",
+        )
         name = "-rf $(touch hacked) `touch hacked`;\n'\".jpg"
         self.upload(self.farm.nodes[0], name)
         self.until((place / "done").exists, "the hook has run")
         nobody = pwd.getpwnam("nobody")
-        self.assertEqual([str(nobody.pw_uid), str(nobody.pw_gid), str(self.farm.nodes[1].folder / name)],
-                         [(place / file).read_text().strip() for file in ("user", "groups", "name")])
-        self.assertEqual(4, (place / "open").read_text().count("->"), "0, 1, 2 and the one that ls reads")
+        self.assertEqual(
+            [str(nobody.pw_uid), str(nobody.pw_gid), str(self.farm.nodes[1].folder / name)],
+            [(place / file).read_text().strip() for file in ("user", "groups", "name")],
+        )
+        self.assertEqual(
+            4, (place / "open").read_text().count("->"), "0, 1, 2 and the one that ls reads"
+        )
         self.assertNotIn("SYNCLINE_BIN", (place / "environment").read_text())
         self.assertFalse((place / "hacked").exists())
 
     def test_it_gets_an_event_by_the_name_that_it_has_asked_for(self):
         first = self.farm.nodes[0]
-        seen = self.install('echo "$SYNCLINE_EVENT $SYNCLINE_SERVER" >> seen',
-                            events=("unwell", "healthy")) / "seen"
+        seen = (
+            self.install(
+                'echo "$SYNCLINE_EVENT $SYNCLINE_SERVER" >> seen', events=("unwell", "healthy")
+            )
+            / "seen"
+        )
         seen.touch()
         first.kill9()
         self.until_match("unwell web1", seen.read_text)
@@ -135,16 +179,21 @@ class Hook(WatchingTest):
 
     def test_a_failure_is_repeated_across_kill9_and_a_hang_is_given_up(self):
         first, second = self.farm.nodes
-        place = self.install('test "$SYNCLINE_PATH" = hang && sleep 600\n'
-                             'test -e fail && echo CDN is away >&2 && exit 7\n'
-                             'echo "$SYNCLINE_PATH" >> log', timeout_seconds=int(self.deadline(1)))
+        place = self.install(
+            'test "$SYNCLINE_PATH" = hang && sleep 600\n'
+            "test -e fail && echo CDN is away >&2 && exit 7\n"
+            'echo "$SYNCLINE_PATH" >> log',
+            timeout_seconds=int(self.deadline(1)),
+        )
         self.upload(first, "a")
         self.until((place / "log").exists, "the hook has run")
         (place / "fail").touch()
         self.upload(first, "hang")
         self.upload(first, "b")
         self.upload(first, "c")
-        self.until_match("on web2: the hook fails.*exit status 7\n", lambda: first.command("status"))
+        self.until_match(
+            "on web2: the hook fails.*exit status 7\n", lambda: first.command("status")
+        )
         self.until_match("(?s)was skipped: arrived hang.*CDN is away", second.log.read_text)
         second.kill9()
         (place / "fail").unlink()
@@ -159,22 +208,31 @@ class Hook(WatchingTest):
         with open(place / "hook") as program:  # the owner's lease blocks exec() for 45 s
             fcntl.fcntl(program, fcntl.F_SETLEASE, fcntl.F_WRLCK)
             self.upload(first, "a", nodes=1)
-            self.until(lambda: fcntl.fcntl(program, fcntl.F_GETLEASE) != fcntl.F_WRLCK, "exec() waits")
+            self.until(
+                lambda: fcntl.fcntl(program, fcntl.F_GETLEASE) != fcntl.F_WRLCK, "exec() waits"
+            )
             self.assertEqual(200, second.http("/healthz")[0])
             self.assertFalse((place / "done").exists())
         self.until((place / "done").exists, "the hook has run")
         (place / "hook").unlink()
         self.upload(first, "b")
-        self.until_match("the hook fails.*cannot run .*No such file", lambda: second.command("status"))
+        self.until_match(
+            "the hook fails.*cannot run .*No such file", lambda: second.command("status")
+        )
 
     def test_a_join_is_an_alarm_and_overtakes_a_hanging_call(self):
         first, second = self.farm.nodes
-        place = self.install('echo "$SYNCLINE_EVENT $SYNCLINE_SERVER $SYNCLINE_TEXT" >> log\n'
-                             'test "$SYNCLINE_EVENT" = joined || sleep 600', events=["arrived", "joined"])
+        place = self.install(
+            'echo "$SYNCLINE_EVENT $SYNCLINE_SERVER $SYNCLINE_TEXT" >> log\n'
+            'test "$SYNCLINE_EVENT" = joined || sleep 600',
+            events=["arrived", "joined"],
+        )
         self.upload(first, "hang")
         self.until((place / "log").exists, "the hook hangs")
         self.farm.new_node().join(first.invite())
-        self.until_match(r"joined web3 admitted by web1, at 127\.0\.0\.1", (place / "log").read_text)
+        self.until_match(
+            r"joined web3 admitted by web1, at 127\.0\.0\.1", (place / "log").read_text
+        )
         self.assertEqual(0, second.stop())
         second.start()
         second.wait_ready(self.deadline(30))
@@ -184,8 +242,12 @@ class Hook(WatchingTest):
     def test_bad_settings_are_refused(self):
         node = self.farm.nodes[1]
         node.stop()
-        for settings, word in (({"command": "echo hi"}, "list"), ({"command": ["echo"]}, "absolute"),
-                               ({"command": ["/bin/true"]}, "user"), ({"events": ["arived"]}, "arrived")):
+        for settings, word in (
+            ({"command": "echo hi"}, "list"),
+            ({"command": ["echo"]}, "absolute"),
+            ({"command": ["/bin/true"]}, "user"),
+            ({"events": ["arived"]}, "arrived"),
+        ):
             configure(node, **settings)
             self.assert_refused(node.cli("run"), 1, "config.toml", word)
 

@@ -21,7 +21,10 @@ BYTES = bytes(range(256)) * 300
 def form(name, data):
     boundary = "----a-boundary"
     head = f'--{boundary}\r\nContent-Disposition: form-data; name="file"; filename="{name}"\r\n\r\n'
-    return head.encode() + data + f"\r\n--{boundary}--\r\n".encode(), f"multipart/form-data; boundary={boundary}"
+    return (
+        head.encode() + data + f"\r\n--{boundary}--\r\n".encode(),
+        f"multipart/form-data; boundary={boundary}",
+    )
 
 
 class Example:
@@ -29,15 +32,22 @@ class Example:
 
     def __init__(self, file, folder, node_url):
         self.file, self.port = EXAMPLES / file, free_port()
-        self.process = subprocess.Popen(self.command(), stdin=subprocess.DEVNULL,
-                                        stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                                        env={**os.environ, "UPLOAD_FOLDER": str(folder), "SYNCLINE_URL": node_url},
-                                        start_new_session=True, preexec_fn=die_with_parent)
+        self.process = subprocess.Popen(
+            self.command(),
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            env={**os.environ, "UPLOAD_FOLDER": str(folder), "SYNCLINE_URL": node_url},
+            start_new_session=True,
+            preexec_fn=die_with_parent,
+        )
 
     def command(self):
-        return {".php": ["php", "-S", f"127.0.0.1:{self.port}", self.file],
-                ".py": [sys.executable, "-B", self.file, str(self.port)],
-                ".js": [shutil.which("nodejs") or "node", self.file, str(self.port)]}[self.file.suffix]
+        return {
+            ".php": ["php", "-S", f"127.0.0.1:{self.port}", self.file],
+            ".py": [sys.executable, "-B", self.file, str(self.port)],
+            ".js": [shutil.which("nodejs") or "node", self.file, str(self.port)],
+        }[self.file.suffix]
 
     def __enter__(self):
         e2e_case.wait_until(self.listens, f"{self.file.name} listens", 20)
@@ -54,7 +64,9 @@ class Example:
             return probe.connect_ex(("127.0.0.1", self.port)) == 0
 
     def upload(self, name, data=BYTES):
-        body, kind = form(name, data) if self.file.suffix == ".php" else (data, "application/octet-stream")
+        body, kind = (
+            form(name, data) if self.file.suffix == ".php" else (data, "application/octet-stream")
+        )
         return self.post("/" if self.file.suffix == ".php" else f"/{name}", body, kind)
 
     def post(self, target, body=b"", kind="application/octet-stream"):
@@ -86,7 +98,9 @@ class StandIn(http.server.BaseHTTPRequestHandler):
         request = json.loads(self.read_body())
         self.asked.append((self.path, request))
         status = int(request["path"][4:7])
-        body = json.dumps({"ok": False, "have": ["web1"], "lacking": ["web2"], "absent": []}).encode()
+        body = json.dumps(
+            {"ok": False, "have": ["web1"], "lacking": ["web2"], "absent": []}
+        ).encode()
         self.send_response(status)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
@@ -118,8 +132,12 @@ class Examples(e2e_case.ClusterTest):
     def test_chunks_sent_to_the_servers_in_turn_give_the_whole_file(self):
         chunks, upload = [os.urandom(1 << 20) for _ in range(12)], "/?id=" + 32 * "a"
         with contextlib.ExitStack() as stack:
-            servers = [stack.enter_context(Example("chunks.php", node.folder, f"http://127.0.0.1:{node.http_port}"))
-                       for node in self.farm.nodes]
+            servers = [
+                stack.enter_context(
+                    Example("chunks.php", node.folder, f"http://127.0.0.1:{node.http_port}")
+                )
+                for node in self.farm.nodes
+            ]
             join = f"{upload}&chunks={len(chunks)}&name=video.mp4"
             for number, chunk in enumerate(chunks):
                 if number == len(chunks) - 1:
@@ -140,7 +158,11 @@ class Examples(e2e_case.ClusterTest):
                 name = f"{file}-{number}.bin"
                 self.assertEqual(201, example.upload(name))
                 for node in others:
-                    self.assertEqual(BYTES, (node.folder / name).read_bytes(), "there when the user has the answer")
+                    self.assertEqual(
+                        BYTES,
+                        (node.folder / name).read_bytes(),
+                        "there when the user has the answer",
+                    )
             self.assertEqual(400, example.upload(".hidden"))
 
     def keeps_the_file_whatever_the_node_says(self, file):
@@ -152,7 +174,9 @@ class Examples(e2e_case.ClusterTest):
                 self.assertEqual(BYTES, (folder / f"wait{said}.bin").read_bytes())
         self.assertIn("web2", example.output, "the log names who lacks it")
         path, request = StandIn.asked[-1]
-        self.assertEqual(("/v1/wait", "wait404.bin", "all"), (path, request["path"], request["nodes"]))
+        self.assertEqual(
+            ("/v1/wait", "wait404.bin", "all"), (path, request["path"], request["nodes"])
+        )
         with Example(file, folder, f"http://127.0.0.1:{free_port()}") as example:
             self.assertEqual(202, example.upload("nobody.bin"))
         self.assertEqual(BYTES, (folder / "nobody.bin").read_bytes())

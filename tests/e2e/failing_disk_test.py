@@ -44,7 +44,9 @@ class FailingDisk(e2e_case.ClusterTest):
             self.disk.unmount()
 
     def until(self, condition, what):
-        e2e_case.wait_until(condition, lambda: f"{what}: {self.node.cli('status').stdout}", self.deadline(40))
+        e2e_case.wait_until(
+            condition, lambda: f"{what}: {self.node.cli('status').stdout}", self.deadline(40)
+        )
 
     def kinds(self):
         return {problem["kind"] for problem in self.node.status()["problems"]}
@@ -72,6 +74,7 @@ class FailingDisk(e2e_case.ClusterTest):
             with contextlib.suppress(OSError):
                 self.disk.unmount()
                 return True
+
         self.until(unmounted, "Syncline lets go of the disk")
         self.farm.nodes[0].host.run(["/usr/sbin/e2fsck", "-fy", self.disk.image], 60)
         with contextlib.suppress(OSError):  # e2fsck makes it, and web1 has none
@@ -82,7 +85,10 @@ class FailingDisk(e2e_case.ClusterTest):
         expected = self.lose_writes()
         self.node.stop()
         self.node.start()
-        self.until(lambda: "failed to store data" in self.node.cli("status").stdout, "a restart does not help")
+        self.until(
+            lambda: "failed to store data" in self.node.cli("status").stdout,
+            "a restart does not help",
+        )
         for answer in ([], ["--restored"], ["--accept-changes"]):
             self.assert_refused(self.node.cli("folder", "resume", *answer), 1, "mount it again")
         self.assertFalse(self.node.ready())
@@ -96,7 +102,9 @@ class FailingDisk(e2e_case.ClusterTest):
         filler = self.node.store() / "filler"
         self.fill(filler)
         (self.healthy.folder / "large.jpg").write_bytes(self.random.randbytes(4 * MIB))
-        self.until(lambda: not self.node.ready() and self.kinds() == {"disk_full"}, "the disk is full")
+        self.until(
+            lambda: not self.node.ready() and self.kinds() == {"disk_full"}, "the disk is full"
+        )
         filler.unlink()
         self.wait_equal()
         self.node.wait_ready(self.deadline(30))
@@ -106,10 +114,14 @@ class FailingDisk(e2e_case.ClusterTest):
             with contextlib.suppress(OSError):
                 disk.run("mount", "-o", "remount,ro", self.node.folder)
                 return True
+
         self.until(remounted, "no file is open for writing")
         (self.healthy.folder / "first.jpg").unlink()
         (self.healthy.folder / "second.jpg").write_text("x")
-        self.until(lambda: not self.node.ready() and self.kinds() == {"read_only_disk"}, "the disk is named")
+        self.until(
+            lambda: not self.node.ready() and self.kinds() == {"read_only_disk"},
+            "the disk is named",
+        )
         self.assertNotIn("chown", self.node.cli("status").stdout)
         disk.run("mount", "-o", "remount,rw", self.node.folder)
         self.wait_equal()
@@ -120,7 +132,7 @@ class FailingDisk(e2e_case.ClusterTest):
         self.disk.unmount()
         with open(self.disk.image, "r+b") as file, mmap.mmap(file.fileno(), 0) as image:
             start = image.find(b"intact bytes")
-            image[start:start + 6] = b"rotten"
+            image[start : start + 6] = b"rotten"
         self.disk.mount()
         self.node.start()
         self.node.wait_ready(self.deadline(30))
@@ -131,15 +143,23 @@ class FailingDisk(e2e_case.ClusterTest):
         self.assertEqual({"damaged_file"}, self.kinds())
         self.assertRegex(self.node.cli("doctor").stdout, r"(?m)^bad.*first\.jpg")
         damaged = (self.node.folder / "first.jpg").read_bytes()
-        self.assertRegex(self.node.cli("verify", "--repair").stdout, "^1 damaged file will be copied")
-        self.assertEqual([damaged], [path.read_bytes() for path in self.node.store().glob("damaged-*/files/first.jpg")])
+        self.assertRegex(
+            self.node.cli("verify", "--repair").stdout, "^1 damaged file will be copied"
+        )
+        self.assertEqual(
+            [damaged],
+            [path.read_bytes() for path in self.node.store().glob("damaged-*/files/first.jpg")],
+        )
         self.wait_equal(also=lambda: not self.kinds())
 
 
 if __name__ == "__main__":
     # A mount namespace that another test creates would copy this test's mount, and so keep the
     # filesystem and its page cache alive after the unmount.
-    if INSIDE not in os.environ and subprocess.run(["unshare", "--mount", "true"], capture_output=True).returncode == 0:
+    if (
+        INSIDE not in os.environ
+        and subprocess.run(["unshare", "--mount", "true"], capture_output=True).returncode == 0
+    ):
         os.environ[INSIDE] = "1"
         os.execvp("unshare", ["unshare", "--mount", sys.executable, "-B", *sys.argv])
     e2e_case.main()

@@ -53,8 +53,10 @@ class Failover(e2e_case.ClusterTest):
                     recover()
                 uploads.append(pool.submit(self.upload, number))
                 if number in outage:
-                    misses += [pool.submit(timed, self.farm.nodes[0], f"/v1/fetch/uploads/{name}{number}")
-                               for name in "xy"]
+                    misses += [
+                        pool.submit(timed, self.farm.nodes[0], f"/v1/fetch/uploads/{name}{number}")
+                        for name in "xy"
+                    ]
                     if number % 6 == 0:
                         fetches.append(pool.submit(self.fetch, number))
         return [[each.result() for each in futures] for futures in (uploads, misses, fetches)]
@@ -63,17 +65,21 @@ class Failover(e2e_case.ClusterTest):
         uploads, misses, fetches = self.load(fail, recover)
         failed = [answer for answer in uploads if answer[0] != 200]
         unserved = [answer for answer in fetches if answer[:2] != (204, "fresh")]
-        self.say(f"{self._testMethodName}: {len(failed)} of {len(uploads)} uploads failed, "
-                 f"p99 {p99(uploads):.2f} s; unknown URLs p99 {p99(misses):.2f} s, in the second "
-                 f"half {p99(misses[len(misses) // 2:]):.3f} s; "
-                 f"{len(unserved)} of {len(fetches)} fresh files not served")
+        self.say(
+            f"{self._testMethodName}: {len(failed)} of {len(uploads)} uploads failed, "
+            f"p99 {p99(uploads):.2f} s; unknown URLs p99 {p99(misses):.2f} s, in the second "
+            f"half {p99(misses[len(misses) // 2:]):.3f} s; "
+            f"{len(unserved)} of {len(fetches)} fresh files not served"
+        )
         self.assertEqual([], failed[:3] + unserved[:3])
         self.assertLessEqual(max(p99(uploads), p99(misses)), self.deadline(1.5))
         self.assertEqual(504, misses[0][0], "only the missing member can say that it lacks a file")
         for node in self.farm.nodes[:2]:
             log = node.log.read_text()
             self.assertRegex(log, f"connection to web3 is down: .*{reason}")
-            self.assertNotRegex(log, "connection to web[12] is down: .*(pings|port)", "a false alarm")
+            self.assertNotRegex(
+                log, "connection to web[12] is down: .*(pings|port)", "a false alarm"
+            )
         self.wait_equal()
 
 

@@ -12,7 +12,15 @@ from farm.web_server import WebServer, parts_of
 
 MIB = 1 << 20
 LARGE = 200 * MIB
-NAMES = ("plain.jpg", "two words.png", "100%.txt", "a+b.css", "größe.pdf", "q?u#e.js", "deep/er/still/x.json")
+NAMES = (
+    "plain.jpg",
+    "two words.png",
+    "100%.txt",
+    "a+b.css",
+    "größe.pdf",
+    "q?u#e.js",
+    "deep/er/still/x.json",
+)
 
 
 def ask(port, path, method="GET", headers=None, timeout=30):
@@ -48,7 +56,11 @@ class FetchOnMiss(e2e_case.ClusterTest):
         total = 0
         for node in self.farm.nodes:
             line = f'syncline_file_requests_total{{result="{result}"}} '
-            total += sum(int(found[len(line):]) for found in node.http("/metrics")[1].splitlines() if found.startswith(line))
+            total += sum(
+                int(found[len(line) :])
+                for found in node.http("/metrics")[1].splitlines()
+                if found.startswith(line)
+            )
         return total
 
     def upload(self, node, path, data, in_place):
@@ -71,9 +83,13 @@ class FetchOnMiss(e2e_case.ClusterTest):
         before = self.counted("served")
         for name in NAMES:
             reader.http("/v1/fetch/?" + urllib.parse.urlencode({"path": "uploads/" + name}))
-        self.assertEqual(before + len(NAMES), self.counted("served"), "the query names the same files")
+        self.assertEqual(
+            before + len(NAMES), self.counted("served"), "the query names the same files"
+        )
         for name in ("nowhere", "deep", "../home/config.toml", ".syncline/folder", ""):
-            self.assertEqual((204, b""), ask(reader.http_port, "/v1/fetch/uploads/" + name)[::2], name)
+            self.assertEqual(
+                (204, b""), ask(reader.http_port, "/v1/fetch/uploads/" + name)[::2], name
+            )
         third.kill9()
         self.assertEqual(504, ask(reader.http_port, "/v1/fetch/uploads/unknown")[0])
 
@@ -91,9 +107,11 @@ class FetchOnMiss(e2e_case.ClusterTest):
                 wrong.append((path, body and len(body), len(data)))
         self.assertEqual([], wrong)
         fetched = self.counted("fetched")
-        self.say(f"400 uploads read elsewhere at once: {fetched} fetched, "
-                 f"{self.counted('served')} there already, "
-                 f"{self.unavailable} put off, slowest {slowest * 1000:.0f} ms")
+        self.say(
+            f"400 uploads read elsewhere at once: {fetched} fetched, "
+            f"{self.counted('served')} there already, "
+            f"{self.unavailable} put off, slowest {slowest * 1000:.0f} ms"
+        )
         self.assertGreater(fetched, 0)
         self.assertEqual(0, self.counted("missed"))
         self.wait_equal(30)
@@ -111,9 +129,13 @@ class FetchOnMiss(e2e_case.ClusterTest):
         began = time.monotonic()
         body = self.get(second, "video.mp4")
         self.assertEqual(expected.hexdigest(), hashlib.blake2b(body).hexdigest())
-        self.say(f"{LARGE // MIB} MiB fetched by the request in {time.monotonic() - began:.1f} s, "
-                 f"{self.unavailable} times put off")
-        memory = [line for line in open(f"/proc/{second.process.pid}/status") if line.startswith("VmRSS")]
+        self.say(
+            f"{LARGE // MIB} MiB fetched by the request in {time.monotonic() - began:.1f} s, "
+            f"{self.unavailable} times put off"
+        )
+        memory = [
+            line for line in open(f"/proc/{second.process.pid}/status") if line.startswith("VmRSS")
+        ]
         self.say(f"the reader's node after it: {memory[0].split()[1]} kB")
 
     def test_who_could_not_be_asked(self):
@@ -137,20 +159,35 @@ class FetchOnMiss(e2e_case.ClusterTest):
 
     def test_each_form_of_request_brings_a_new_upload(self):
         writer, reader, _ = self.farm.nodes
-        upload = {"Syncline-Client": "192.0.2.7, 10.0.0.1", "Syncline-Agent": "Firefox", "Syncline-Method": "POST",
-                  "Syncline-Type": "multipart/form-data", "Syncline-Length": "chunked"}
+        upload = {
+            "Syncline-Client": "192.0.2.7, 10.0.0.1",
+            "Syncline-Agent": "Firefox",
+            "Syncline-Method": "POST",
+            "Syncline-Type": "multipart/form-data",
+            "Syncline-Length": "chunked",
+        }
 
         def answer(node, target, resume):
-            with contextlib.closing(http.client.HTTPConnection("127.0.0.1", node.http_port, 60)) as connection:
-                connection.request("GET", target, headers={**upload, **({"Syncline-Resume": resume} if resume else {})})
+            with contextlib.closing(
+                http.client.HTTPConnection("127.0.0.1", node.http_port, 60)
+            ) as connection:
+                connection.request(
+                    "GET",
+                    target,
+                    headers={**upload, **({"Syncline-Resume": resume} if resume else {})},
+                )
                 got = connection.getresponse()
                 # nginx would copy these two into the site's answer.
-                self.assertEqual((None, None), (got.getheader("Content-Type"), got.getheader("Cache-Control")))
+                self.assertEqual(
+                    (None, None), (got.getheader("Content-Type"), got.getheader("Cache-Control"))
+                )
                 return got.status, got.getheader("X-Accel-Redirect")
 
-        for name, target, resume in (("barrier", "/v1/barrier?long=1", None),
-                                     ("nginx-fetch", "/v1/fetch/uploads/nginx-fetch", "@syncline_resume"),
-                                     ("caddy-fetch", "/v1/fetch/?path=uploads%2Fcaddy-fetch", None)):
+        for name, target, resume in (
+            ("barrier", "/v1/barrier?long=1", None),
+            ("nginx-fetch", "/v1/fetch/uploads/nginx-fetch", "@syncline_resume"),
+            ("caddy-fetch", "/v1/fetch/?path=uploads%2Fcaddy-fetch", None),
+        ):
             self.assertEqual(204, answer(writer, "/v1/barrier?long=1", None)[0])
             self.upload(writer, name, os.urandom(4 * MIB), in_place=True)
             self.assertEqual((204, resume), answer(reader, target, resume), name)
@@ -160,9 +197,15 @@ class FetchOnMiss(e2e_case.ClusterTest):
         first, second, _ = self.farm.nodes
         sites = {node.name: ports.free_port() for node in self.farm.nodes}
         port = sites[second.name]
-        printed = second.json("lb", "nginx", "--fetch-on-miss", "--serve-files",
-                              "--app-backend", f"127.0.0.1:{ports.free_port()}",
-                              *(f"--server={name}=127.0.0.1:{each}" for name, each in sites.items()))
+        printed = second.json(
+            "lb",
+            "nginx",
+            "--fetch-on-miss",
+            "--serve-files",
+            "--app-backend",
+            f"127.0.0.1:{ports.free_port()}",
+            *(f"--server={name}=127.0.0.1:{each}" for name, each in sites.items()),
+        )
         front = WebServer("nginx", self.farm.directory / "nginx", parts_of(printed, second.name))
         front.start()
         self.addCleanup(front.stop)

@@ -20,8 +20,13 @@ class FirstSteps(e2e_case.ClusterTest):
         """Runs syncline on a terminal, types a line at the prompt, and returns the screen."""
         ours, theirs = pty.openpty()
         self.addCleanup(os.close, ours)
-        process = subprocess.Popen([e2e_case.BINARIES / "syncline", *arguments], stdin=theirs,
-                                   stdout=theirs, stderr=theirs, start_new_session=True)
+        process = subprocess.Popen(
+            [e2e_case.BINARIES / "syncline", *arguments],
+            stdin=theirs,
+            stdout=theirs,
+            stderr=theirs,
+            start_new_session=True,
+        )
         self.addCleanup(process.kill)
         os.close(theirs)
         screen = ""
@@ -53,9 +58,16 @@ class FirstSteps(e2e_case.ClusterTest):
         first, second = self.farm.nodes[0], self.farm.new_node()
         line = self.on_terminal("invite", "--home", first.home).splitlines()[1]
         # Stands in for sudo, whose arguments everybody can read.
-        sudo = f'sudo() {{ echo "$@"; "$@" --home {second.home} {" ".join(second._addresses())}; }}\n'
-        done = subprocess.run(["bash"], input=sudo + "sudo" + line.replace(str(first.folder), str(second.folder)),
-                              env={"PATH": str(e2e_case.BINARIES) + ":/usr/bin:/bin"}, capture_output=True, text=True)
+        sudo = (
+            f'sudo() {{ echo "$@"; "$@" --home {second.home} {" ".join(second._addresses())}; }}\n'
+        )
+        done = subprocess.run(
+            ["bash"],
+            input=sudo + "sudo" + line.replace(str(first.folder), str(second.folder)),
+            env={"PATH": str(e2e_case.BINARIES) + ":/usr/bin:/bin"},
+            capture_output=True,
+            text=True,
+        )
         self.assertIn(f"syncline join - {second.folder}\nJoined web1", done.stdout)
         self.assertEqual("", done.stderr)
 
@@ -63,7 +75,10 @@ class FirstSteps(e2e_case.ClusterTest):
         first = self.farm.nodes[0]
         keys = first.folder.with_name("login keys")
         first.command("folder", "add", keys, "--name", "keys")
-        self.assertIn(f"  syncline folder add '{keys}' --name keys", self.on_terminal("invite", "--home", first.home))
+        self.assertIn(
+            f"  syncline folder add '{keys}' --name keys",
+            self.on_terminal("invite", "--home", first.home),
+        )
 
     def test_a_token_as_an_argument_works_with_a_warning(self):
         first, second = self.farm.nodes[0], self.farm.new_node()
@@ -74,15 +89,30 @@ class FirstSteps(e2e_case.ClusterTest):
     def test_join_asks_without_echo(self):
         first, second = self.farm.nodes[0], self.farm.new_node()
         token = first.command("invite").strip()
-        screen = self.on_terminal("join", "-", second.folder, "--home", second.home, "--name", "web2",
-                                  "--listen", f"127.0.0.1:{second.port}", prompt="shown): ", typed=token)
+        screen = self.on_terminal(
+            "join",
+            "-",
+            second.folder,
+            "--home",
+            second.home,
+            "--name",
+            "web2",
+            "--listen",
+            f"127.0.0.1:{second.port}",
+            prompt="shown): ",
+            typed=token,
+        )
         self.assertIn("Joined", screen)
         self.assertNotIn(token[:20], screen)
 
     def test_init_names_a_running_rsync(self):
         node = self.farm.new_node()
-        with subprocess.Popen(["rsync", "--server", ".", node.folder], stdin=subprocess.PIPE,
-                              stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as rsync:
+        with subprocess.Popen(
+            ["rsync", "--server", ".", node.folder],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.DEVNULL,
+        ) as rsync:
             rsync.stdout.read(1)
             done = node.cli("init", node.folder, "--listen", f"127.0.0.1:{node.port}")
         self.assertEqual(0, done.returncode, done.stderr)
@@ -92,8 +122,11 @@ class FirstSteps(e2e_case.ClusterTest):
         node = self.farm.new_node()
         config = self.farm.directory / "other.conf"
         config.write_text(f"[up]\npath = {node.folder}\n")
-        with subprocess.Popen(["rsync", "--server", "--daemon", f"--config={config}", "."],
-                              stdin=subprocess.PIPE, stdout=subprocess.PIPE) as rsync:
+        with subprocess.Popen(
+            ["rsync", "--server", "--daemon", f"--config={config}", "."],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+        ) as rsync:
             rsync.stdout.read(1)
             done = node.cli("init", node.folder, *node._addresses())
         self.assertIn(f"an rsync daemon offers this folder: {config} [up]", done.stderr)
@@ -101,9 +134,13 @@ class FirstSteps(e2e_case.ClusterTest):
     def test_join_makes_a_missing_folder_and_says_how_to_start(self):
         first, second = self.farm.nodes[0], self.farm.new_node()
         folder = second.folder / "site" / "files"
-        self.assert_refused(second.cli("join", first.invite(), folder, "--name", "web1"), 1, "evict")
+        self.assert_refused(
+            second.cli("join", first.invite(), folder, "--name", "web1"), 1, "evict"
+        )
         self.assertEqual([], os.listdir(second.folder))
-        said = second.command("join", first.invite(), f"{folder}/", *second._addresses(), umask=0o77)
+        said = second.command(
+            "join", first.invite(), f"{folder}/", *second._addresses(), umask=0o77
+        )
         self.assertIn("Joined web1", said)
         self.assertIn(f"syncline run --home {second.home}\n", said)
         self.assertEqual(0o755, folder.parent.stat().st_mode & 0o777)
@@ -116,8 +153,17 @@ class FirstSteps(e2e_case.ClusterTest):
         with socket.socket(type=socket.SOCK_DGRAM) as inviter:
             inviter.bind(("127.0.0.1", first.port))
             inviter.settimeout(self.deadline(20))
-            join = second.host.popen([e2e_case.BINARIES / "syncline", "join", token, second.folder,
-                                      "--home", second.home, *second._addresses()])
+            join = second.host.popen(
+                [
+                    e2e_case.BINARIES / "syncline",
+                    "join",
+                    token,
+                    second.folder,
+                    "--home",
+                    second.home,
+                    *second._addresses(),
+                ]
+            )
             self.addCleanup(join.wait)
             self.addCleanup(os.killpg, join.pid, signal.SIGKILL)
             inviter.recv(1)
@@ -129,9 +175,13 @@ class FirstSteps(e2e_case.ClusterTest):
     def test_a_user_is_sent_to_the_node_of_root(self):
         needs.mounts()
         program = shutil.copy(e2e_case.BINARIES / "syncline", self.farm.directory)
-        script = ("mount -t tmpfs none /var/lib && mkdir -m 700 /var/lib/syncline && "
-                  f"exec setpriv --reuid 65534 env -i HOME=/nonexistent {program} status")
-        done = subprocess.run(["unshare", "--mount", "sh", "-c", script], capture_output=True, text=True)
+        script = (
+            "mount -t tmpfs none /var/lib && mkdir -m 700 /var/lib/syncline && "
+            f"exec setpriv --reuid 65534 env -i HOME=/nonexistent {program} status"
+        )
+        done = subprocess.run(
+            ["unshare", "--mount", "sh", "-c", script], capture_output=True, text=True
+        )
         self.assert_refused(done, 1, "sudo")
         self.assertNotIn("syncline run", done.stderr)
 

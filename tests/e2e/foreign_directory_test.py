@@ -17,8 +17,10 @@ class Decoys(SiteTest):
         """The decoy has a secret, and a cache in which the site can show the files that the
         node knows.
         """
-        self.root(f"install -d {options} {path}; install -d -o www-data {path}/cache; "
-                  f"mkdir -m 700 {path}/private; echo secret >{path}/private/key")
+        self.root(
+            f"install -d {options} {path}; install -d -o www-data {path}/cache; "
+            f"mkdir -m 700 {path}/private; echo secret >{path}/private/key"
+        )
         self.site(f"ln {CONTENT}/real/cache/* {path}/cache")
 
     def take_the_folder_away(self, layout=WORDPRESS):
@@ -29,8 +31,12 @@ class Decoys(SiteTest):
     def assert_never_adopted(self, decoy, *words):
         before = state_of(self.top / decoy)
         said = self.wait_for_status(*words)
-        for command in (["resume"], ["resume", "--restored", "--yes"], ["resume", "--accept-changes", "--yes"],
-                        ["refill", "--yes"]):
+        for command in (
+            ["resume"],
+            ["resume", "--restored", "--yes"],
+            ["resume", "--accept-changes", "--yes"],
+            ["refill", "--yes"],
+        ):
             self.assert_refused(self.two.cli("folder", *command), 1, *words)
         self.restart()
         self.wait_for_status(*words)
@@ -43,8 +49,10 @@ class TheWalk(Decoys):
     def test_a_symlink_of_roots_that_the_site_has_moved_into_place(self):
         """The decoy is a backup, so it has the right owner and the marker."""
         self.take_the_folder_away()
-        self.root(f"mkdir -m 700 backups; cp -a {CONTENT}/real backups/copy; "
-                  f"ln -s {self.top}/backups/copy {UPLOADS}")
+        self.root(
+            f"mkdir -m 700 backups; cp -a {CONTENT}/real backups/copy; "
+            f"ln -s {self.top}/backups/copy {UPLOADS}"
+        )
         self.assertNotIn("backups", self.assert_never_adopted("backups", "another user's symlink"))
 
     def test_the_running_node_notices_a_symlink_to_its_own_folder(self):
@@ -63,15 +71,33 @@ class TheWalk(Decoys):
         needs.program("bindfs")
         needs.that(os.path.exists("/dev/fuse"), "FUSE")
         self.lay_out(f"{WORDPRESS}; mkdir decoy private", UPLOADS)
-        mount = subprocess.list2cmdline([*AS_SITE, "bindfs", "-u", "root", "-g", "root", "-o", "nonempty", "private/fake", CONTENT])
-        script = ("mount -t tmpfs none private; mknod -m 666 private/fuse c 10 229; "
-                  "mount --bind private/fuse /dev/fuse; "
-                  "echo user_allow_other >private/conf; mount --bind private/conf /etc/fuse.conf; "
-                  f"install -d -o www-data private/fake; ln -s {self.top}/decoy private/fake/uploads; "
-                  f"{mount}; "
-                  f"{self.farm.binaries}/syncline init {self.two.folder} --home home 2>&1 || true; "
-                  f"umount {CONTENT}")
-        self.assertIn("FUSE file system that another user has mounted", self.root(script, prefix=["unshare", "--mount"]))
+        mount = subprocess.list2cmdline(
+            [
+                *AS_SITE,
+                "bindfs",
+                "-u",
+                "root",
+                "-g",
+                "root",
+                "-o",
+                "nonempty",
+                "private/fake",
+                CONTENT,
+            ]
+        )
+        script = (
+            "mount -t tmpfs none private; mknod -m 666 private/fuse c 10 229; "
+            "mount --bind private/fuse /dev/fuse; "
+            "echo user_allow_other >private/conf; mount --bind private/conf /etc/fuse.conf; "
+            f"install -d -o www-data private/fake; ln -s {self.top}/decoy private/fake/uploads; "
+            f"{mount}; "
+            f"{self.farm.binaries}/syncline init {self.two.folder} --home home 2>&1 || true; "
+            f"umount {CONTENT}"
+        )
+        self.assertIn(
+            "FUSE file system that another user has mounted",
+            self.root(script, prefix=["unshare", "--mount"]),
+        )
         self.assertEqual([], list((self.top / "decoy").iterdir()))
 
 
@@ -81,7 +107,11 @@ class TheOwner(Decoys):
         self.make_decoy(f"{CONTENT}/other", "-o backup")
         self.site(f"mv {CONTENT}/other {UPLOADS}")
         self.assert_never_adopted(UPLOADS, "belongs to backup, but the folder belongs to www-data")
-        self.assert_refused(self.two.cli("folder", "resume", "--restored", "--owner", "backup"), 1, "belongs to backup")
+        self.assert_refused(
+            self.two.cli("folder", "resume", "--restored", "--owner", "backup"),
+            1,
+            "belongs to backup",
+        )
         self.say("the folder goes on by itself once it is back")
         self.root(f"mv {UPLOADS} {CONTENT}/other; mv {CONTENT}/real {UPLOADS}")
         self.assert_syncs()
@@ -91,7 +121,10 @@ class TheOwner(Decoys):
         self.make_decoy("decoy", "-m 1777")
         self.site(f"cp -a {CONTENT}/real/.syncline decoy; ln -s {self.top}/decoy {UPLOADS}")
         self.root("chown -R root: www")
-        self.assertNotIn("chown", self.assert_never_adopted("decoy", f"leads to {self.top}/decoy", "belongs to root"))
+        self.assertNotIn(
+            "chown",
+            self.assert_never_adopted("decoy", f"leads to {self.top}/decoy", "belongs to root"),
+        )
 
     def test_the_advised_chown_is_for_the_directory_that_the_administrator_has_checked(self):
         self.take_the_folder_away()
@@ -125,7 +158,9 @@ class TheOwner(Decoys):
     def test_a_planted_marker_does_not_make_another_directory_of_roots_the_folder(self):
         self.take_the_folder_away(ROOTS_FOLDER)
         self.make_decoy(f"{CONTENT}/other", "-m 1777")
-        self.site(f"cd {CONTENT}; cp -r --preserve=timestamps real/.syncline other; mv other uploads")
+        self.site(
+            f"cd {CONTENT}; cp -r --preserve=timestamps real/.syncline other; mv other uploads"
+        )
         self.assert_never_adopted(UPLOADS, "another directory of root's")
 
     def test_an_empty_directory_with_a_planted_marker_is_not_adopted_by_the_node(self):
@@ -142,7 +177,9 @@ class TheOwner(Decoys):
         self.make_decoy(f"{CONTENT}/other", "-o backup")
         self.site(f"mv {CONTENT}/empty {UPLOADS}")
         self.two.command("folder", "resume", "--restored", "--yes")
-        self.until(lambda: self.two.status()["folders"][0]["state"] == "catching up", self.two.status)
+        self.until(
+            lambda: self.two.status()["folders"][0]["state"] == "catching up", self.two.status
+        )
         self.site(f"cd {CONTENT}; mv uploads empty; mv other uploads")
         self.assert_never_adopted(UPLOADS, "belongs to backup, but the folder belongs to www-data")
 
@@ -154,10 +191,17 @@ class SetUp(SiteTest):
         self.site(f"ln -s {self.top}/decoy {CONTENT}/media")
         before = state_of(self.top / "decoy")
         new, old = f"--home {self.top}/new", f"--home {self.two.home}"
-        for command in (f"syncline init . {new}", f"syncline join - . {new}", f"synclined init . {new}",
-                        f"syncline folder add . {old}", f"syncline doctor . {old}",
-                        f"syncline folder resume --history-from . {old}"):
-            said = self.root(f"cd {CONTENT}/media; ! {self.farm.binaries}/{command} 2>&1 </dev/null")
+        for command in (
+            f"syncline init . {new}",
+            f"syncline join - . {new}",
+            f"synclined init . {new}",
+            f"syncline folder add . {old}",
+            f"syncline doctor . {old}",
+            f"syncline folder resume --history-from . {old}",
+        ):
+            said = self.root(
+                f"cd {CONTENT}/media; ! {self.farm.binaries}/{command} 2>&1 </dev/null"
+            )
             self.assertIn("type the absolute path", said)
             self.assertNotIn("decoy", said)
         self.assertEqual(before, state_of(self.top / "decoy"))
@@ -166,34 +210,50 @@ class SetUp(SiteTest):
         self.begin()
         token, node = self.one.invite("--uses", "9"), self.farm.new_node()
         folder = self.top / CONTENT / "a/media"
-        for owner, layout in (("root", "mkdir -p a/media; chmod 700 a/media"),
-                              ("root", "mkdir -p a/media; chmod 700 a"),
-                              ("root", "mkdir -p a/media/keys; chmod 700 a/media/keys"),
-                              ("backup", "install -d -o backup -g backup -m 750 a/media")):
+        for owner, layout in (
+            ("root", "mkdir -p a/media; chmod 700 a/media"),
+            ("root", "mkdir -p a/media; chmod 700 a"),
+            ("root", "mkdir -p a/media/keys; chmod 700 a/media/keys"),
+            ("backup", "install -d -o backup -g backup -m 750 a/media"),
+        ):
             shutil.rmtree(folder.parent, ignore_errors=True)
             self.root(f"{layout}; echo secret >a/media/key", self.top / CONTENT)
             before = state_of(folder)
-            for done in (node.cli("init", folder, *node._addresses()),
-                         node.cli("join", "-", folder, "--yes", *node._addresses(), input=token),
-                         self.two.cli("folder", "add", folder, "--yes")):
+            for done in (
+                node.cli("init", folder, *node._addresses()),
+                node.cli("join", "-", folder, "--yes", *node._addresses(), input=token),
+                self.two.cli("folder", "add", folder, "--yes"),
+            ):
                 self.assert_refused(done, 1, f"belongs to {owner}", f"--owner {owner}")
             self.assertEqual(before, state_of(folder))
-        self.assert_refused(self.two.cli("folder", "add", folder, "--owner", "www-data"), 1, "not to www-data")
+        self.assert_refused(
+            self.two.cli("folder", "add", folder, "--owner", "www-data"), 1, "not to www-data"
+        )
         self.two.command("folder", "add", folder, "--owner", "backup")
 
     def test_a_server_with_a_key_confirms_the_owners_by_a_variable(self):
         self.lay_out(WORDPRESS, UPLOADS)
-        self.root("chown root: uploads; chmod 700 uploads; install -d -o backup -m 700 media; "
-                  "touch uploads/a media/b", self.top / CONTENT)
+        self.root(
+            "chown root: uploads; chmod 700 uploads; install -d -o backup -m 700 media; "
+            "touch uploads/a media/b",
+            self.top / CONTENT,
+        )
         self.root(f"umask 077; {self.farm.binaries}/syncline key new >key")
         self.two.use_key(self.top / "key", [f"localhost:{self.two.port}"])
-        self.two.variables |= {"SYNCLINE_OWNER": "www-data",
-                               "SYNCLINE_MORE_FOLDERS": f"{self.top / CONTENT}/media"}
+        self.two.variables |= {
+            "SYNCLINE_OWNER": "www-data",
+            "SYNCLINE_MORE_FOLDERS": f"{self.top / CONTENT}/media",
+        }
         self.two.start()
-        self.until(lambda: "SYNCLINE_OWNER=root" in self.two.log.read_text(), "the log names the variable")
+        self.until(
+            lambda: "SYNCLINE_OWNER=root" in self.two.log.read_text(), "the log names the variable"
+        )
         self.two.variables["SYNCLINE_OWNER"] = "root,backup"
         self.restart()
-        self.until(lambda: [each["files"] for each in self.two.status()["folders"]] == [1, 1], self.two.status)
+        self.until(
+            lambda: [each["files"] for each in self.two.status()["folders"]] == [1, 1],
+            self.two.status,
+        )
 
     def test_a_private_directory_that_nobody_else_can_have_put_there(self):
         self.root("chmod 700 uploads; chown root: uploads; echo x >uploads/a")
@@ -204,8 +264,10 @@ class SetUp(SiteTest):
 
     def test_a_new_directory_below_the_sites_gets_its_mode_whatever_the_umask(self):
         self.lay_out(WORDPRESS, f"{CONTENT}/new/media")
-        self.root(f"umask 077; {self.farm.binaries}/syncline join - {self.two.folder} --home home "
-                  f"{' '.join(self.two._addresses())} <<END\n{self.invitation()}\nEND")
+        self.root(
+            f"umask 077; {self.farm.binaries}/syncline join - {self.two.folder} --home home "
+            f"{' '.join(self.two._addresses())} <<END\n{self.invitation()}\nEND"
+        )
         self.assertEqual(0o755, self.two.folder.parent.stat().st_mode & 0o777)
 
     def invitation(self):

@@ -16,8 +16,14 @@ import e2e_case
 PLACE = "@NODE@"  # stands for the directory that holds the home and the folder
 OF_THIS_MACHINE = ("mapsize=", "maxreaders=", "db_pagesize=")  # in the header of mdb_dump
 LEFT_OUT = ("index", "lock", "http-token")
-QUESTIONS = ("conflicts", "history page.html", "deleted --since 2026-01-01T00:00:00Z", "members",
-             "config list", "key list")
+QUESTIONS = (
+    "conflicts",
+    "history page.html",
+    "deleted --since 2026-01-01T00:00:00Z",
+    "members",
+    "config list",
+    "key list",
+)
 LOSER, WINNER, DELETED = "by web1\n", "by web2, later\n", "deleted by mistake\n"
 
 
@@ -26,7 +32,8 @@ def write_key(path):
     cluster, seed, hash_key, psk = b"c" * 16, b"s" * 32, b"h" * 32, b"p" * 32
     join_key = ctypes.create_string_buffer(32)
     ctypes.CDLL(ctypes.util.find_library("sodium")).crypto_scalarmult_base(
-        join_key, hashlib.blake2b(b"syncline door", key=psk, digest_size=32).digest())
+        join_key, hashlib.blake2b(b"syncline door", key=psk, digest_size=32).digest()
+    )
     body = b"\2" + cluster + join_key.raw + seed + bytes(8) + hash_key + psk + b"\7uploads"
     body += hashlib.blake2b(body, digest_size=16).digest()[:4]
     path.write_bytes(b"syncline-" + base64.urlsafe_b64encode(body).rstrip(b"="))
@@ -49,12 +56,18 @@ def _entry(path, top):
 
 def freeze(node):
     top = node.home.parent
-    paths = [path for path in sorted([*node.home.rglob("*"), *node.folder.rglob("*")])
-             if path.relative_to(top).parts[1] not in LEFT_OUT
-             and not (path.is_dir() and path.parent.name == "staging") and path.name != "reserve"]
+    paths = [
+        path
+        for path in sorted([*node.home.rglob("*"), *node.folder.rglob("*")])
+        if path.relative_to(top).parts[1] not in LEFT_OUT
+        and not (path.is_dir() and path.parent.name == "staging")
+        and path.name != "reserve"
+    ]
     index = subprocess.check_output(["mdb_dump", "-a", node.home / "index"], text=True)
-    return {"files": {str(path.relative_to(top)): _entry(path, top) for path in paths},
-            "index": [line for line in index.splitlines() if not line.startswith(OF_THIS_MACHINE)]}
+    return {
+        "files": {str(path.relative_to(top)): _entry(path, top) for path in paths},
+        "index": [line for line in index.splitlines() if not line.startswith(OF_THIS_MACHINE)],
+    }
 
 
 def thaw(sample, node):
@@ -77,8 +90,13 @@ def thaw(sample, node):
         record.touch(0o600)
         record.write_text(f"{os.geteuid()} {os.getegid()} 755 0 0 0 {node.folder.owner()}\n\n")
     (node.home / "index").mkdir(0o700)
-    subprocess.run(["mdb_load", node.home / "index"], input="\n".join(sample["index"]) + "\n",
-                   text=True, check=True, umask=0o077)
+    subprocess.run(
+        ["mdb_load", node.home / "index"],
+        input="\n".join(sample["index"]) + "\n",
+        text=True,
+        check=True,
+        umask=0o077,
+    )
 
 
 def _write(node, path, text):
@@ -115,8 +133,11 @@ def make_sample():
         farm.sites_folders = False  # any user must be able to unpack the sample
         first, second = farm.new_node(), farm.new_node()
         key = write_key(farm.directory / "key")
-        subprocess.run([e2e_case.BINARIES / "frozen-samples", "home", first.home, first.folder],
-                       input=key.read_bytes(), check=True)
+        subprocess.run(
+            [e2e_case.BINARIES / "frozen-samples", "home", first.home, first.folder],
+            input=key.read_bytes(),
+            check=True,
+        )
         first.use_key(key, [])
         first.variables["SYNCLINE_BOOTSTRAP"] = "true"
         first.start()

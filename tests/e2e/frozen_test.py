@@ -20,22 +20,30 @@ def renamed(answer):
 def is_within(old, new):
     """A later release may say more, and a copy of the disk may add versions of the attributes."""
     if isinstance(old, dict):
-        return all(key in PASSING or (key in new and is_within(value, new[key]))
-                   for key, value in old.items())
+        return all(
+            key in PASSING or (key in new and is_within(value, new[key]))
+            for key, value in old.items()
+        )
     if isinstance(old, list):
         return all(any(is_within(item, other) for other in new) for item in old)
     return old == new
 
 
 def sample_of(release):
-    return next(json.loads(path.read_text()) for path in frozen_node.samples()
-                if path.parent.name == release)
+    return next(
+        json.loads(path.read_text())
+        for path in frozen_node.samples()
+        if path.parent.name == release
+    )
 
 
 def state_of(node):
     """Returns the bytes of each file. The ctime also shows a chmod, or a short-lived file."""
-    return {path: (path.lstat().st_ctime_ns, path.is_file() and path.read_bytes())
-            for top in (node.home, node.folder) for path in (top, *top.rglob("*"))}
+    return {
+        path: (path.lstat().st_ctime_ns, path.is_file() and path.read_bytes())
+        for top in (node.home, node.folder)
+        for path in (top, *top.rglob("*"))
+    }
 
 
 @e2e_case.own_folders  # the samples were taken from folders of root's
@@ -45,8 +53,11 @@ class Frozen(e2e_case.ClusterTest):
     def wait_text(self, path, text):
         for node in self.farm.nodes:
             file = node.folder / path
-            e2e_case.wait_until(lambda: file.exists() and file.read_text() == text,
-                                f"{node.name} has {path}", self.deadline(30))
+            e2e_case.wait_until(
+                lambda: file.exists() and file.read_text() == text,
+                f"{node.name} has {path}",
+                self.deadline(30),
+            )
 
     def thaw(self, sample):
         node = self.farm.new_node()
@@ -71,8 +82,9 @@ class Frozen(e2e_case.ClusterTest):
         old.wait_ready(self.deadline(30))
         said = frozen_node.answers(old)
         for question, answer in sample["answers"].items():
-            self.assertTrue(is_within(renamed(answer), said[question]),
-                            f"{question}: {said[question]}")
+            self.assertTrue(
+                is_within(renamed(answer), said[question]), f"{question}: {said[question]}"
+            )
         return old
 
     def check(self, sample):
@@ -94,8 +106,10 @@ class Frozen(e2e_case.ClusterTest):
         node = self.thaw(sample_of("1.6"))
         configure(node, agent="127.0.0.1:7442")
         self.assert_starts(node)
-        self.assertRegex(node.log.read_text(),
-                         r"config.toml:\d+: balancer.agent has no effect.*remove agent-check")
+        self.assertRegex(
+            node.log.read_text(),
+            r"config.toml:\d+: balancer.agent has no effect.*remove agent-check",
+        )
 
     def test_older_state_is_refused_and_left_unchanged(self):
         node = self.thaw_without_directory_record()
@@ -107,8 +121,9 @@ class Frozen(e2e_case.ClusterTest):
     def test_state_of_1_6_is_known_by_its_list_of_folders_too(self):
         node = self.thaw_without_directory_record()
         (node.home / "folders.json").touch(0o600)
-        (node.home / "folders.json").write_text(json.dumps(
-            {"first": "uploads", "ids": {"uploads": 1}, "paused": [], "removing": []}))
+        (node.home / "folders.json").write_text(
+            json.dumps({"first": "uploads", "ids": {"uploads": 1}, "paused": [], "removing": []})
+        )
         self.assert_starts(node)
 
     def test_own_state_is_never_taken_for_an_older_one(self):
@@ -120,8 +135,11 @@ class Frozen(e2e_case.ClusterTest):
 
 
 for _path in frozen_node.samples():
-    setattr(Frozen, "test_release_" + _path.parent.name.replace(".", "_"),
-            lambda self, path=_path: self.check(json.loads(path.read_text())))
+    setattr(
+        Frozen,
+        "test_release_" + _path.parent.name.replace(".", "_"),
+        lambda self, path=_path: self.check(json.loads(path.read_text())),
+    )
 
 if __name__ == "__main__":
     assert frozen_node.samples(), "tests/frozen has no node.json"

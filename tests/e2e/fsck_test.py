@@ -70,8 +70,14 @@ class Fsck(e2e_case.ClusterTest):
         for node, year in zip(self.farm.nodes, (2019, 2020)):
             (node.folder / f"{year}/01/1.jpg").unlink()
             del self.expected[f"{year}/01/1.jpg"]
-        deleted = [node.folder / f"{year}/01/1.jpg" for node in self.farm.nodes for year in (2019, 2020)]
-        e2e_case.wait_until(lambda: not any(path.exists() for path in deleted), "both are deleted", self.deadline(30))
+        deleted = [
+            node.folder / f"{year}/01/1.jpg" for node in self.farm.nodes for year in (2019, 2020)
+        ]
+        e2e_case.wait_until(
+            lambda: not any(path.exists() for path in deleted),
+            "both are deleted",
+            self.deadline(30),
+        )
         for node in self.farm.nodes:
             node.kill9()
         self.boot_again()
@@ -82,9 +88,15 @@ class Fsck(e2e_case.ClusterTest):
     def test_an_administrator_can_accept_the_deletions(self):
         self.crashing.command("folder", "pause")
         self.crash_and_lose("2019")
-        e2e_case.wait_until(lambda: "paused" in self.crashing.cli("status").stdout, "the node runs", self.deadline(30))
+        e2e_case.wait_until(
+            lambda: "paused" in self.crashing.cli("status").stdout,
+            "the node runs",
+            self.deadline(30),
+        )
         self.crashing.command("folder", "resume", "--accept-deletions", "--yes")
-        self.assert_all_have({path: digest for path, digest in self.expected.items() if not path.startswith("2019")})
+        self.assert_all_have(
+            {path: digest for path, digest in self.expected.items() if not path.startswith("2019")}
+        )
 
 
 if __name__ == "__main__":

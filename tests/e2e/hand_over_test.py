@@ -21,13 +21,22 @@ class HandOver(e2e_case.ClusterTest):
         with concurrent.futures.ThreadPoolExecutor() as pool:
             pool.submit(pester)
             try:
-                for change in (lambda path: path.write_bytes(self.random.randbytes(5 << 20)), lambda path: path.chmod(0o600),
-                               lambda path: os.truncate(path, 10), lambda path: path.rename(path.with_name(".a.jpg.tmp"))):
+                for change in (
+                    lambda path: path.write_bytes(self.random.randbytes(5 << 20)),
+                    lambda path: path.chmod(0o600),
+                    lambda path: os.truncate(path, 10),
+                    lambda path: path.rename(path.with_name(".a.jpg.tmp")),
+                ):
                     change(first.folder / "a.jpg")
-                    self.assertEqual(200, first.http("/v1/handover", {}, timeout=self.deadline(30))[0])
+                    self.assertEqual(
+                        200, first.http("/v1/handover", {}, timeout=self.deadline(30))[0]
+                    )
                     self.assert_contents(tree.contents(first.folder), second)
                     for name in tree.contents(first.folder):
-                        self.assertEqual((first.folder / name).stat().st_mode, (second.folder / name).stat().st_mode)
+                        self.assertEqual(
+                            (first.folder / name).stat().st_mode,
+                            (second.folder / name).stat().st_mode,
+                        )
             finally:
                 done.set()
 

@@ -99,8 +99,12 @@ class Help(e2e_case.ClusterTest):
             is_accepted = done.returncode in (0, 1) or "CRITICAL" in done.stdout
             return "" if is_accepted else f"exit status {done.returncode}: {done.stdout}"
 
-        for wrong in ("syncline rewind uploads", "syncline status --check --typo",
-                      "syncline deleted --since noon", "synclined relay"):
+        for wrong in (
+            "syncline rewind uploads",
+            "syncline status --check --typo",
+            "syncline deleted --since noon",
+            "synclined relay",
+        ):
             self.assertTrue(complaint(wrong), wrong)
         for page in pages().values():
             for example in section(page, "Examples?"):

@@ -49,8 +49,9 @@ class HistoryTest(e2e_case.ClusterTest):
         second, first = one.json("history", "private/a.txt")["versions"]
         facts = ("node", "size", "replaced_on", "replaced_by", "kept_on")
         self.assertEqual(["web1", 5, "web2", "file", ["web1", "web3"]], [first[f] for f in facts])
-        self.assertEqual(["web2", 6, "web1", "deleted", ["web2", "web3"]],
-                         [second[f] for f in facts])
+        self.assertEqual(
+            ["web2", 6, "web1", "deleted", ["web2", "web3"]], [second[f] for f in facts]
+        )
         self.assertIn(first["id"], three.command("history", three.folder / "private/a.txt"))
         self.assertIn("history since", one.command("status", "--verbose"))
         self.until(lambda: len(kept_files(three)) == 3, "the files are in history/")
@@ -71,12 +72,18 @@ class HistoryTest(e2e_case.ClusterTest):
         shutil.rmtree(one.folder / "private")
         self.until(lambda: not (two.folder / "private").exists(), "the deletion has arrived")
         self.assert_refused(one.cli("history", "purge", "private"), 1, "--yes")
-        self.until(lambda: sum(peer["linked"] for peer in one.status()["peers"]) == 1, "web3 is missed")
-        self.assert_refused(one.cli("history", "purge", "private", "--yes"), 1, "not erased yet on web3")
+        self.until(
+            lambda: sum(peer["linked"] for peer in one.status()["peers"]) == 1, "web3 is missed"
+        )
+        self.assert_refused(
+            one.cli("history", "purge", "private", "--yes"), 1, "not erased yet on web3"
+        )
         three.start()
         self.expect({"old/a.txt": "first"})
-        self.until(lambda: [len(kept_files(node)) for node in self.farm.nodes] == [0, 1, 1],
-                   "only b.jpg is kept")
+        self.until(
+            lambda: [len(kept_files(node)) for node in self.farm.nodes] == [0, 1, 1],
+            "only b.jpg is kept",
+        )
         self.assertEqual([], three.json("history", "private/a.txt")["versions"])
 
     def test_what_a_scan_has_found_is_listed_with_the_time_of_that_scan(self):
@@ -99,14 +106,19 @@ class HistoryTest(e2e_case.ClusterTest):
         for node in self.farm.nodes[:-1]:  # so that it publishes its copy before it hears of ours
             node.kill9()
         newcomer.start()
-        self.until(lambda: newcomer.cli("wait", "a.jpg", "--nodes", "1").returncode == 0, "it has read its copy")
+        self.until(
+            lambda: newcomer.cli("wait", "a.jpg", "--nodes", "1").returncode == 0,
+            "it has read its copy",
+        )
         for node in self.farm.nodes[:-1]:
             node.start()
         self.farm.wait_linked(self.deadline(30))
         self.wait_equal(also=lambda: len(one.json("history", "a.jpg")["versions"]) > 1)
         (one.folder / "a.jpg").unlink()
         self.expect({})
-        self.assertEqual([("a.jpg", False)], [(e["path"], e["replaced"]) for e in one.json("deleted")])
+        self.assertEqual(
+            [("a.jpg", False)], [(e["path"], e["replaced"]) for e in one.json("deleted")]
+        )
 
     def test_all_commands_take_the_same_paths(self):
         one = self.farm.nodes[0]
@@ -118,7 +130,9 @@ class HistoryTest(e2e_case.ClusterTest):
             self.assertEqual(1, len(one.json("history", path)["versions"]), path)
             self.assertEqual(["d/a"], [e["path"] for e in one.json("deleted", path)], path)
             for command in (["restore"], ["restore", "--at", then], ["rewind", "--to", then]):
-                self.assertEqual(1, one.json(*command, path, "--dry-run")["restored"], (command, path))
+                self.assertEqual(
+                    1, one.json(*command, path, "--dry-run")["restored"], (command, path)
+                )
         for pattern in (".", "uploads", "uploads/d/*", one.folder):
             self.assertEqual(1, one.json("restore", pattern, "--dry-run")["restored"], pattern)
         one.command("restore", "d/a", "--at", then, "--as", "uploads/uploads/d/a")
@@ -138,12 +152,17 @@ class HistoryTest(e2e_case.ClusterTest):
         self.expect({"a.pdf": "second", "b.pdf": "b"})
         self.assertEqual(pictures, sorted(e["path"] for e in two.json("deleted", "--since", later)))
         (replaced,) = one.json("deleted", "*.pdf")
-        self.assertIn(f"web2  replaced   5 B  {replaced['id']}  a.pdf", one.command("deleted", "--since", then))
+        self.assertIn(
+            f"web2  replaced   5 B  {replaced['id']}  a.pdf",
+            one.command("deleted", "--since", then),
+        )
         self.assert_refused(one.cli("deleted", "[a"), 1, "pattern")
 
         rewind = ("rewind", "uploads", "--to", then)
-        self.assertEqual([*pictures, "a.pdf", "b.pdf"],
-                         [c["path"] for c in one.json(*rewind, "--dry-run")["changes"]])
+        self.assertEqual(
+            [*pictures, "a.pdf", "b.pdf"],
+            [c["path"] for c in one.json(*rewind, "--dry-run")["changes"]],
+        )
         self.assertEqual(2100, one.command(*rewind, "--dry-run").count(".jpg: back\n"))
         self.assertIn("and 2,092 more; --dry-run lists all", one.cli(*rewind).stdout)
         one.command("restore", "a.pdf", "--version", replaced["id"])
@@ -167,8 +186,15 @@ class HistoryTest(e2e_case.ClusterTest):
 
         # A time of today, in a zone where it is about noon.
         utc = datetime.datetime.fromisoformat(then)
-        confirmed(self, one, "rewind", "uploads/d", "--to", utc.strftime("12:%M:%S.%f"),
-                  env={**os.environ, "TZ": f"ZONE{utc.hour - 12}"})
+        confirmed(
+            self,
+            one,
+            "rewind",
+            "uploads/d",
+            "--to",
+            utc.strftime("12:%M:%S.%f"),
+            env={**os.environ, "TZ": f"ZONE{utc.hour - 12}"},
+        )
         self.expect({**good, **bad})
         newcomer = self.farm.new_node()  # has no history of its own
         newcomer.join(one.invite())
@@ -202,8 +228,11 @@ class HistoryTest(e2e_case.ClusterTest):
         self.assertEqual([], one.json("rewind", "uploads", "--to", then, "--dry-run")["changes"])
 
         def have_mode(mode):
-            return all((node.folder / path).stat().st_mode & 0o777 == mode
-                       for node in self.farm.nodes for path in (".", "d"))
+            return all(
+                (node.folder / path).stat().st_mode & 0o777 == mode
+                for node in self.farm.nodes
+                for path in (".", "d")
+            )
 
         for path in (".", "d"):
             (one.folder / path).chmod(0o700)
@@ -217,8 +246,9 @@ class HistoryTest(e2e_case.ClusterTest):
         self.write(one, {"private/secret": "s", "public/a": "a"})
         then = mark()
         self.write(one, {"new": "n"})
-        self.assert_refused(one.cli("restore", "private", "--at", then, "--as", "public"), 1,
-                            "already exists")
+        self.assert_refused(
+            one.cli("restore", "private", "--at", then, "--as", "public"), 1, "already exists"
+        )
         missing = one.cli("restore", "new", "--at", then, "--as", "old")
         self.assertEqual(1, missing.returncode)
         self.assertIn("did not exist at that time", missing.stdout)
@@ -226,7 +256,14 @@ class HistoryTest(e2e_case.ClusterTest):
 
     def test_restore_takes_paths_directories_and_patterns(self):
         one = self.farm.nodes[0]
-        files = {"a.jpg": "a", "d/b.jpg": "b", "d/c.pdf": "c", "e/f.pdf": "f", "g.txt": "g", "h.css": "h"}
+        files = {
+            "a.jpg": "a",
+            "d/b.jpg": "b",
+            "d/c.pdf": "c",
+            "e/f.pdf": "f",
+            "g.txt": "g",
+            "h.css": "h",
+        }
         self.write(one, files)
         then = mark()
         for path in ("a.jpg", "e/f.pdf", "g.txt"):
@@ -248,8 +285,12 @@ class HistoryTest(e2e_case.ClusterTest):
         self.expect({**files, "new.css": "new"})
         self.assert_refused(one.cli("restore", "*.png", "--at", then), 1, "*.png")
         self.assert_refused(one.cli("restore", "new.css", "--at", then), 1, "nothing to restore")
-        self.assert_refused(one.cli("restore", "*.txt", "--at", then, "--as", "x"), 1, "not a pattern")
-        self.assert_refused(one.cli("restore", "a.jpg", "g.txt", "--version", "abcd"), 2, "one path")
+        self.assert_refused(
+            one.cli("restore", "*.txt", "--at", then, "--as", "x"), 1, "not a pattern"
+        )
+        self.assert_refused(
+            one.cli("restore", "a.jpg", "g.txt", "--version", "abcd"), 2, "one path"
+        )
 
     def test_restore_takes_known_paths_literally(self):
         one = self.farm.nodes[0]
@@ -274,8 +315,10 @@ class HistoryTest(e2e_case.ClusterTest):
         def delete_all():
             shutil.rmtree(one.folder / "d")
             self.until(lambda: all(map(alarms, self.farm.nodes)), "every node shows the alarm")
-            self.until(lambda: all(drills.folder(n)["files"] == 0 for n in self.farm.nodes),
-                       "every node knows of all deletions")
+            self.until(
+                lambda: all(drills.folder(n)["files"] == 0 for n in self.farm.nodes),
+                "every node knows of all deletions",
+            )
 
         self.assert_refused(two.cli("approve"), 1, "no mass change")
         delete_all()
@@ -306,12 +349,19 @@ class HistoryTest(e2e_case.ClusterTest):
         one, two, _ = self.farm.nodes
         files = {f"{n}.jpg": f"image {n}" for n in range(5)}
         self.write(one, files)
-        configure(self.farm, max_disk_percent=0, mass_change='"off"')  # a restart makes all files old
+        configure(
+            self.farm, max_disk_percent=0, mass_change='"off"'
+        )  # a restart makes all files old
         for path in files:
             (one.folder / f"{path}.locked").write_text(f"noise {path}")
             (one.folder / path).unlink()
-        self.until(lambda: all([(a["files"], a["over_quota"]) for a in alarms(each)] == [(5, True)]
-                               for each in self.farm.nodes), "every node counts all files")
+        self.until(
+            lambda: all(
+                [(a["files"], a["over_quota"]) for a in alarms(each)] == [(5, True)]
+                for each in self.farm.nodes
+            ),
+            "every node counts all files",
+        )
         self.assertEqual(1, two.command("status").count("mass change"))
         self.assertIn("has enough disk space", two.command("reject", "--dry-run"))
         self.write(two, {"upload": "honest"})
@@ -327,10 +377,15 @@ class HistoryTest(e2e_case.ClusterTest):
         self.write(one, {"2026/a.jpg": "cropped", f"{backups}/tuesday/site.zip": "newer" * 1000})
         shutil.rmtree(one.folder / backups / "monday")
         for node in (one, two):
-            self.until(lambda: f"are from {backups}/. If" in node.cli("status").stdout, "status names it")
+            self.until(
+                lambda: f"are from {backups}/. If" in node.cli("status").stdout, "status names it"
+            )
         line = re.search("add the line `(.*?)`", " ".join(two.cli("doctor").stdout.split()))[1]
         (one.folder / ".synclineignore").write_text(line + "\n")
-        self.until(lambda: all(node.status()["folders"][0]["rules"] == 1 for node in self.farm.nodes), "the rule counts")
+        self.until(
+            lambda: all(node.status()["folders"][0]["rules"] == 1 for node in self.farm.nodes),
+            "the rule counts",
+        )
         two.command("approve")
         (one.folder / backups / "wednesday.zip").write_text("newest")
         (one.folder / "plugin/upload").write_text("synced")
@@ -353,8 +408,12 @@ class HistoryTest(e2e_case.ClusterTest):
     def damage(self, node, paths):
         """Overwrites the files, and waits until every node has every report of the alarm."""
         self.write(node, {path: f"bad {path}".ljust(100) for path in paths})
-        self.until(lambda: all(node.name in [alarm["node"] for alarm in alarms(each)]
-                               for each in self.farm.nodes), "every node shows the alarm")
+        self.until(
+            lambda: all(
+                node.name in [alarm["node"] for alarm in alarms(each)] for each in self.farm.nodes
+            ),
+            "every node shows the alarm",
+        )
         for each in self.farm.nodes:
             self.write(each, {"barrier": each.name})
 
@@ -367,8 +426,13 @@ class HistoryTest(e2e_case.ClusterTest):
         def chmod(node, mode):
             for path in files:
                 (node.folder / path).chmod(mode)
-            self.wait_equal(also=lambda: all((each.folder / path).stat().st_mode & 0o777 == mode
-                                             for each in self.farm.nodes for path in files))
+            self.wait_equal(
+                also=lambda: all(
+                    (each.folder / path).stat().st_mode & 0o777 == mode
+                    for each in self.farm.nodes
+                    for path in files
+                )
+            )
 
         chmod(one, 0o640)
         self.damage(one, files)

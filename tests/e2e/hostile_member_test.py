@@ -8,8 +8,9 @@ class HostileMember(e2e_case.ClusterTest):
     def invent(self, count, admission):
         attacker = self.farm.nodes[2]
         attacker.stop()
-        subprocess.run([e2e_case.BINARIES / "invent-members", attacker.home, str(count), admission],
-                       check=True)
+        subprocess.run(
+            [e2e_case.BINARIES / "invent-members", attacker.home, str(count), admission], check=True
+        )
         attacker.start()
 
     def until(self, condition, what):
@@ -29,7 +30,9 @@ class HostileMember(e2e_case.ClusterTest):
             return len(first.json("cluster", "members")["members"])
 
         self.invent(2000, "unsigned")
-        self.until(lambda: "ignoring 2000 of the listed servers" in first.log.read_text(), "a warning")
+        self.until(
+            lambda: "ignoring 2000 of the listed servers" in first.log.read_text(), "a warning"
+        )
         self.restart_and_sync("one")
         first.wait_ready(self.deadline(30))
         self.assertEqual(3, members())

@@ -36,15 +36,21 @@ def sites_symlink(path, target):
 
 
 def state_of(directory):
-    return {path: (stat.st_uid, stat.st_mode, stat.st_ctime_ns)
-            for path in (directory, *directory.rglob("*")) for stat in [path.lstat()]}
+    return {
+        path: (stat.st_uid, stat.st_mode, stat.st_ctime_ns)
+        for path in (directory, *directory.rglob("*"))
+        for stat in [path.lstat()]
+    }
 
 
 class Swap:
     """Exchanges a directory and a symlink of the site's, which leads to `target`."""
 
     def __init__(self, directory, target):
-        self.names = [os.fsencode(path) for path in (directory, sites_symlink(directory.with_name("link"), target))]
+        self.names = [
+            os.fsencode(path)
+            for path in (directory, sites_symlink(directory.with_name("link"), target))
+        ]
 
     def toggle(self):
         assert renameat2(AT_FDCWD, self.names[0], AT_FDCWD, self.names[1], RENAME_EXCHANGE) == 0
@@ -62,22 +68,26 @@ class Swap:
 
     def once(self, condition=lambda: True):
         """Has the symlink in place from when the condition holds."""
+
         def attack(is_over):
             while not condition() and not is_over.is_set():
                 pass
             self.toggle()
             is_over.wait()
             self.toggle()
+
         return self._beside(attack)
 
     def racing(self, random, longest_s):
         """Swaps to and fro. The pauses vary widely, so that some checks pass and some fail."""
+
         def attack(is_over):
             while not is_over.is_set():
                 for _ in range(2):
                     self.toggle()
                     if longest_s:
                         time.sleep(longest_s * 10 ** random.uniform(-3, 0))
+
         return self._beside(attack)
 
 
@@ -111,7 +121,9 @@ class HostileSite(e2e_case.ClusterTest):
         return node
 
     def swaps(self, folder, decoy):
-        return Swap(folder, self.decoys / decoy / "uploads"), Swap(folder.parent, self.decoys / decoy)
+        return Swap(folder, self.decoys / decoy / "uploads"), Swap(
+            folder.parent, self.decoys / decoy
+        )
 
     def try_command(self, node, *words, **options):
         """The command may fail, but must neither touch nor show anything of root's."""
@@ -142,23 +154,41 @@ class Commands(HostileSite):
                     node, name = self.new_node(), f"more{len(self.farm.nodes)}"
                     marker = node.folder / ".syncline/folder"
                     if command == "add":
-                        self.first.command("folder", "add", sites_directory(self.farm.directory / name))
-                        self.until(lambda: name in second.status()["elsewhere"], "the folder is known")
-                    with self.swaps(node.folder, "empty")[which].once(lambda: not has_waited or marker.exists()):
+                        self.first.command(
+                            "folder", "add", sites_directory(self.farm.directory / name)
+                        )
+                        self.until(
+                            lambda: name in second.status()["elsewhere"], "the folder is known"
+                        )
+                    with self.swaps(node.folder, "empty")[which].once(
+                        lambda: not has_waited or marker.exists()
+                    ):
                         if command == "add":
                             self.try_command(second, "folder", "add", node.folder, "--name", name)
                             self.try_command(second, "folder", "remove", name)
                         else:
                             words = ["join", "-"] if command == "join" else ["init"]
-                            self.try_command(node, *words, node.folder, *node._addresses(), input=token)
+                            self.try_command(
+                                node, *words, node.folder, *node._addresses(), input=token
+                            )
 
     def test_the_folder_or_its_parent_is_swapped_during_any_other_command(self):
         node = self.joined_node()
         self.make_conflict(node)
-        commands = (["conflicts", "diff", "page.html"], ["doctor", "--user", SITE], ["doctor", node.folder],
-                    ["explain", "page.html"], ["verify", "--repair"], ["folder", "pause"], ["folder", "resume"],
-                    ["folder", "resume", "--restored"], ["folder", "resume", "--accept-changes"],
-                    ["folder", "revert"], ["folder", "refill"], ["status"])
+        commands = (
+            ["conflicts", "diff", "page.html"],
+            ["doctor", "--user", SITE],
+            ["doctor", node.folder],
+            ["explain", "page.html"],
+            ["verify", "--repair"],
+            ["folder", "pause"],
+            ["folder", "resume"],
+            ["folder", "resume", "--restored"],
+            ["folder", "resume", "--accept-changes"],
+            ["folder", "revert"],
+            ["folder", "refill"],
+            ["status"],
+        )
         swaps = self.swaps(node.folder, "full")
         for swap in swaps:
             with swap.once():
@@ -187,7 +217,9 @@ class Commands(HostileSite):
         read_paths = [e2e_case.BINARIES / "synclined", "needs", "--home", node.home]
         for swap in self.swaps(node.folder, "full"):
             with swap.racing(self.random, 0):
-                paths = {subprocess.check_output(read_paths, text=True).strip("\0") for _ in range(100)}
+                paths = {
+                    subprocess.check_output(read_paths, text=True).strip("\0") for _ in range(100)
+                }
             self.assertEqual({str(node.folder)}, paths)
 
     def test_a_file_that_the_site_swaps_is_not_shown(self):
@@ -199,11 +231,16 @@ class Commands(HostileSite):
 
     def test_lb_writes_through_no_symlink_in_its_output_directory(self):
         """The README's `--output-dir lb` may be typed in the site's directory."""
+
         def generate(directory):
-            return self.try_command(self.first, "lb", "haproxy", "--listen=80", "--output-dir", directory / "lb")
+            return self.try_command(
+                self.first, "lb", "haproxy", "--listen=80", "--output-dir", directory / "lb"
+            )
 
         file = pathlib.Path("lb/balancer/etc/haproxy/haproxy.cfg")
-        targets = {name: self.decoys / "empty" for name in file.parents[:-1]} | {file: self.decoys / "new"}
+        targets = {name: self.decoys / "empty" for name in file.parents[:-1]} | {
+            file: self.decoys / "new"
+        }
         for number, (name, target) in enumerate(targets.items()):
             site = sites_directory(self.farm.directory / f"site{number}")
             (site / name).parent.mkdir(parents=True, exist_ok=True)
@@ -232,8 +269,12 @@ class Commands(HostileSite):
         rules = site / "rules/page.html"
 
         def translate():
-            return self.try_command(self.first, "import", "--client",
-                                    f"rsync -a --exclude-from={rules} {site}/up/ web2:{site}/up/")
+            return self.try_command(
+                self.first,
+                "import",
+                "--client",
+                f"rsync -a --exclude-from={rules} {site}/up/ web2:{site}/up/",
+            )
 
         sites_directory(rules.parent)
         rules.write_text("/cache/\n")
@@ -257,7 +298,11 @@ class Commands(HostileSite):
         """A lease blocks a careless reader for 45 s. So would a FIFO, but only after a race."""
         directory = sites_directory(self.farm.directory / "named")
         (directory / "unison").symlink_to("/bin/sh")
-        posing = subprocess.Popen([directory / "unison", "-c", "read line", "profile"], cwd=directory, stdin=subprocess.PIPE)
+        posing = subprocess.Popen(
+            [directory / "unison", "-c", "read line", "profile"],
+            cwd=directory,
+            stdin=subprocess.PIPE,
+        )
         self.addCleanup(posing.communicate)
         self.addCleanup(signal.signal, signal.SIGIO, signal.signal(signal.SIGIO, signal.SIG_IGN))
         with open(directory / "profile", "w") as profile:
@@ -268,12 +313,19 @@ class Commands(HostileSite):
 
 class Advice(HostileSite):
     def paste(self, command, **options):
-        subprocess.run(["bash", "-c", command], capture_output=True, env={"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}, **options)
+        subprocess.run(
+            ["bash", "-c", command],
+            capture_output=True,
+            env={"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"},
+            **options,
+        )
         self.assertEqual(self.untouched, state_of(self.decoys), command)
 
     def assert_step_is_safe(self, page, word, destination, **paths):
         """The manual's command with that word writes `destination`, but not through a symlink."""
-        (command,) = re.findall(rf"(?m)^(?:\w+# )?(\S.*\| .*{word}.*)$", (manual.ROOT / page).read_text())[:1]
+        (command,) = re.findall(
+            rf"(?m)^(?:\w+# )?(\S.*\| .*{word}.*)$", (manual.ROOT / page).read_text()
+        )[:1]
         for shown, real in {"/srv/uploads": self.first.folder, **paths}.items():
             command = command.replace(shown, str(real))
         sites_symlink(destination, self.secret)
@@ -290,8 +342,12 @@ class Advice(HostileSite):
         (copies := self.farm.directory / "copies/files/2026").mkdir(parents=True)
         copies.parent.parent.chmod(0o700)
         (copies / "a.jpg").write_text("from the site")
-        self.assert_step_is_safe("cli/manual/recovery.md", "tar -x", sites_directory(self.first.folder / "2026") / "a.jpg",
-                                 DIRECTORY=copies.parent)
+        self.assert_step_is_safe(
+            "cli/manual/recovery.md",
+            "tar -x",
+            sites_directory(self.first.folder / "2026") / "a.jpg",
+            DIRECTORY=copies.parent,
+        )
 
     def test_the_advice_about_the_owner_follows_no_symlink(self):
         node = self.new_node()
@@ -316,12 +372,17 @@ class Advice(HostileSite):
         self.assertEqual((SITE, 0o775), (node.folder.owner(), node.folder.stat().st_mode & 0o777))
 
     def test_a_name_that_could_run_is_left_out_of_a_command(self):
-        for name, word in (("photo (1).jpg", f"'{self.first.folder}/photo (1).jpg'"), ("Tom’s;mkdir x;’.log", "PATH")):
+        for name, word in (
+            ("photo (1).jpg", f"'{self.first.folder}/photo (1).jpg'"),
+            ("Tom’s;mkdir x;’.log", "PATH"),
+        ):
             (self.first.folder / name).write_text("x")
             self.first.command("wait", name)
             (self.first.folder / name).unlink()
-            self.until(lambda: f"syncline restore {word}\n" in self.first.cli("explain", name).stdout,
-                       lambda: self.first.cli("explain", name).stdout)
+            self.until(
+                lambda: f"syncline restore {word}\n" in self.first.cli("explain", name).stdout,
+                lambda: self.first.cli("explain", name).stdout,
+            )
 
 
 if __name__ == "__main__":

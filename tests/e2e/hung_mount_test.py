@@ -20,7 +20,11 @@ class HungMount(e2e_case.ClusterTest):
         """A FUSE mount whose server never answers. Closing the device ends the calls that wait."""
         device = os.open("/dev/fuse", os.O_RDWR)
         options = f"fd={device},rootmode=40000,user_id=0,group_id=0,allow_other"
-        subprocess.run(["mount", "-i", "-t", "fuse", "-o", options, "hung", directory], pass_fds=[device], check=True)
+        subprocess.run(
+            ["mount", "-i", "-t", "fuse", "-o", options, "hung", directory],
+            pass_fds=[device],
+            check=True,
+        )
         try:
             yield
         finally:
@@ -43,8 +47,11 @@ class HungMount(e2e_case.ClusterTest):
         link = self.farm.directory / "current"
         link.symlink_to(second.folder)
         with self.hung_mount(second.folder / "backups"), self.hung_mount(second.folder / "2026/s3"):
-            e2e_case.wait_until(lambda: ["2026/s3"] == [problem["path"] for problem in second.status()["problems"]],
-                                "status names the mount that is not ignored", self.deadline(30))
+            e2e_case.wait_until(
+                lambda: ["2026/s3"] == [problem["path"] for problem in second.status()["problems"]],
+                "status names the mount that is not ignored",
+                self.deadline(30),
+            )
             (first.folder / "2026/s3/deep/new").write_text("cannot be applied")
             (first.folder / "2026/s3").chmod(0o751)
             self.assert_uploads_replicate("running")
@@ -52,14 +59,24 @@ class HungMount(e2e_case.ClusterTest):
             second.start()
             second.wait_ready(self.deadline(30))
             self.assert_uploads_replicate("restarted")
-            for command in (["doctor"], ["verify"], ["folder", "resume"], ["wait", second.folder, "--timeout", "2s"],
-                            ["explain", link / "backups/monday/db.sql"], ["explain", second.folder / "2026/s3"],
-                            ["explain", f"{second.folder.name}/backups/monday/db.sql"]):
+            for command in (
+                ["doctor"],
+                ["verify"],
+                ["folder", "resume"],
+                ["wait", second.folder, "--timeout", "2s"],
+                ["explain", link / "backups/monday/db.sql"],
+                ["explain", second.folder / "2026/s3"],
+                ["explain", f"{second.folder.name}/backups/monday/db.sql"],
+            ):
                 done = second.cli(*command, cwd=second.folder.parent, timeout=self.deadline(60))
                 self.assertNotEqual(2, done.returncode, done.stderr)
                 self.assertTrue(second.ready(), command)
             self.assert_uploads_replicate("afterwards")
-        e2e_case.wait_until((second.folder / "2026/s3/deep/new").exists, "the directory is synced again", self.deadline(60))
+        e2e_case.wait_until(
+            (second.folder / "2026/s3/deep/new").exists,
+            "the directory is synced again",
+            self.deadline(60),
+        )
         self.assertTrue((first.folder / "2026/s3/deep/photo").exists())
 
 

@@ -14,8 +14,20 @@ import e2e_case
 from farm import ports
 from farm.cluster import die_with_parent
 
-FILES = ("wp-config.php", "media/m.mp4", "up/a.jpg", "up/.htaccess", "up/b.tmp", "up/keep.tmp", "up/cache/c", "up/2026/d.jpg",
-         "up/2026/cache/e", "up/2026/up/cache/f", "up/my dir/g.jpg", "up/tmp/h")
+FILES = (
+    "wp-config.php",
+    "media/m.mp4",
+    "up/a.jpg",
+    "up/.htaccess",
+    "up/b.tmp",
+    "up/keep.tmp",
+    "up/cache/c",
+    "up/2026/d.jpg",
+    "up/2026/cache/e",
+    "up/2026/up/cache/f",
+    "up/my dir/g.jpg",
+    "up/tmp/h",
+)
 SSH = '#!/bin/sh\nshift\nexec sh -c "$*"\n'  # ignores the host
 
 # {a} and {b} are the document roots of the two servers.
@@ -28,36 +40,65 @@ PAIRS = {
     "below a module": ("path = {a}", "rsync -a --port={port} 127.0.0.1::www/up/ {b}/up/"),
     "below a module, no slash": ("path = {a}", "rsync -a rsync://127.0.0.1:{port}/www/up {b}"),
     "a module by its name": ("path = {a}/up", "rsync -a --port {port} 127.0.0.1::www {b}/up"),
-    "into a module": ("path = {b}\nread only = no\nexclude = /up/cache", "rsync -a --port={port} {a}/up 127.0.0.1::www"),
-    "two jobs": ("", "rsync -a {a}/up/ web2:{b}/up/ && rsync -a {a}/media web2:{b} >/dev/null 2>&1"),
+    "into a module": (
+        "path = {b}\nread only = no\nexclude = /up/cache",
+        "rsync -a --port={port} {a}/up 127.0.0.1::www",
+    ),
+    "two jobs": (
+        "",
+        "rsync -a {a}/up/ web2:{b}/up/ && rsync -a {a}/media web2:{b} >/dev/null 2>&1",
+    ),
 }
 WORDS_AND_RULES = {
-    "flock -c": ("", 'flock -n {lock} -c "nice -n 5 rsync -a --exclude \'my dir\' web1:{a}/up/ {b}/up/"'),
-    "continued lines": ("", "rsync -a \\\n  --exclude cache \\\n  --exclude=my\\ dir {a}/up/ web2:{b}/up/  # hourly"),
-    "the first rule decides": ("", "rsync -a --include=keep.tmp --exclude=*.tmp -f '- /cache/' {a}/up/ web2:{b}/up/"),
-    "only pictures": ("", "rsync -a --exclude=a.jpg --exclude='!' --include='*/' --include='*.jpg' --exclude='*' "
-                          "{a}/up/ web2:{b}/up/"),
-    "rules from above": ("", "rsync -a --exclude=/up/tmp --exclude=/a.jpg --exclude=up/cache --exclude='*.tmp' "
-                             "{a}/up web2:{b}"),
+    "flock -c": (
+        "",
+        "flock -n {lock} -c \"nice -n 5 rsync -a --exclude 'my dir' web1:{a}/up/ {b}/up/\"",
+    ),
+    "continued lines": (
+        "",
+        "rsync -a \\\n  --exclude cache \\\n  --exclude=my\\ dir {a}/up/ web2:{b}/up/  # hourly",
+    ),
+    "the first rule decides": (
+        "",
+        "rsync -a --include=keep.tmp --exclude=*.tmp -f '- /cache/' {a}/up/ web2:{b}/up/",
+    ),
+    "only pictures": (
+        "",
+        "rsync -a --exclude=a.jpg --exclude='!' --include='*/' --include='*.jpg' --exclude='*' "
+        "{a}/up/ web2:{b}/up/",
+    ),
+    "rules from above": (
+        "",
+        "rsync -a --exclude=/up/tmp --exclude=/a.jpg --exclude=up/cache --exclude='*.tmp' "
+        "{a}/up web2:{b}",
+    ),
     "a list": ("", "rsync -a --exclude-from={list} {a}/up/ web2:{b}/up/"),
-    "the order of a module's rules": ("path = {a}/up\nexclude = *.tmp /cache/\ninclude = keep.tmp",
-                                      "rsync -a --port={port} 127.0.0.1::www/ {b}/up/"),
-    "rules of a module and a client": ("path = {a}\nexclude = /up/tmp 2026/cache /a.jpg",
-                                       "rsync -a --port={port} --include=tmp --exclude=/cache 127.0.0.1::www/up/ {b}/up/"),
+    "the order of a module's rules": (
+        "path = {a}/up\nexclude = *.tmp /cache/\ninclude = keep.tmp",
+        "rsync -a --port={port} 127.0.0.1::www/ {b}/up/",
+    ),
+    "rules of a module and a client": (
+        "path = {a}\nexclude = /up/tmp 2026/cache /a.jpg",
+        "rsync -a --port={port} --include=tmp --exclude=/cache 127.0.0.1::www/up/ {b}/up/",
+    ),
 }
 
 
 def files_below(root):
     """Returns {path: content or target} of the files and symlinks that are not the node's own."""
     paths = (path for path in root.rglob("*") if ".syncline" not in str(path.relative_to(root)))
-    return {str(path.relative_to(root)): os.readlink(path) if path.is_symlink() else path.read_text()
-            for path in paths if path.is_symlink() or path.is_file()}
+    return {
+        str(path.relative_to(root)): os.readlink(path) if path.is_symlink() else path.read_text()
+        for path in paths
+        if path.is_symlink() or path.is_file()
+    }
 
 
 def is_level(node):
     status = node.status()
-    return (all(folder["state"] == "ok" for folder in status["folders"]) and
-            all(peer["linked"] and peer["behind"] == 0 for peer in status["peers"]))
+    return all(folder["state"] == "ok" for folder in status["folders"]) and all(
+        peer["linked"] and peer["behind"] == 0 for peer in status["peers"]
+    )
 
 
 class Oracle(e2e_case.ClusterTest):
@@ -74,15 +115,33 @@ class Oracle(e2e_case.ClusterTest):
         (self.b / "wp-config.php").write_text("the other server's secret")
 
     def run_job(self, line):
-        done = subprocess.run(["sh", "-c", line], capture_output=True, text=True, env={**os.environ, "RSYNC_RSH": str(self.ssh)})
-        self.assertIn(done.returncode, (0, 23), done.stderr)  # 23: a module has refused what it excludes
+        done = subprocess.run(
+            ["sh", "-c", line],
+            capture_output=True,
+            text=True,
+            env={**os.environ, "RSYNC_RSH": str(self.ssh)},
+        )
+        self.assertIn(
+            done.returncode, (0, 23), done.stderr
+        )  # 23: a module has refused what it excludes
 
     def start_daemon(self):
         """It reads its file again for each client."""
         port = ports.free_port()
         self.conf.write_text("")
-        daemon = subprocess.Popen(["rsync", "--daemon", "--no-detach", "--address=127.0.0.1", f"--port={port}", f"--config={self.conf}",
-                                   "--log-file=/dev/null"], stdin=subprocess.DEVNULL, preexec_fn=die_with_parent)
+        daemon = subprocess.Popen(
+            [
+                "rsync",
+                "--daemon",
+                "--no-detach",
+                "--address=127.0.0.1",
+                f"--port={port}",
+                f"--config={self.conf}",
+                "--log-file=/dev/null",
+            ],
+            stdin=subprocess.DEVNULL,
+            preexec_fn=die_with_parent,
+        )
         self.addCleanup(daemon.wait)
         self.addCleanup(daemon.kill)
 
@@ -99,7 +158,13 @@ class Oracle(e2e_case.ClusterTest):
         for command in commands:
             words = shlex.split(command, comments=True)
             if not words:
-                node = source if "has the files" in command else copy if "has its copy" in command else node
+                node = (
+                    source
+                    if "has the files" in command
+                    else copy
+                    if "has its copy" in command
+                    else node
+                )
                 if " has its copy in " in command:
                     os.makedirs(command.split(" has its copy in ")[1], exist_ok=True)
                     if job:
@@ -116,19 +181,28 @@ class Oracle(e2e_case.ClusterTest):
         return source, copy
 
     def check(self, module, line):
-        self.conf.write_text(f"use chroot = no\nmunge symlinks = no\n{self.daemon_user}[www]\n{module}\n")
+        self.conf.write_text(
+            f"use chroot = no\nmunge symlinks = no\n{self.daemon_user}[www]\n{module}\n"
+        )
         self.write_trees()
         self.run_job(line)
         expected = files_below(self.a), files_below(self.b)
         self.assertGreater(len(expected[1]), 3, "the job has copied something")
 
         self.write_trees()
-        done = self.farm.syncline("import", *([self.conf] if module else []), "--client", line, "--json")
+        done = self.farm.syncline(
+            "import", *([self.conf] if module else []), "--client", line, "--json"
+        )
         self.assertEqual(0, done.returncode, done.stdout)
         nodes = self.follow(json.loads(done.stdout)["commands"])
-        e2e_case.wait_until(lambda: expected[1].keys() <= files_below(self.b).keys(),
-                            lambda: f"{sorted(files_below(self.b))} has {sorted(expected[1])}", self.deadline(30))
-        e2e_case.wait_until(lambda: all(map(is_level, nodes)), "all that will come has come", self.deadline(30))
+        e2e_case.wait_until(
+            lambda: expected[1].keys() <= files_below(self.b).keys(),
+            lambda: f"{sorted(files_below(self.b))} has {sorted(expected[1])}",
+            self.deadline(30),
+        )
+        e2e_case.wait_until(
+            lambda: all(map(is_level, nodes)), "all that will come has come", self.deadline(30)
+        )
         for node in nodes:
             self.assertEqual([], node.conflicts())
             node.stop()
@@ -136,12 +210,25 @@ class Oracle(e2e_case.ClusterTest):
 
     def check_all(self, forms):
         place = self.farm.directory
-        self.a, self.b, self.conf, self.ssh = place / "a", place / "b", place / "rsyncd.conf", place / "ssh"
+        self.a, self.b, self.conf, self.ssh = (
+            place / "a",
+            place / "b",
+            place / "rsyncd.conf",
+            place / "ssh",
+        )
         self.daemon_user = "uid = 0\ngid = 0\n" if os.geteuid() == 0 else ""
         self.ssh.write_text(SSH)
         self.ssh.chmod(0o755)
-        (place / "list").write_text("# made anew\r\n/cache/\r\n\r\n+ keep.tmp\r\n; as well\r\n*.tmp")
-        values = {"a": self.a, "b": self.b, "port": self.start_daemon(), "lock": place / "rsync", "list": place / "list"}
+        (place / "list").write_text(
+            "# made anew\r\n/cache/\r\n\r\n+ keep.tmp\r\n; as well\r\n*.tmp"
+        )
+        values = {
+            "a": self.a,
+            "b": self.b,
+            "port": self.start_daemon(),
+            "lock": place / "rsync",
+            "list": place / "list",
+        }
         for name, (module, line) in forms.items():
             self.say(name)
             self.check(module.format(**values), line.format(**values))
@@ -153,9 +240,13 @@ class Oracle(e2e_case.ClusterTest):
         self.check_all({})
         self.write_trees()
         job = f"rsync -a --exclude=cache/ --exclude='*.tmp' {self.a}/up/ web2:{self.b}/up/"
-        commands = json.loads(self.farm.syncline("import", "--client", job, "--json").stdout)["commands"]
+        commands = json.loads(self.farm.syncline("import", "--client", job, "--json").stdout)[
+            "commands"
+        ]
         nodes = self.follow(commands, job + " --exclude=/.syncline/")
-        e2e_case.wait_until(lambda: all(map(is_level, nodes)), "both have caught up", self.deadline(30))
+        e2e_case.wait_until(
+            lambda: all(map(is_level, nodes)), "both have caught up", self.deadline(30)
+        )
         for node, root in zip(nodes, (self.a, self.b)):
             self.assertEqual("- cache/\n- *.tmp\n", (root / "up/.synclineignore").read_text())
             self.assertEqual([], node.conflicts())

@@ -11,8 +11,11 @@ from farm import ports
 
 
 def files_below(directory):
-    return {path: (path.stat().st_mtime_ns, path.read_bytes())
-            for path in directory.rglob("*") if path.is_file() and path.suffix != ".log"}
+    return {
+        path: (path.stat().st_mtime_ns, path.read_bytes())
+        for path in directory.rglob("*")
+        if path.is_file() and path.suffix != ".log"
+    }
 
 
 class KeyTest(e2e_case.ClusterTest):
@@ -46,8 +49,9 @@ class KeyTest(e2e_case.ClusterTest):
             self.until(lambda: linked(node) == names, lambda: f"{node.name} has {linked(node)}")
 
     def wait_files(self, node, *names):
-        self.until(lambda: all((node.folder / name).exists() for name in names),
-                   f"{node.name} has {names}")
+        self.until(
+            lambda: all((node.folder / name).exists() for name in names), f"{node.name} has {names}"
+        )
 
 
 class OneKey(KeyTest):
@@ -161,7 +165,9 @@ class OneKey(KeyTest):
         self.start(intruder, self.key_file("leaked", old["key"]), [away])
         self.wait_together(away, intruder)
         for node in (first, second):
-            self.until(lambda: intruder.cli("cluster", "evict", node.name).returncode == 0, "it evicts")
+            self.until(
+                lambda: intruder.cli("cluster", "evict", node.name).returncode == 0, "it evicts"
+            )
         self.until(lambda: away.command("members").count("evicted") == 2, "it believes that")
         away.stop()  # in a real split, the other two keep their link
         first.start()
@@ -169,7 +175,9 @@ class OneKey(KeyTest):
         self.wait_together(first, second)
         away.start()
         refusal = "does not count this server as part of the cluster"
-        self.until(lambda: refusal in first.cli("status").stdout, lambda: first.cli("status").stdout)
+        self.until(
+            lambda: refusal in first.cli("status").stdout, lambda: first.cli("status").stdout
+        )
         self.assertIn(intruder.name, away.command("members"))  # the limit in SECURITY.md
         self.until(lambda: refusal in first.cli("doctor").stdout, "doctor says so, too")
         (away.folder / "upload").write_text("x")
@@ -215,8 +223,13 @@ class BadInput(KeyTest):
     def test_a_key_file_that_every_user_can_read(self):
         with tempfile.NamedTemporaryFile("w") as file:
             os.chmod(file.name, 0o644)
-            made = subprocess.run([e2e_case.BINARIES / "syncline", "key", "new"], stdout=file,
-                                  stderr=subprocess.PIPE, text=True, check=True)
+            made = subprocess.run(
+                [e2e_case.BINARIES / "syncline", "key", "new"],
+                stdout=file,
+                stderr=subprocess.PIPE,
+                text=True,
+                check=True,
+            )
             self.assertIn("chmod o=", made.stderr)
             node = self.farm.new_node()
             self.start(node, file.name, [])
@@ -236,8 +249,11 @@ class BadInput(KeyTest):
         self.start(node, file, [])
         self.wait_log(node, f"key file {file}")
         other = self.farm.syncline("key", "new").stdout
-        for text, words in ((good[:-9], "damaged"), (invitation, "that is an invitation"),
-                            (other, "belongs to cluster")):
+        for text, words in (
+            (good[:-9], "damaged"),
+            (invitation, "that is an invitation"),
+            (other, "belongs to cluster"),
+        ):
             self.key_file("next", text).rename(file)
             self.wait_log(node, words)
         self.assertEqual(0, node.stop())
@@ -300,19 +316,32 @@ class Alone(KeyTest):
     def test_a_lookup_that_fails_and_a_name_that_leads_back(self):
         key = self.key_file("key")
         blind, first = self.farm.new_node(), self.farm.new_node()
-        self.start(blind, key, [], SYNCLINE_BOOTSTRAP="true", SYNCLINE_DISCOVER="web.invalid",
-                   RES_OPTIONS="attempts:0")  # fails without a query
+        self.start(
+            blind,
+            key,
+            [],
+            SYNCLINE_BOOTSTRAP="true",
+            SYNCLINE_DISCOVER="web.invalid",
+            RES_OPTIONS="attempts:0",
+        )  # fails without a query
         self.wait_log(blind, "cannot discover servers")
-        self.assertRegex(self.bad_findings(blind), "cannot reach any other server.*cannot become ready")
+        self.assertRegex(
+            self.bad_findings(blind), "cannot reach any other server.*cannot become ready"
+        )
         # It does not know 127.0.0.2 as an address of its own.
         first.use_key(key, [f"127.0.0.2:{first.port}"])
-        first.variables |= {"SYNCLINE_LISTEN": f"0.0.0.0:{first.port}", "SYNCLINE_BOOTSTRAP": "true",
-                            "SYNCLINE_EPHEMERAL": "true"}
+        first.variables |= {
+            "SYNCLINE_LISTEN": f"0.0.0.0:{first.port}",
+            "SYNCLINE_BOOTSTRAP": "true",
+            "SYNCLINE_EPHEMERAL": "true",
+        }
         first.start()
         first.wait_ready(self.deadline(60))
         self.assertFalse(blind.status()["fully_synced"], "although it has run for longer")
         self.assertIn("resolves only to this server", str(first.status()["problems"]))
-        self.assertRegex(self.bad_findings(first), "cannot reach any other server.*all servers are ephemeral")
+        self.assertRegex(
+            self.bad_findings(first), "cannot reach any other server.*all servers are ephemeral"
+        )
 
     def test_a_persistent_server_that_has_lost_its_disk(self):
         key = self.key_file("key")
@@ -324,11 +353,15 @@ class Alone(KeyTest):
         archive.stop()
         shutil.rmtree(archive.home)
         archive.start()
-        advice = self.until(lambda: re.search(r"replaced.*syncline (cluster evict \w+)", web.command("status")),
-                            "status says what to type")[1]
+        advice = self.until(
+            lambda: re.search(r"replaced.*syncline (cluster evict \w+)", web.command("status")),
+            "status says what to type",
+        )[1]
         self.assertIn(advice, self.bad_findings(web))
         web.command(*advice.split())
-        self.until(lambda: web.http("/v1/fetch/uploads/none")[0] == 204, "the old one does not count")
+        self.until(
+            lambda: web.http("/v1/fetch/uploads/none")[0] == 204, "the old one does not count"
+        )
         self.wait_together(web, archive)
 
 
@@ -348,8 +381,9 @@ class Invitations(KeyTest):
         second.command("key", "revoke", longest["id"])
         third, fourth = self.farm.new_node(), self.farm.new_node()
         self.assert_refused(self.join(third, revoked), 1, "revoked")
-        self.assert_refused(third.cli("join", "-", third.folder, "--dry-run", input=revoked), 1,
-                            "revoked")
+        self.assert_refused(
+            third.cli("join", "-", third.folder, "--dry-run", input=revoked), 1, "revoked"
+        )
         self.assertEqual("web2", json.loads(self.join(third, token).stdout)["inviter"])
         self.assert_refused(self.join(fourth, token), 1, "used up")
 

@@ -68,7 +68,9 @@ class Application(threading.Thread):
 
     def remember(self, path, data):
         self.expected[path] = tree.digest(data)
-        self.known[self.expected[path]] = f"operation {self.operations} on {path} ({len(data)} bytes)"
+        self.known[
+            self.expected[path]
+        ] = f"operation {self.operations} on {path} ({len(data)} bytes)"
 
     def rename(self, path):
         target = f"{self.directory}/renamed/{self.random.randrange(50)}"
@@ -81,7 +83,9 @@ class Kill9(e2e_case.ClusterTest):
     many_files = True
 
     def test_nothing_is_lost_and_nothing_strays(self):
-        applications = [Application(node, type(self.random)(self.random.random())) for node in self.farm.nodes]
+        applications = [
+            Application(node, type(self.random)(self.random.random())) for node in self.farm.nodes
+        ]
         for application in applications:
             application.start()
         try:
@@ -95,8 +99,10 @@ class Kill9(e2e_case.ClusterTest):
         self.farm.wait_linked(self.deadline(30))
 
         expected = {path: digest for a in applications for path, digest in a.expected.items()}
-        self.say(f"{KILLS} kills, {sum(a.operations for a in applications)} operations, "
-                 f"{len(expected)} files in the end")
+        self.say(
+            f"{KILLS} kills, {sum(a.operations for a in applications)} operations, "
+            f"{len(expected)} files in the end"
+        )
         self.wait_equal(60)
         known = {digest: what for a in applications for digest, what in a.known.items()}
         for node in self.farm.nodes:
@@ -109,9 +115,13 @@ class Kill9(e2e_case.ClusterTest):
             goal = sum(a.operations for a in applications) + self.random.randrange(10, 120)
 
             def written():
-                return sum(a.operations for a in applications) >= goal or any(a.error for a in applications)
+                return sum(a.operations for a in applications) >= goal or any(
+                    a.error for a in applications
+                )
 
-            e2e_case.wait_until(written, "the applications write", self.deadline(30), interval=0.001)
+            e2e_case.wait_until(
+                written, "the applications write", self.deadline(30), interval=0.001
+            )
             victim.kill9()
             if self.random.random() < 0.5:  # at times another one dies before this one is back
                 other = self.random.choice([node for node in self.farm.nodes if node is not victim])
@@ -129,17 +139,26 @@ class Stopped(e2e_case.ClusterTest):
         second.stop()
         config = second.home / "config.toml"
         # Each file takes a while.
-        text, folders = re.subn(r"(?m)^durability = .*", 'durability = "strict"', config.read_text())
+        text, folders = re.subn(
+            r"(?m)^durability = .*", 'durability = "strict"', config.read_text()
+        )
         self.assertEqual(1, folders)
         config.write_text(text)
         (first.folder / "many").mkdir()
         for i in range(1000):
             (first.folder / "many" / str(i)).write_text(f"upload {i}")
         second.start()
-        e2e_case.wait_until(lambda: any(second.folder.glob("many/*")), "the first ones come", self.deadline(30), interval=0.001)
+        e2e_case.wait_until(
+            lambda: any(second.folder.glob("many/*")),
+            "the first ones come",
+            self.deadline(30),
+            interval=0.001,
+        )
         self.assertEqual(0, second.stop())
         closed = (second.home / "index" / "data.mdb").stat().st_mtime_ns
-        self.assertEqual([], [path for path in second.folder.rglob("*") if path.lstat().st_ctime_ns > closed])
+        self.assertEqual(
+            [], [path for path in second.folder.rglob("*") if path.lstat().st_ctime_ns > closed]
+        )
 
 
 if __name__ == "__main__":

@@ -33,8 +33,12 @@ class LargeFile(e2e_case.ClusterTest):
         """Kills the receiver in the middle. False when it was too fast for us."""
         second = self.farm.nodes[1]
         before = second.wire_bytes()[1]
-        e2e_case.wait_until(lambda: second.wire_bytes()[1] - before > KILL_AFTER or (second.folder / name).exists(),
-                            "a part has arrived", self.deadline(30), interval=0)
+        e2e_case.wait_until(
+            lambda: second.wire_bytes()[1] - before > KILL_AFTER or (second.folder / name).exists(),
+            "a part has arrived",
+            self.deadline(30),
+            interval=0,
+        )
         second.kill9()
         return not (second.folder / name).exists()
 
@@ -66,8 +70,10 @@ class LargeFile(e2e_case.ClusterTest):
         (first.folder / name).write_bytes(b"!" + data)
         self.wait_same(name)
         cost = sum(first.wire_bytes()) - before
-        self.say(f"one byte inserted at the head of {SIZE / MIB:.0f} MiB: {cost} bytes on the wire, "
-                 "both ways")
+        self.say(
+            f"one byte inserted at the head of {SIZE / MIB:.0f} MiB: {cost} bytes on the wire, "
+            "both ways"
+        )
         self.assertLess(cost, 64 * 1024)
 
 

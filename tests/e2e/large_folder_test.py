@@ -40,7 +40,11 @@ class ChangedCtime(LargeFolderTest):
         for node in self.farm.nodes:
             self.scan(node)
             before = bytes_read(node)
-            subprocess.run(["tar", "--atime-preserve", "-C", node.folder, "-c", "video"], check=True, capture_output=True)
+            subprocess.run(
+                ["tar", "--atime-preserve", "-C", node.folder, "-c", "video"],
+                check=True,
+                capture_output=True,
+            )
             self.scan(node)
             self.assertLess(bytes_read(node) - before, 8 * MIB)
 
@@ -82,7 +86,14 @@ class ChangedCtime(LargeFolderTest):
             write(outside)
 
         self.wait_equal()
-        for change in (write, through_a_mapping, while_stopped, while_paused, while_events_are_lost, through_a_link_outside):
+        for change in (
+            write,
+            through_a_mapping,
+            while_stopped,
+            while_paused,
+            while_events_are_lost,
+            through_a_link_outside,
+        ):
             self.scan(first)  # so that the index trusts the file's timestamps
             change()
             written = path.read_bytes()
@@ -100,7 +111,9 @@ class ChangedCtime(LargeFolderTest):
         os.utime(link, (1e9, 1e9))
         link.unlink()
         self.scan(first)
-        self.until(lambda: (second.folder / "file").read_bytes() == b"new text", "the write has arrived")
+        self.until(
+            lambda: (second.folder / "file").read_bytes() == b"new text", "the write has arrived"
+        )
 
 
 class Verify(LargeFolderTest):
@@ -115,10 +128,15 @@ class Verify(LargeFolderTest):
         for number in range(count):
             make_video(videos / str(number), self.total // count)
         first.command("folder", "add", videos)
-        self.until(lambda: first.status()["totals"]["files"] == count and first.ready(), "the videos are read")
+        self.until(
+            lambda: first.status()["totals"]["files"] == count and first.ready(),
+            "the videos are read",
+        )
 
         before = bytes_read(first)
-        with subprocess.Popen([e2e_case.BINARIES / "syncline", "verify", "--home", first.home]) as client:
+        with subprocess.Popen(
+            [e2e_case.BINARIES / "syncline", "verify", "--home", first.home]
+        ) as client:
             try:
                 self.until(lambda: bytes_read(first) > before + 16 * MIB, "verify reads")
                 (first.folder / "photo").write_bytes(os.urandom(MIB))
@@ -134,8 +152,10 @@ class Verify(LargeFolderTest):
 
         self.until(is_idle, "the reading has ended")
         self.assertLess(bytes_read(first) - before, self.total)
-        self.until(lambda: first.ask("verify", run=1, timeout_ms=500)["bytes"] >= self.total,
-                   "a late client has had the rest read, with the interrupted file")
+        self.until(
+            lambda: first.ask("verify", run=1, timeout_ms=500)["bytes"] >= self.total,
+            "a late client has had the rest read, with the interrupted file",
+        )
 
 
 class FirstScan(LargeFolderTest):
@@ -170,9 +190,13 @@ class FirstScan(LargeFolderTest):
 
     def test_status_shows_the_progress_within_a_file(self):
         first = self.start_scanning()
-        self.until(lambda: first.status()["folders"][0]["scan"]["read_bytes"] > 16 * MIB, "the scan reads")
+        self.until(
+            lambda: first.status()["folders"][0]["scan"]["read_bytes"] > 16 * MIB, "the scan reads"
+        )
         first.command("folder", "resume")  # a second scan finds the same files
-        self.until(lambda: first.status()["folders"][0]["scan"]["total_bytes"], "the total is known")
+        self.until(
+            lambda: first.status()["folders"][0]["scan"]["total_bytes"], "the total is known"
+        )
         self.assertRegex(first.command("status"), r"iB of 480 GiB read at .*iB/s, about .* left")
 
     def test_only_a_server_without_files_joins(self):
@@ -180,14 +204,19 @@ class FirstScan(LargeFolderTest):
         self.write_logo(checkout.folder, "placeholder")
 
         def join(inviter):
-            return checkout.cli("join", "-", checkout.folder, *checkout._addresses(), input=inviter.invite() + "\n")
+            return checkout.cli(
+                "join", "-", checkout.folder, *checkout._addresses(), input=inviter.invite() + "\n"
+            )
 
         self.assert_refused(join(first), 1, "still being scanned", first.name)
         (empty.folder / "lost+found").mkdir()
         empty.join(first.invite())
         empty.start()
         empty.wait_answering()
-        self.until(lambda: "waits for a server that is scanning" in empty.status()["reason"], "it says why it waits")
+        self.until(
+            lambda: "waits for a server that is scanning" in empty.status()["reason"],
+            "it says why it waits",
+        )
         self.assert_refused(join(empty), 1, "still being scanned")
         self.end_scan(first.folder)
         self.assertIn("1 file that would replace", join(first).stderr)
@@ -212,7 +241,9 @@ class FirstScan(LargeFolderTest):
 
     def test_only_a_folder_without_files_is_added(self):
         first, second, third = self.farm.form(3)
-        live, empty, checkout = (self.farm.directory / name for name in ("live", "empty", "checkout"))
+        live, empty, checkout = (
+            self.farm.directory / name for name in ("live", "empty", "checkout")
+        )
         self.fill(live)
         empty.mkdir()
         self.write_logo(checkout, "placeholder")

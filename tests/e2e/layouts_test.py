@@ -28,16 +28,24 @@ class Layouts(SiteTest):
         self.assertNotIn("the site can write to", self.two.cli("doctor").stdout)
 
     def test_a_hosting_panel_behind_roots_link_for_home(self):
-        self.begin(f"mkdir -p data/home; ln -s data/home users; {SITES} -m 710 users/a; "
-                   f"{SITES} -m 750 users/a/public users/a/public/uploads", "users/a/public/uploads")
+        self.begin(
+            f"mkdir -p data/home; ln -s data/home users; {SITES} -m 710 users/a; "
+            f"{SITES} -m 750 users/a/public users/a/public/uploads",
+            "users/a/public/uploads",
+        )
         self.assert_keeps_syncing()
 
     def test_a_shared_directory_below_a_deploy_user(self):
-        self.begin(f"{DEPLOY}; {SITES} app/shared/uploads", "app/shared/uploads", "mkdir -m 700 invoices")
+        self.begin(
+            f"{DEPLOY}; {SITES} app/shared/uploads", "app/shared/uploads", "mkdir -m 700 invoices"
+        )
         self.assert_keeps_syncing()
 
     def test_roots_link_in_roots_directory(self):
-        self.begin(f"mkdir srv data; {SITES} data/uploads; ln -s ../data/uploads srv/uploads", "srv/uploads")
+        self.begin(
+            f"mkdir srv data; {SITES} data/uploads; ln -s ../data/uploads srv/uploads",
+            "srv/uploads",
+        )
         self.assert_keeps_syncing()
 
     def test_roots_folder_that_the_site_writes_through_its_group(self):
@@ -46,27 +54,43 @@ class Layouts(SiteTest):
 
     def test_roots_folder_that_the_site_writes_through_an_acl(self):
         needs.program("setfacl")
-        self.begin(f"{SITES} users; mkdir -m 700 users/uploads; setfacl -m u:www-data:rwx users/uploads", "users/uploads")
+        self.begin(
+            f"{SITES} users; mkdir -m 700 users/uploads; setfacl -m u:www-data:rwx users/uploads",
+            "users/uploads",
+        )
         self.assert_keeps_syncing()
 
     def test_roots_folder_in_a_users_home(self):
         self.begin(f"{SITES} users users/uploads", "users/uploads")
-        self.root("chown root: users/uploads; mkdir -m 700 users/uploads/private; "
-                  "echo x >users/uploads/private/a")
-        self.until((self.one.folder / "private/a").exists, "a private directory is synced in root's own folder")
+        self.root(
+            "chown root: users/uploads; mkdir -m 700 users/uploads/private; "
+            "echo x >users/uploads/private/a"
+        )
+        self.until(
+            (self.one.folder / "private/a").exists,
+            "a private directory is synced in root's own folder",
+        )
         self.restart("rm -r users/uploads/.syncline")
         self.assert_syncs(self.root)
 
     def test_a_node_without_root_follows_its_own_links(self):
-        self.root("chown www-data: . uploads; "
-                  f"cp {self.farm.binaries}/syncline {self.farm.binaries}/synclined .")
-        self.site("mkdir disk; ln -s disk link; "
-                  f"./syncline init link --home home {' '.join(self.two._addresses())}")
+        self.root(
+            "chown www-data: . uploads; "
+            f"cp {self.farm.binaries}/syncline {self.farm.binaries}/synclined ."
+        )
+        self.site(
+            "mkdir disk; ln -s disk link; "
+            f"./syncline init link --home home {' '.join(self.two._addresses())}"
+        )
 
     def test_a_relative_path_without_root_keeps_the_symlink(self):
-        self.root(f"chown www-data: .; cp {self.farm.binaries}/syncline {self.farm.binaries}/synclined .")
-        said = self.site("mkdir -p releases/1/uploads; ln -s releases/1 current; cd current; "
-                         f"{self.top}/syncline init uploads --home {self.two.home} 2>&1")
+        self.root(
+            f"chown www-data: .; cp {self.farm.binaries}/syncline {self.farm.binaries}/synclined ."
+        )
+        said = self.site(
+            "mkdir -p releases/1/uploads; ln -s releases/1 current; cd current; "
+            f"{self.top}/syncline init uploads --home {self.two.home} 2>&1"
+        )
         self.assertNotIn("release", said)
         self.assertIn('/current/uploads"', (self.two.home / "config.toml").read_text())
 
@@ -78,21 +102,32 @@ class RefusedLayouts(SiteTest):
         self.two.found()
 
     def test_roots_current_link_in_a_deploy_users_directory(self):
-        self.assert_needs_the_real_directory(f"{DEPLOY}; {SITES} app/shared/uploads; ln -s shared app/current",
-                                             "app/current/uploads", "app/shared/uploads")
+        self.assert_needs_the_real_directory(
+            f"{DEPLOY}; {SITES} app/shared/uploads; ln -s shared app/current",
+            "app/current/uploads",
+            "app/shared/uploads",
+        )
 
     def test_roots_link_in_wp_content(self):
-        self.assert_needs_the_real_directory(f"{SITES} wp-content disk; ln -s ../disk wp-content/uploads",
-                                             "wp-content/uploads", "disk")
+        self.assert_needs_the_real_directory(
+            f"{SITES} wp-content disk; ln -s ../disk wp-content/uploads",
+            "wp-content/uploads",
+            "disk",
+        )
 
     def test_roots_link_in_a_directory_that_a_group_can_write(self):
-        self.assert_needs_the_real_directory(f"install -d -g www-data -m 775 www; {SITES} disk; ln -s ../disk www/uploads",
-                                             "www/uploads", "disk")
+        self.assert_needs_the_real_directory(
+            f"install -d -g www-data -m 775 www; {SITES} disk; ln -s ../disk www/uploads",
+            "www/uploads",
+            "disk",
+        )
 
     def test_roots_link_that_chown_has_given_away(self):
         self.begin(f"mkdir www; {SITES} disk; ln -s ../disk www/uploads", "www/uploads")
         self.root("chown -R www-data: www")
-        self.wait_for_status("the next start of Syncline will refuse it", f"path to {self.top}/disk in config.toml")
+        self.wait_for_status(
+            "the next start of Syncline will refuse it", f"path to {self.top}/disk in config.toml"
+        )
         self.site("echo x >disk/later.jpg")
         self.two.command("wait", "--strict", self.top / "disk/later.jpg")
         self.assertNotIn("has stopped", self.two.log.read_text())
@@ -105,8 +140,11 @@ class RefusedLayouts(SiteTest):
         self.assert_syncs()
 
     def test_no_single_release_is_advised_after_such_a_chown(self):
-        self.begin(f"mkdir -p app/releases/1; {SITES} app/releases/1/uploads; "
-                   "ln -s releases/1 app/current", "app/current/uploads")
+        self.begin(
+            f"mkdir -p app/releases/1; {SITES} app/releases/1/uploads; "
+            "ln -s releases/1 app/current",
+            "app/current/uploads",
+        )
         self.root("chown -R www-data: app")
         said = self.wait_for_status("the next start of Syncline will refuse it")
         self.assertNotIn("releases/1", said)
@@ -117,7 +155,9 @@ class Events(SiteTest):
     def mount(self, options, directory):
         needs.mounts()
         self.root(f"mount {options} {directory}")
-        self.addCleanup(subprocess.run, ["umount", "--lazy", self.top / directory], capture_output=True)
+        self.addCleanup(
+            subprocess.run, ["umount", "--lazy", self.top / directory], capture_output=True
+        )
 
     def test_a_late_mount(self):
         self.begin()
@@ -129,7 +169,9 @@ class Events(SiteTest):
 
     def test_a_new_disk(self):
         self.begin()
-        self.restart(f"rm -r {UPLOADS}; mkdir {UPLOADS} {UPLOADS}/lost+found; chmod 700 {UPLOADS}/lost+found")
+        self.restart(
+            f"rm -r {UPLOADS}; mkdir {UPLOADS} {UPLOADS}/lost+found; chmod 700 {UPLOADS}/lost+found"
+        )
         self.wait_for_status("--restored")
         self.two.command("folder", "resume", "--restored")
         self.until(lambda: self.two.folder.owner() == "www-data", "the folder gets its owner")
@@ -166,7 +208,9 @@ class Events(SiteTest):
     def test_overlayfs(self):
         self.root("mkdir lower upper work merged")
         self.mount("-t overlay -o lowerdir=lower,upperdir=upper,workdir=work overlay", "merged")
-        self.begin(f"mkdir -p merged; {SITES} merged/site merged/site/uploads", "merged/site/uploads")
+        self.begin(
+            f"mkdir -p merged; {SITES} merged/site merged/site/uploads", "merged/site/uploads"
+        )
         self.two.stop()
         self.root("umount merged")
         self.mount("-t overlay -o lowerdir=lower,upperdir=upper,workdir=work overlay", "merged")
@@ -188,11 +232,15 @@ class Events(SiteTest):
 
     def test_a_backup_with_the_wrong_owner_needs_the_advised_chown(self):
         self.begin(fill="chmod -R o= .")
-        self.restart(f"mv {UPLOADS} old; cp -r old {UPLOADS}; cd {UPLOADS}; {SITES} moved; "
-                     "mkdir -m 750 moved/keys; mkdir -m 700 dumps")
+        self.restart(
+            f"mv {UPLOADS} old; cp -r old {UPLOADS}; cd {UPLOADS}; {SITES} moved; "
+            "mkdir -m 750 moved/keys; mkdir -m 700 dumps"
+        )
         said = self.wait_for_status("belongs to root, but the folder belongs to www-data")
         self.root(said.split("run `")[1].split("`")[0])
-        self.assertEqual({"root"}, {(self.two.folder / path).owner() for path in ("moved/keys", "dumps")})
+        self.assertEqual(
+            {"root"}, {(self.two.folder / path).owner() for path in ("moved/keys", "dumps")}
+        )
         self.root("rm -r moved dumps", self.two.folder)
         self.two.command("folder", "resume", "--restored")
         self.assert_syncs()
@@ -218,7 +266,9 @@ class Events(SiteTest):
         self.two.command("folder", "resume", "uploads")
         self.assert_syncs()
         self.say("without the marker, the command must name the owner")
-        self.restart("mv users/uploads older; cp -a older users/uploads; rm -r users/uploads/.syncline")
+        self.restart(
+            "mv users/uploads older; cp -a older users/uploads; rm -r users/uploads/.syncline"
+        )
         self.wait_for_status("`syncline folder resume uploads --restored --owner root`")
         self.two.command("folder", "resume", "uploads", "--restored", "--owner", "root")
         self.assert_syncs()
@@ -237,7 +287,10 @@ class Events(SiteTest):
         self.assert_syncs()
 
     def test_a_deploy_that_copies_roots_folder_behind_roots_link(self):
-        self.begin("mkdir 41; ln -s 41 current; install -d -g www-data -m 2775 41/uploads", "current/uploads")
+        self.begin(
+            "mkdir 41; ln -s 41 current; install -d -g www-data -m 2775 41/uploads",
+            "current/uploads",
+        )
         self.restart("cp -a 41 42; ln -sfn 42 current")
         self.assert_syncs()
         self.say("a directory that is no copy still needs a command")

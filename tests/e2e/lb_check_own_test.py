@@ -37,11 +37,17 @@ class OwnConfiguration(e2e_case.ClusterTest):
         super().setUp()
         self.web = {node: free_port() for node in self.farm.nodes}
         for node, port in self.web.items():
-            self.serve("nginx", port, f"""server {{ listen {port}; root {node.folder.parent};
-                add_header X-Served-By {node.name} always; location = / {{ return 200; }} }}""")
+            self.serve(
+                "nginx",
+                port,
+                f"""server {{ listen {port}; root {node.folder.parent};
+                add_header X-Served-By {node.name} always; location = / {{ return 200; }} }}""",
+            )
 
     def serve(self, kind, port, text):
-        server = WebServer(kind, self.farm.directory / str(port), [{"file": "site.conf", "text": text}])
+        server = WebServer(
+            kind, self.farm.directory / str(port), [{"file": "site.conf", "text": text}]
+        )
         self.addCleanup(server.stop)
         server.start()
         e2e_case.wait_until(server.listening(port), server.log, self.deadline(15))
@@ -49,57 +55,125 @@ class OwnConfiguration(e2e_case.ClusterTest):
 
     def haproxy(self, cookie, rule="", prefix="", checks=False):
         port = free_port()
-        servers = [f"server {node.name} 127.0.0.1:{web} cookie {prefix}{node.name}"
-                   + (f" check inter 1s fall 2 rise 1 port {node.port}" if checks else "")
-                   for node, web in self.web.items()]
+        servers = [
+            f"server {node.name} 127.0.0.1:{web} cookie {prefix}{node.name}"
+            + (f" check inter 1s fall 2 rise 1 port {node.port}" if checks else "")
+            for node, web in self.web.items()
+        ]
         rule += "\nhttp-response del-header X-Served-By"
-        return self.serve("haproxy", port, HAPROXY.format(port=port, cookie=cookie, rule=rule, servers="\n".join(servers)))
+        return self.serve(
+            "haproxy",
+            port,
+            HAPROXY.format(port=port, cookie=cookie, rule=rule, servers="\n".join(servers)),
+        )
 
     def nginx(self, method, rule=""):
-        port, servers = free_port(), " ".join(f"server 127.0.0.1:{web};" for web in self.web.values())
-        return self.serve("nginx", port, NGINX.format(port=port, method=method, rule=rule, servers=servers))
+        port, servers = free_port(), " ".join(
+            f"server 127.0.0.1:{web};" for web in self.web.values()
+        )
+        return self.serve(
+            "nginx", port, NGINX.format(port=port, method=method, rule=rule, servers=servers)
+        )
 
     def check(self, port, status=0, prefix="/uploads/", timeout="1s"):
-        done = self.farm.nodes[0].cli("lb", "check", f"http://127.0.0.1:{port}{prefix}", "--timeout", timeout)
+        done = self.farm.nodes[0].cli(
+            "lb", "check", f"http://127.0.0.1:{port}{prefix}", "--timeout", timeout
+        )
         self.assertEqual(status, done.returncode, done.stdout + done.stderr)
         return done.stdout
 
     def test_haproxy_that_hashes_the_address(self):
         self.say("the cookie does not tell which server is which")
-        self.assertRegex(self.check(self.haproxy(OUR_COOKIE, prefix="x")), "unclear +cannot tell .* one address")
+        self.assertRegex(
+            self.check(self.haproxy(OUR_COOKIE, prefix="x")), "unclear +cannot tell .* one address"
+        )
         self.say("a forgotten rule for POST")
         for cookie in (OUR_COOKIE, "SERVERID insert indirect"):
-            report = self.check(self.haproxy(cookie, "use-server web1 if METH_POST"), status=int(cookie != OUR_COOKIE))
+            report = self.check(
+                self.haproxy(cookie, "use-server web1 if METH_POST"),
+                status=int(cookie != OUR_COOKIE),
+            )
             self.assertRegex(report, "unclear +method pinning: .* no rule for POST")
         self.assertRegex(report, "problem +health checks: web1 got requests while it was drained")
         self.say("the site's own cookie leads to each server")
         self.farm.nodes[0].command("config", "set", "health_port", "open")
-        report = self.check(self.haproxy("SERVERID insert indirect nocache", checks=True), timeout="30s")
+        report = self.check(
+            self.haproxy("SERVERID insert indirect nocache", checks=True), timeout="30s"
+        )
         self.assertRegex(report, "ok +health checks: web1 got no request while it was drained")
         self.assertRegex(report, "ok +no method pinning")
 
     def test_the_default_lines_for_nginx_before_web_servers_that_send_no_name(self):
-        port, servers = free_port(), [f"--server={node.name}=127.0.0.1:{web}" for node, web in self.web.items()]
-        (part,) = parts_of(self.farm.nodes[0].json("lb", "nginx", "--uri=/uploads/", f"--listen={port}", *servers))
+        port, servers = free_port(), [
+            f"--server={node.name}=127.0.0.1:{web}" for node, web in self.web.items()
+        ]
+        (part,) = parts_of(
+            self.farm.nodes[0].json("lb", "nginx", "--uri=/uploads/", f"--listen={port}", *servers)
+        )
         report = self.check(self.serve("nginx", port, f"{NO_NAME}\n{part['text']}"))
         self.assertRegex(report, "unclear +cannot tell which servers")
         self.assertRegex(report, "unclear +health checks: cannot tell, because nginx does not ask")
         self.assertRegex(report, "ok +12 of 12 uploads")
 
     def test_https_loads_the_certificates_once_and_results_come_early(self):
-        pem, port, calls = self.farm.directory / "site.pem", free_port(), self.farm.directory / "calls"
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-                        "-subj", "/CN=site", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", pem, "-out", pem],
-                       check=True, capture_output=True)
-        self.nginx("random", f"listen {port} ssl; ssl_certificate {pem}; ssl_certificate_key {pem};")
-        subprocess.run(["strace", "-o", calls, "-e", "trace=openat,connect,write", "-s", "200",
-                        e2e_case.BINARIES / "syncline", "lb", "check", f"https://127.0.0.1:{port}/uploads/",
-                        "--timeout=1ms", "--home", self.farm.nodes[0].home],
-                       env=os.environ | {"SSL_CERT_FILE": str(pem)}, capture_output=True, timeout=120)
+        pem, port, calls = (
+            self.farm.directory / "site.pem",
+            free_port(),
+            self.farm.directory / "calls",
+        )
+        subprocess.run(
+            [
+                "openssl",
+                "req",
+                "-x509",
+                "-newkey",
+                "ec",
+                "-pkeyopt",
+                "ec_paramgen_curve:P-256",
+                "-nodes",
+                "-subj",
+                "/CN=site",
+                "-addext",
+                "subjectAltName=IP:127.0.0.1",
+                "-keyout",
+                pem,
+                "-out",
+                pem,
+            ],
+            check=True,
+            capture_output=True,
+        )
+        self.nginx(
+            "random", f"listen {port} ssl; ssl_certificate {pem}; ssl_certificate_key {pem};"
+        )
+        subprocess.run(
+            [
+                "strace",
+                "-o",
+                calls,
+                "-e",
+                "trace=openat,connect,write",
+                "-s",
+                "200",
+                e2e_case.BINARIES / "syncline",
+                "lb",
+                "check",
+                f"https://127.0.0.1:{port}/uploads/",
+                "--timeout=1ms",
+                "--home",
+                self.farm.nodes[0].home,
+            ],
+            env=os.environ | {"SSL_CERT_FILE": str(pem)},
+            capture_output=True,
+            timeout=120,
+        )
         trace = calls.read_text()
         self.assertEqual(1, trace.count(f'"{pem}"'))
-        self.assertRegex(trace, rf"(?s)write\(1, [^\n]*requests went to.*htons\({port}\).*"
-                                rf"write\(1, [^\n]*12 uploads.*htons\({port}\).*write\(2, [^\n]*the page")
+        self.assertRegex(
+            trace,
+            rf"(?s)write\(1, [^\n]*requests went to.*htons\({port}\).*"
+            rf"write\(1, [^\n]*12 uploads.*htons\({port}\).*write\(2, [^\n]*the page",
+        )
 
     def test_nginx(self):
         for rule in ("", NO_NAME):
@@ -108,12 +182,16 @@ class OwnConfiguration(e2e_case.ClusterTest):
             self.assertNotRegex(report, "ok +(requests|health)")
         self.assertRegex(report, "unclear +12 of 12 uploads .* cannot tell")
 
-        port = self.nginx("hash $cookie_syncline_key consistent", "rewrite ^([^.]*[^/])$ $1/ permanent;")
+        port = self.nginx(
+            "hash $cookie_syncline_key consistent", "rewrite ^([^.]*[^/])$ $1/ permanent;"
+        )
         report = self.check(port, timeout="30s")
         self.assertRegex(report, r"ok +requests went to web1 \d+, web2 \d+")
         self.assertRegex(report, "unclear +health checks: cannot tell, because nginx does not ask")
         self.assertRegex(report, "ok +12 of 12 uploads")
-        self.assertRegex(self.check(port, prefix="/attachments/"), "unclear +reading uploads: cannot tell")
+        self.assertRegex(
+            self.check(port, prefix="/attachments/"), "unclear +reading uploads: cannot tell"
+        )
 
     def requests_for_test_files(self):
         logs = (self.farm.directory / str(port) / "access.log" for port in self.web.values())
@@ -121,8 +199,10 @@ class OwnConfiguration(e2e_case.ClusterTest):
 
     def assert_no_test_file_is_left(self):
         def left():
-            return [(list(node.folder.rglob("*.bin")), ".bin" in node.command("deleted"))
-                    for node in self.farm.nodes]
+            return [
+                (list(node.folder.rglob("*.bin")), ".bin" in node.command("deleted"))
+                for node in self.farm.nodes
+            ]
 
         e2e_case.wait_until(lambda: left() == 2 * [([], False)], left, self.deadline(20))
 

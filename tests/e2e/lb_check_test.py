@@ -78,16 +78,28 @@ class LbCheck(e2e_case.ClusterTest):
             app, port = Application(node, waits=True), free_port()
             self.running.append(app)
             self.apps.append(f"127.0.0.1:{app.port}")
-            others = [f"--server={other.name}=127.0.0.1:{9000 + other.number}" for other in self.farm.nodes if other is not node]
-            printed = self.printed("nginx", f"--server={node.name}=127.0.0.1:{port}", f"--folder={node.folder}",
-                                   "--app-backend", self.apps[-1], *others)
+            others = [
+                f"--server={other.name}=127.0.0.1:{9000 + other.number}"
+                for other in self.farm.nodes
+                if other is not node
+            ]
+            printed = self.printed(
+                "nginx",
+                f"--server={node.name}=127.0.0.1:{port}",
+                f"--folder={node.folder}",
+                "--app-backend",
+                self.apps[-1],
+                *others,
+            )
             self.serve("nginx", node.name, parts_of(printed, node.name))
             self.fronts.append(f"http://127.0.0.1:{port}/upload/")
             options.append(f"--server={node.name}=127.0.0.1:{port}")
         self.members = options
 
     def printed(self, kind, *options):
-        return self.farm.nodes[0].json("lb", kind, *BOTH_STEPS, "--checks=app", "--uri", "/upload/", *options)
+        return self.farm.nodes[0].json(
+            "lb", kind, *BOTH_STEPS, "--checks=app", "--uri", "/upload/", *options
+        )
 
     def serve(self, kind, name, parts):
         server = WebServer(kind, self.farm.directory / "servers" / name, parts)
@@ -96,7 +108,9 @@ class LbCheck(e2e_case.ClusterTest):
 
     def balancer(self, kind):
         port = free_port()
-        self.serve(kind, "balancer-" + kind, parts_of(self.printed(kind, *self.members, "--listen", port)))
+        self.serve(
+            kind, "balancer-" + kind, parts_of(self.printed(kind, *self.members, "--listen", port))
+        )
         return f"http://127.0.0.1:{port}/upload/"
 
     def check(self, url, *options, servers=None):
@@ -104,7 +118,11 @@ class LbCheck(e2e_case.ClusterTest):
         return self.farm.syncline("lb", "check", url, *named, *options, timeout=60)
 
     def wait_for(self, url, *options):
-        e2e_case.wait_until(lambda: self.check(url, "--probes", "2", *options).returncode == 0, lambda: f"{url} answers", self.deadline(15))
+        e2e_case.wait_until(
+            lambda: self.check(url, "--probes", "2", *options).returncode == 0,
+            lambda: f"{url} answers",
+            self.deadline(15),
+        )
 
     def test_what_lb_printed_passes(self):
         for kind in ("nginx", "haproxy"):
@@ -112,31 +130,57 @@ class LbCheck(e2e_case.ClusterTest):
             self.wait_for(url)
             done = self.check(url, "--probes", "48")  # affinity sends each to a random server
             self.assertEqual(0, done.returncode, done.stdout + done.stderr)
-            self.assertRegex(done.stdout, r"(?m)^ok +no method pinning: POST went to web1 \d+, web2 \d+, web3 \d+$")
-            self.assertRegex(done.stdout, r"(?m)^ok +48 of 48 uploads were there when read back at once")
+            self.assertRegex(
+                done.stdout,
+                r"(?m)^ok +no method pinning: POST went to web1 \d+, web2 \d+, web3 \d+$",
+            )
+            self.assertRegex(
+                done.stdout, r"(?m)^ok +48 of 48 uploads were there when read back at once"
+            )
             for where in ("through the balancer", "on web1", "on web2", "on web3"):
                 self.assertRegex(done.stdout, rf"(?m)^ok +barrier: requests {where} ask Syncline")
             self.assertNotIn("problem", done.stdout)
             self.assertNotIn("could not be removed", done.stdout)
-            e2e_case.wait_until(lambda: not any(path.is_file() for node in self.farm.nodes for path in node.folder.iterdir()),
-                                "nothing of it is left anywhere", self.deadline(15))
+            e2e_case.wait_until(
+                lambda: not any(
+                    path.is_file() for node in self.farm.nodes for path in node.folder.iterdir()
+                ),
+                "nothing of it is left anywhere",
+                self.deadline(15),
+            )
             self.say(f"{kind} as printed passes")
 
     def test_pinned_post_is_reported(self):
         port = free_port()
-        text = NGINX.format(first=self.apps[0], servers=in_turn(self.apps), port=port,
-                                   more="limit_except GET POST PUT { deny all; }")
+        text = NGINX.format(
+            first=self.apps[0],
+            servers=in_turn(self.apps),
+            port=port,
+            more="limit_except GET POST PUT { deny all; }",
+        )
         self.serve("nginx", "pinned", [{"file": "pinned.conf", "text": text}])
         url = f"http://127.0.0.1:{port}/upload/"
-        e2e_case.wait_until(lambda: "2 uploads (POST) were accepted" in self.check(url, "--probes", "2").stdout, "uploads are taken",
-                            self.deadline(15))
+        e2e_case.wait_until(
+            lambda: "2 uploads (POST) were accepted" in self.check(url, "--probes", "2").stdout,
+            "uploads are taken",
+            self.deadline(15),
+        )
         done = self.check(url, "--json")
         self.assertEqual(1, done.returncode, done.stdout + done.stderr)
-        bad = [finding["text"] for finding in json.loads(done.stdout)["findings"] if finding["grade"] == "problem"]
-        self.assertTrue(any("method pinning: every POST" in text and "web1 (12 times)" in text for text in bad), bad)
+        bad = [
+            finding["text"]
+            for finding in json.loads(done.stdout)["findings"]
+            if finding["grade"] == "problem"
+        ]
+        self.assertTrue(
+            any("method pinning: every POST" in text and "web1 (12 times)" in text for text in bad),
+            bad,
+        )
         put = self.check(url, "--method", "PUT", "--probes", "48", servers=[])
         self.assertIn("no method pinning: PUT went to web1", put.stdout)
-        self.assertIn("48 test files could not be removed: syncline-check-", put.stdout, "said, not hidden")
+        self.assertIn(
+            "48 test files could not be removed: syncline-check-", put.stdout, "said, not hidden"
+        )
 
     def test_two_servers_in_turn_are_not_pinned(self):
         port = free_port()
@@ -147,12 +191,19 @@ class LbCheck(e2e_case.ClusterTest):
         self.wait_for(url, "--except=web3")
         done = self.check(url)
         self.assertEqual(1, done.returncode, done.stdout + done.stderr)
-        self.assertRegex(done.stdout, r"(?m)^problem +requests reached only 2 of the 3 ready servers")
-        self.assertRegex(self.check(url, servers=[]).stdout, r"no method pinning: POST went to web1 \d+, web2 \d+\n")
+        self.assertRegex(
+            done.stdout, r"(?m)^problem +requests reached only 2 of the 3 ready servers"
+        )
+        self.assertRegex(
+            self.check(url, servers=[]).stdout,
+            r"no method pinning: POST went to web1 \d+, web2 \d+\n",
+        )
 
         self.say("one of two servers lacks the barrier")
         port, servers = free_port(), in_turn([fronts[0], self.apps[1]])
-        text = NGINX.format(first=self.apps[0], servers=servers, port=port, more="").replace("POST pinned;", "")
+        text = NGINX.format(first=self.apps[0], servers=servers, port=port, more="").replace(
+            "POST pinned;", ""
+        )
         self.serve("nginx", "half", [{"file": "half.conf", "text": text}])
         e2e_case.wait_until(self.running[-1].listening(port), "nginx listens", self.deadline(15))
         done = self.check(f"http://127.0.0.1:{port}/upload/", servers=[])
@@ -163,34 +214,62 @@ class LbCheck(e2e_case.ClusterTest):
         apps = [Application(node) for node in self.farm.nodes]
         self.running += apps
         port, servers = free_port(), in_turn(f"127.0.0.1:{app.port}" for app in apps)
-        text = NGINX.format(first=self.apps[0], servers=servers, port=port, more="").replace("POST pinned;", "")
+        text = NGINX.format(first=self.apps[0], servers=servers, port=port, more="").replace(
+            "POST pinned;", ""
+        )
         self.serve("nginx", "careless", [{"file": "careless.conf", "text": text}])
         url = f"http://127.0.0.1:{port}/upload/"
         self.farm.nodes[2].kill9()
-        e2e_case.wait_until(lambda: "web3 is not ready (502)" in self.check(url, "--timeout", "200ms", "--probes", "2").stdout,
-                            "web3's web server knows that its node is gone", self.deadline(15))
+        e2e_case.wait_until(
+            lambda: "web3 is not ready (502)"
+            in self.check(url, "--timeout", "200ms", "--probes", "2").stdout,
+            "web3's web server knows that its node is gone",
+            self.deadline(15),
+        )
         done = self.check(url, "--timeout", "500ms")
         self.assertEqual(1, done.returncode, done.stdout + done.stderr)
-        self.assertRegex(done.stdout, r"(?m)^problem +missing health check: web3 is not ready \(502\), "
-                                      r"and the load balancer sent it \d+ req")
-        self.assertRegex(done.stdout, r"(?m)^problem +stale reads: web3 was still missing \d+ of 12 uploads after 500 ms$")
+        self.assertRegex(
+            done.stdout,
+            r"(?m)^problem +missing health check: web3 is not ready \(502\), "
+            r"and the load balancer sent it \d+ req",
+        )
+        self.assertRegex(
+            done.stdout,
+            r"(?m)^problem +stale reads: web3 was still missing \d+ of 12 uploads after 500 ms$",
+        )
 
     def test_its_own_drain_makes_no_upload_seem_missing(self):
         balancer = LaggingBalancer(self.farm.nodes)
         self.running.append(balancer)
-        done = self.farm.nodes[0].cli("lb", "check", f"http://127.0.0.1:{balancer.server_port}/uploads/")
+        done = self.farm.nodes[0].cli(
+            "lb", "check", f"http://127.0.0.1:{balancer.server_port}/uploads/"
+        )
         self.assertIn("web1 got no request while it was drained", done.stdout, done.stderr)
         self.assertRegex(done.stdout, r"(?m)^ok +12 of 12 uploads were there")
 
     def test_a_form_to_a_php_handler(self):
         node, port = self.farm.nodes[0], free_port()
         with Example("upload.php", node.folder, f"http://127.0.0.1:{node.http_port}") as handler:
-            others = [f"--server={other.name}=127.0.0.1:{9000 + other.number}" for other in self.farm.nodes[1:]]
-            printed = self.printed("nginx", f"--server={node.name}=127.0.0.1:{port}", f"--folder={node.folder}",
-                                   "--app-backend", f"127.0.0.1:{handler.port}", "--serve-files", *others)
+            others = [
+                f"--server={other.name}=127.0.0.1:{9000 + other.number}"
+                for other in self.farm.nodes[1:]
+            ]
+            printed = self.printed(
+                "nginx",
+                f"--server={node.name}=127.0.0.1:{port}",
+                f"--folder={node.folder}",
+                "--app-backend",
+                f"127.0.0.1:{handler.port}",
+                "--serve-files",
+                *others,
+            )
             self.serve("nginx", "php", parts_of(printed, node.name))
             url, how = f"http://127.0.0.1:{port}/upload/", ["--form", "file", "--upload-path", "/"]
-            e2e_case.wait_until(lambda: self.check(url, *how, servers=[]).returncode == 0, "uploads are taken", self.deadline(15))
+            e2e_case.wait_until(
+                lambda: self.check(url, *how, servers=[]).returncode == 0,
+                "uploads are taken",
+                self.deadline(15),
+            )
             done = self.check(url, *how, "--except=web2", "--except=web3")
             self.assertEqual(0, done.returncode, done.stdout + done.stderr)
             self.assertIn("12 of 12 uploads were there when read back at once", done.stdout)
@@ -199,22 +278,45 @@ class LbCheck(e2e_case.ClusterTest):
         node = self.farm.nodes[0]
         for prefix, status, verdict in (("/uploads/", 0, "ok"), ("/wrong/", 1, "problem")):
             port = free_port()
-            printed = node.json("lb", "nginx", "--fetch-on-miss", "--checks=app", "--uri", prefix, *self.members)
-            site = (f"server {{ listen {port}; root {node.folder.parent};"
-                    "if ($cookie_user != ann) { return 403; }"
-                    "include snippets/syncline-checks.conf; include snippets/syncline.conf; }")
-            self.serve("nginx", str(port), [*parts_of(printed, node.name), {"file": "site.conf", "text": site}])
-            e2e_case.wait_until(self.running[-1].listening(port), "nginx listens", self.deadline(15))
-            done = node.cli("lb", "check", f"http://127.0.0.1:{port}/uploads/", "--header", "Cookie: user=ann", "--timeout=1ms",
-                            *BOTH_STEPS, "--except=web2", "--except=web3")
+            printed = node.json(
+                "lb", "nginx", "--fetch-on-miss", "--checks=app", "--uri", prefix, *self.members
+            )
+            site = (
+                f"server {{ listen {port}; root {node.folder.parent};"
+                "if ($cookie_user != ann) { return 403; }"
+                "include snippets/syncline-checks.conf; include snippets/syncline.conf; }"
+            )
+            self.serve(
+                "nginx",
+                str(port),
+                [*parts_of(printed, node.name), {"file": "site.conf", "text": site}],
+            )
+            e2e_case.wait_until(
+                self.running[-1].listening(port), "nginx listens", self.deadline(15)
+            )
+            done = node.cli(
+                "lb",
+                "check",
+                f"http://127.0.0.1:{port}/uploads/",
+                "--header",
+                "Cookie: user=ann",
+                "--timeout=1ms",
+                *BOTH_STEPS,
+                "--except=web2",
+                "--except=web3",
+            )
             self.assertEqual(status, done.returncode, done.stdout + done.stderr)
             self.assertRegex(done.stdout, rf"(?m)^{verdict} +fetch on miss")
-            self.assertRegex(done.stdout, r"(?m)^unclear +barrier: / gives status 403 .* --app-path")
+            self.assertRegex(
+                done.stdout, r"(?m)^unclear +barrier: / gives status 403 .* --app-path"
+            )
             self.assertIn("12 of 12 uploads were there", done.stdout)
             self.assertEqual([], list(node.folder.glob("syncline-check-*")))
 
     def test_bad_input(self):
-        self.assert_refused(self.check(f"http://127.0.0.1:{free_port()}/", servers=[]), 1, "no answer from")
+        self.assert_refused(
+            self.check(f"http://127.0.0.1:{free_port()}/", servers=[]), 1, "no answer from"
+        )
         self.assert_refused(self.check("ftp://127.0.0.1/", servers=[]), 1, "http://HOST")
         self.assertEqual(2, self.check("http://127.0.0.1/", "--probes", "1").returncode)
 

@@ -14,7 +14,15 @@ from farm.ports import free_port
 from farm.web_server import WebServer, installed, parts_of
 from lb_farm import BOTH_STEPS, Application, SlowNode
 
-NAMES = ["plain.jpg", "with a space.jpg", "100%.jpg", "käse.jpg", "a+b&c=d.jpg", "sub/folder/x.jpg", "semi;colon.jpg"]
+NAMES = [
+    "plain.jpg",
+    "with a space.jpg",
+    "100%.jpg",
+    "käse.jpg",
+    "a+b&c=d.jpg",
+    "sub/folder/x.jpg",
+    "semi;colon.jpg",
+]
 
 
 BALANCERS = ("nginx", "haproxy", "apache", "caddy")
@@ -55,16 +63,31 @@ class Printed(e2e_case.ClusterTest):
             kind, port, app = APP_SERVERS[node.name], free_port(), Application(node)
             self.running.append(app)
             kind = kind if installed(kind) else "nginx"
-            others = [f"--server={other.name}=127.0.0.1:{9000 + other.number}" for other in self.farm.nodes if other is not node]
-            printed = self.lb("nginx", *ALL_PARTS, "--app-server", kind, "--app-backend", f"127.0.0.1:{app.port}",
-                              f"--server={node.name}=127.0.0.1:{port}", f"--folder={node.folder}", *others)
+            others = [
+                f"--server={other.name}=127.0.0.1:{9000 + other.number}"
+                for other in self.farm.nodes
+                if other is not node
+            ]
+            printed = self.lb(
+                "nginx",
+                *ALL_PARTS,
+                "--app-server",
+                kind,
+                "--app-backend",
+                f"127.0.0.1:{app.port}",
+                f"--server={node.name}=127.0.0.1:{port}",
+                f"--folder={node.folder}",
+                *others,
+            )
             self.run_server(kind, node.name, parts_of(printed, node.name))
             options.append(f"--server={node.name}=127.0.0.1:{port}")
         return options
 
     def test_what_programs_and_parsers_say(self):
         here = [f"--server=web{n}=127.0.0.1:{9100 + n}" for n in (1, 2, 3)]
-        for number, options in enumerate(([], [*ALL_PARTS, "--site", "www.example.org", "--app-backend", "127.0.0.1:8080"])):
+        for number, options in enumerate(
+            ([], [*ALL_PARTS, "--site", "www.example.org", "--app-backend", "127.0.0.1:8080"])
+        ):
             for kind in filter(installed, BALANCERS):
                 printed = self.lb(kind, *here, *options, "--listen", "9180")
                 self.assert_accepted(kind, f"{kind}{number}", parts_of(printed))
@@ -72,7 +95,9 @@ class Printed(e2e_case.ClusterTest):
                     self.assert_accepted(kind, f"{kind}-app{number}", parts_of(printed, "web1"))
             self.assert_traefik(self.lb("traefik", *here, *options, "--listen", "80"), options)
             self.assert_iis(self.lb("iis", *here, *BOTH_STEPS, *options), options)
-        for text in (self.farm.nodes[0].command("lb", kind, *here) for kind in (*BALANCERS, "traefik", "iis")):
+        for text in (
+            self.farm.nodes[0].command("lb", kind, *here) for kind in (*BALANCERS, "traefik", "iis")
+        ):
             for name in ("web1", "web2", "web3", "balancer"):
                 self.assertIn(name, text)
 
@@ -87,10 +112,16 @@ class Printed(e2e_case.ClusterTest):
         self.assertNotIn("Method", router["rule"])
         failover = services[router["service"].removesuffix("@file")]["failover"]
         groups = [services[failover[name]]["loadBalancer"] for name in ("service", "fallback")]
-        self.assertEqual(["/syncline-readyz", None], [group.get("healthCheck", {}).get("path") for group in groups])
+        self.assertEqual(
+            ["/syncline-readyz", None],
+            [group.get("healthCheck", {}).get("path") for group in groups],
+        )
         for group in groups:
             self.assertIn("cookie", group["sticky"])
-            self.assertEqual([f"http://127.0.0.1:910{n}" for n in (1, 2, 3)], [server["url"] for server in group["servers"]])
+            self.assertEqual(
+                [f"http://127.0.0.1:910{n}" for n in (1, 2, 3)],
+                [server["url"] for server in group["servers"]],
+            )
         self.assertEqual("--site" in options, "www.example.org" in str(dynamic))
 
     def assert_iis(self, printed, options):
@@ -98,14 +129,26 @@ class Printed(e2e_case.ClusterTest):
         does not have.
         """
         known = {
-            "configuration": set(), "webFarms": set(), "system.webServer": set(), "rewrite": set(), "globalRules": set(),
-            "rules": set(), "webFarm": {"name", "enabled"}, "server": {"address", "enabled"},
-            "applicationRequestRouting": {"httpPort"}, "protocol": {"preserveHostHeader", "timeout"}, "affinity": {"useCookie"},
-            "loadBalancing": {"algorithm"}, "healthCheck": {"url", "interval", "timeout"},
-            "rule": {"name", "patternSyntax", "stopProcessing"}, "match": {"url"}, "conditions": {"logicalGrouping"},
+            "configuration": set(),
+            "webFarms": set(),
+            "system.webServer": set(),
+            "rewrite": set(),
+            "globalRules": set(),
+            "rules": set(),
+            "webFarm": {"name", "enabled"},
+            "server": {"address", "enabled"},
+            "applicationRequestRouting": {"httpPort"},
+            "protocol": {"preserveHostHeader", "timeout"},
+            "affinity": {"useCookie"},
+            "loadBalancing": {"algorithm"},
+            "healthCheck": {"url", "interval", "timeout"},
+            "rule": {"name", "patternSyntax", "stopProcessing"},
+            "match": {"url"},
+            "conditions": {"logicalGrouping"},
             "add": {"input", "pattern", "matchType", "negate", "name", "type"},
             "modules": set(),
-            "serverVariables": set(), "set": {"name", "value"},
+            "serverVariables": set(),
+            "set": {"name", "value"},
             "action": {"type", "url", "statusCode", "statusReason", "statusDescription"},
         }
         balancer, script, app, checks = (part["text"] for part in printed["parts"][:4])
@@ -115,17 +158,40 @@ class Printed(e2e_case.ClusterTest):
             self.assertIn(element.tag, known)
             self.assertLessEqual(set(element.attrib), known[element.tag], element.tag)
         farm = balancer.find("webFarms/webFarm")
-        self.assertGreater(farm.find(".//protocol").get("timeout"), "00:00:35", "a barrier may wait that long")
+        self.assertGreater(
+            farm.find(".//protocol").get("timeout"), "00:00:35", "a barrier may wait that long"
+        )
         self.assertEqual("true", farm.find(".//affinity").get("useCookie"))
-        self.assertEqual([("127.0.0.1", f"910{n}") for n in (1, 2, 3)],
-                         [(s.get("address"), s.find("applicationRequestRouting").get("httpPort")) for s in farm.iter("server")])
+        self.assertEqual(
+            [("127.0.0.1", f"910{n}") for n in (1, 2, 3)],
+            [
+                (s.get("address"), s.find("applicationRequestRouting").get("httpPort"))
+                for s in farm.iter("server")
+            ],
+        )
         self.assertTrue(farm.find(".//healthCheck").get("url").endswith("/syncline-readyz"))
-        self.assertEqual("http://syncline/{R:0}", balancer.find(".//globalRules/rule/action").get("url"))
-        self.assertEqual(["readyz", "healthz"], [a.get("url").rpartition("/")[2] for part in (app, checks) for a in part.iterfind(".//action[@url]")],
-                         "nothing but the checks bypasses the site")
-        text = self.farm.nodes[0].command("lb", "iis", *[f"--server=web{n}=h{n}" for n in (1, 2, 3)])
-        whole = xml.etree.ElementTree.fromstring("<all>" + re.sub(r"(?ms)^// ==.*?(?=^<!--)", "", text) + "</all>")  # without the C#
-        self.assertEqual(4 if len({part["for"] for part in printed["parts"]}) > 2 else 2, len(whole.findall("configuration")))
+        self.assertEqual(
+            "http://syncline/{R:0}", balancer.find(".//globalRules/rule/action").get("url")
+        )
+        self.assertEqual(
+            ["readyz", "healthz"],
+            [
+                a.get("url").rpartition("/")[2]
+                for part in (app, checks)
+                for a in part.iterfind(".//action[@url]")
+            ],
+            "nothing but the checks bypasses the site",
+        )
+        text = self.farm.nodes[0].command(
+            "lb", "iis", *[f"--server=web{n}=h{n}" for n in (1, 2, 3)]
+        )
+        whole = xml.etree.ElementTree.fromstring(
+            "<all>" + re.sub(r"(?ms)^// ==.*?(?=^<!--)", "", text) + "</all>"
+        )  # without the C#
+        self.assertEqual(
+            4 if len({part["for"] for part in printed["parts"]}) > 2 else 2,
+            len(whole.findall("configuration")),
+        )
 
     def test_misses_are_the_nodes_business(self):
         node = self.farm.nodes[0]
@@ -138,10 +204,27 @@ class Printed(e2e_case.ClusterTest):
             slow, self.ports = SlowNode(node, self.farm.directory / kind), {kind: free_port()}
             self.running.append(slow)
             slow.directory.mkdir()
-            printed = self.lb(kind, *ALL_PARTS, "--app-backend", f"127.0.0.1:{app.port}", "--serve-files", "--http-port", slow.port,
-                              "--app-port", self.ports[kind], "--folder", slow.directory, "--server=web2=b", "--server=web3=c")
+            printed = self.lb(
+                kind,
+                *ALL_PARTS,
+                "--app-backend",
+                f"127.0.0.1:{app.port}",
+                "--serve-files",
+                "--http-port",
+                slow.port,
+                "--app-port",
+                self.ports[kind],
+                "--folder",
+                slow.directory,
+                "--server=web2=b",
+                "--server=web3=c",
+            )
             self.run_server(kind, kind, parts_of(printed, node.name))
-            e2e_case.wait_until(lambda: self.takers(kind, "GET", 1) == {node.name}, f"{kind} serves", self.deadline(15))
+            e2e_case.wait_until(
+                lambda: self.takers(kind, "GET", 1) == {node.name},
+                f"{kind} serves",
+                self.deadline(15),
+            )
             with self.subTest(kind):
                 self.misses(kind, slow)
             self.say(f"{kind} asks its node for what it has not")
@@ -152,28 +235,45 @@ class Printed(e2e_case.ClusterTest):
             self.assertEqual((200, b""), self.request(kind, "HEAD", path)[::2], name)
             (slow.directory / name).unlink()
             for _ in range(2):
-                self.assertEqual((200, f"bytes of {name}".encode()), self.request(kind, "GET", path)[::2], name)
+                self.assertEqual(
+                    (200, f"bytes of {name}".encode()), self.request(kind, "GET", path)[::2], name
+                )
             self.assertEqual(2, slow.asked.count(name), "what is here is served without the node")
         self.assertEqual(404, self.request(kind, "GET", "/upload/.syncline/folder")[0])
         self.assertEqual(404, self.request(kind, "GET", "/upload/nobody-has-it")[0])
         slow.asked.clear()
-        self.assertEqual((201, "web1"), self.request(kind, "POST", f"/upload/{kind}.txt", b"new")[:2])
+        self.assertEqual(
+            (201, "web1"), self.request(kind, "POST", f"/upload/{kind}.txt", b"new")[:2]
+        )
         self.assertEqual("new", (slow.node.folder / f"{kind}.txt").read_text())
-        self.assertEqual((200, b"ready\n"), self.request(kind, "GET", "/syncline-readyz", None, {"Host": "syncline-check"})[::2])
+        self.assertEqual(
+            (200, b"ready\n"),
+            self.request(kind, "GET", "/syncline-readyz", None, {"Host": "syncline-check"})[::2],
+        )
         self.assertEqual([], slow.asked)
         slow.status_of = lambda name: 504
         self.assertEqual(503, self.request(kind, "GET", "/upload/a-silent-member-may-have-it")[0])
 
     def test_each_part_goes_to_its_own_file(self):
         node, out = self.farm.nodes[0], self.farm.directory / "out"
-        command = ["lb", "haproxy", "--fetch-on-miss", "--listen=80", "--server=web2=127.0.0.2", "--server=web3=127.0.0.3"]
+        command = [
+            "lb",
+            "haproxy",
+            "--fetch-on-miss",
+            "--listen=80",
+            "--server=web2=127.0.0.2",
+            "--server=web3=127.0.0.3",
+        ]
         node.command(*command, "--output-dir", out)
         text = node.command(*command, "--part", "balancer")
         self.assertEqual(text, (out / "balancer/etc/haproxy/haproxy.cfg").read_text())
         self.assertIn("user haproxy", text)
         self.assert_accepted("haproxy", "part", [{"file": "haproxy.cfg", "text": text}])
         for each in self.farm.nodes:
-            self.assertIn(f":{each.http_port}", (out / "app" / each.name / "etc/nginx/snippets/syncline.conf").read_text())
+            self.assertIn(
+                f":{each.http_port}",
+                (out / "app" / each.name / "etc/nginx/snippets/syncline.conf").read_text(),
+            )
         self.assert_refused(node.cli(*command, "--part", "snippet"), 1, "--output-dir")
         self.assert_refused(node.cli(*command, "--part", "x"), 1, "balancer, http, snippet")
         self.assert_refused(node.cli(*command, "--part", "php"), 1, "--barrier")
@@ -191,17 +291,28 @@ class Printed(e2e_case.ClusterTest):
         self.ports = {}
         for kind in filter(installed, (*BALANCERS, "traefik")):
             self.ports[kind] = free_port()
-            self.run_server(kind, "balancer-" + kind, parts_of(self.lb(kind, *ALL_PARTS, *servers, "--listen", self.ports[kind])))
+            self.run_server(
+                kind,
+                "balancer-" + kind,
+                parts_of(self.lb(kind, *ALL_PARTS, *servers, "--listen", self.ports[kind])),
+            )
         first, second, third = self.farm.nodes
         everyone = {"web1", "web2", "web3"}
         for kind in self.ports:
             for method in ("GET", "POST"):
-                e2e_case.wait_until(lambda: self.takers(kind, method, 9) == everyone,
-                                    lambda: f"{kind} spreads {method}; it went to {self.takers(kind, method, 9)}", self.deadline(15))
+                e2e_case.wait_until(
+                    lambda: self.takers(kind, method, 9) == everyone,
+                    lambda: f"{kind} spreads {method}; it went to {self.takers(kind, method, 9)}",
+                    self.deadline(15),
+                )
             name = f"{kind} read back.txt".replace(" ", "%20")
-            status, taker, _ = self.request(kind, "POST", f"/upload/{name}", b"x" * 70000, {"User-Agent": "photographer"})
+            status, taker, _ = self.request(
+                kind, "POST", f"/upload/{name}", b"x" * 70000, {"User-Agent": "photographer"}
+            )
             self.assertEqual(201, status)
-            next(node for node in self.farm.nodes if node.name == taker).command("wait", f"{kind} read back.txt")
+            next(node for node in self.farm.nodes if node.name == taker).command(
+                "wait", f"{kind} read back.txt"
+            )
             for _ in range(4):
                 status, _, body = self.request(kind, "GET", f"/upload/{name}")
                 self.assertEqual((200, 70000), (status, len(body)))
@@ -210,7 +321,9 @@ class Printed(e2e_case.ClusterTest):
         third.kill9()
         self.nobody_but({"web1", "web2"}, "the server whose node was killed")
         self.farm.isolate(first)
-        e2e_case.wait_until(lambda: not first.ready() and not second.ready(), "no node is ready", self.deadline(30))
+        e2e_case.wait_until(
+            lambda: not first.ready() and not second.ready(), "no node is ready", self.deadline(30)
+        )
         self.served_by(everyone, "none is ready")
         first.kill9()
         second.kill9()
@@ -219,7 +332,9 @@ class Printed(e2e_case.ClusterTest):
     def request(self, kind, method, path, body=None, headers=None):
         connection = http.client.HTTPConnection("127.0.0.1", self.ports[kind], timeout=20)
         try:
-            connection.request(method, path, body, {"User-Agent": uuid.uuid4().hex, **(headers or {})})
+            connection.request(
+                method, path, body, {"User-Agent": uuid.uuid4().hex, **(headers or {})}
+            )
             answer = connection.getresponse()
             return answer.status, answer.getheader("X-Served-By"), answer.read()
         finally:
@@ -241,18 +356,22 @@ class Printed(e2e_case.ClusterTest):
     def nobody_but(self, wanted, why):
         for kind in self.ports:
             for method in ("GET", "POST"):
-                e2e_case.wait_until(lambda: self.takers(kind, method, 24) == wanted,
-                                    lambda: f"{kind} leaves out {why}; "
-                                            f"{method} went to {self.takers(kind, method, 24)}",
-                                    self.deadline(15))
+                e2e_case.wait_until(
+                    lambda: self.takers(kind, method, 24) == wanted,
+                    lambda: f"{kind} leaves out {why}; "
+                    f"{method} went to {self.takers(kind, method, 24)}",
+                    self.deadline(15),
+                )
         self.say(f"every balancer leaves out {why}")
 
     def served_by(self, wanted, why):
         for kind in self.ports:
             for method in ("GET", "POST"):
-                e2e_case.wait_until(lambda: self.takers(kind, method, 6) <= wanted,
-                                    lambda: f"{kind}: {why}; it answers {method}: {self.takers(kind, method, 6)}",
-                                    self.deadline(15))
+                e2e_case.wait_until(
+                    lambda: self.takers(kind, method, 6) <= wanted,
+                    lambda: f"{kind}: {why}; it answers {method}: {self.takers(kind, method, 6)}",
+                    self.deadline(15),
+                )
         self.say(f"every balancer serves: {why}")
 
 
@@ -265,12 +384,23 @@ class WithToken(e2e_case.ClusterTest):
         node = self.farm.new_node()
         node.found()
         config = node.home / "config.toml"
-        config.write_text(config.read_text().replace(f'http = "127.0.0.1:{node.http_port}"', f'http = "0.0.0.0:{node.http_port}"'))
+        config.write_text(
+            config.read_text().replace(
+                f'http = "127.0.0.1:{node.http_port}"', f'http = "0.0.0.0:{node.http_port}"'
+            )
+        )
         node.start()
         node.wait_ready()
-        self.assertEqual([f"0.0.0.0:{node.http_port}"], [member["http"] for member in node.json("cluster", "members")["members"]])
+        self.assertEqual(
+            [f"0.0.0.0:{node.http_port}"],
+            [member["http"] for member in node.json("cluster", "members")["members"]],
+        )
         for kind in filter(installed, ("nginx", "apache", "caddy")):
-            self.assertEqual(404, self.status_of_a_miss(node, kind), f"{kind}: the node says that it has no such file")
+            self.assertEqual(
+                404,
+                self.status_of_a_miss(node, kind),
+                f"{kind}: the node says that it has no such file",
+            )
         for path, status in (("/metrics", 200), ("/v1/status", 200), ("/v1/fetch/uploads/a", 204)):
             self.assertEqual(status, node.http(path)[0])
             stranger = http.client.HTTPConnection("127.0.0.1", node.http_port, 10, ("127.9.9.9", 0))
@@ -280,12 +410,25 @@ class WithToken(e2e_case.ClusterTest):
 
     def status_of_a_miss(self, node, kind):
         port = free_port()
-        printed = node.json("lb", "nginx", "--fetch-on-miss", "--app-server", kind, f"--server={node.name}=127.0.0.1:{port}",
-                            "--app-backend", f"127.0.0.1:{free_port()}", "--serve-files")
+        printed = node.json(
+            "lb",
+            "nginx",
+            "--fetch-on-miss",
+            "--app-server",
+            kind,
+            f"--server={node.name}=127.0.0.1:{port}",
+            "--app-backend",
+            f"127.0.0.1:{free_port()}",
+            "--serve-files",
+        )
         server = WebServer(kind, self.farm.directory / kind, parts_of(printed, node.name))
         server.start()
         try:
-            return e2e_case.wait_until(lambda: status_at(port, "/uploads/nothing.jpg"), f"{kind} answers", self.deadline(15))
+            return e2e_case.wait_until(
+                lambda: status_at(port, "/uploads/nothing.jpg"),
+                f"{kind} answers",
+                self.deadline(15),
+            )
         finally:
             server.stop()
 
@@ -309,22 +452,50 @@ class TwoFolders(e2e_case.ClusterTest):
         self.assert_refused(node.cli("lb", "nginx"), 1, "--uri 'my média=/prefix/'")
         (media / "a b.txt").write_text("second")
         node.wait_ready()
-        e2e_case.wait_until(lambda: node.status()["totals"]["files"] == 2, "both files are noticed", self.deadline(15))
+        e2e_case.wait_until(
+            lambda: node.status()["totals"]["files"] == 2,
+            "both files are noticed",
+            self.deadline(15),
+        )
         slow = SlowNode(node, empty, "my média", media)
         self.addCleanup(slow.stop)
         for kind in filter(installed, ("nginx", "apache", "caddy")):
             port = free_port()
-            printed = node.json("lb", "nginx", "--fetch-on-miss", "--app-server", kind, f"--server={node.name}=127.0.0.1:{port}",
-                                "--app-backend", f"127.0.0.1:{free_port()}", "--folder", f"my média={empty}", "--uri", "my média=/m/",
-                                "--serve-files", "--http-port", slow.port)
+            printed = node.json(
+                "lb",
+                "nginx",
+                "--fetch-on-miss",
+                "--app-server",
+                kind,
+                f"--server={node.name}=127.0.0.1:{port}",
+                "--app-backend",
+                f"127.0.0.1:{free_port()}",
+                "--folder",
+                f"my média={empty}",
+                "--uri",
+                "my média=/m/",
+                "--serve-files",
+                "--http-port",
+                slow.port,
+            )
             (empty / "a b.txt").unlink(missing_ok=True)
             server = WebServer(kind, self.farm.directory / kind, parts_of(printed, node.name))
             server.start()
             try:
-                e2e_case.wait_until(lambda: status_at(port, "/uploads/a.txt"), f"{kind} answers", self.deadline(15))
-                for path, wanted in (("/uploads/a.txt", (200, b"first")), ("/m/a%20b.txt", (200, b"second"))):
+                e2e_case.wait_until(
+                    lambda: status_at(port, "/uploads/a.txt"), f"{kind} answers", self.deadline(15)
+                )
+                for path, wanted in (
+                    ("/uploads/a.txt", (200, b"first")),
+                    ("/m/a%20b.txt", (200, b"second")),
+                ):
                     self.assertEqual(wanted, answer_at(port, path), f"{kind}: {path}")
-                for path in ("/uploads/nothing", "/m/nothing", "/m/.syncline/marker", "/uploads/.syncline/marker"):
+                for path in (
+                    "/uploads/nothing",
+                    "/m/nothing",
+                    "/m/.syncline/marker",
+                    "/uploads/.syncline/marker",
+                ):
                     self.assertEqual(404, status_at(port, path), f"{kind}: {path}")
             finally:
                 server.stop()

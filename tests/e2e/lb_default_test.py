@@ -106,7 +106,9 @@ class Client:
             answer.content = answer.read()
         finally:
             connection.close()
-        answer.server, answer.cookie = answer.getheader("X-Served-By"), answer.getheader("Set-Cookie")
+        answer.server, answer.cookie = answer.getheader("X-Served-By"), answer.getheader(
+            "Set-Cookie"
+        )
         if answer.cookie and self.keeps_cookies:
             self.headers["Cookie"] = answer.cookie.partition(";")[0]
         return answer
@@ -138,7 +140,9 @@ class Farm(e2e_case.ClusterTest):
         self.farm.wait_linked()
 
     def generate(self, kind, *options):
-        return self.farm.nodes[0].json("lb", kind, "--uri=/uploads/", f"--app-port={self.web_port}", *options)
+        return self.farm.nodes[0].json(
+            "lb", kind, "--uri=/uploads/", f"--app-port={self.web_port}", *options
+        )
 
     def start_balancers(self, kinds, *options, subrequest=True):
         self.stop_balancers()
@@ -161,22 +165,30 @@ class Farm(e2e_case.ClusterTest):
 
     def users(self, kind):
         """Returns who answers new clients. A failure counts as a server of its own."""
-        answers = [Client(self.ports[kind], self.any_address()).ask(Accept=accept)
-                   for accept in 6 * len(self.farm.nodes) * ["text/html", "image/png"]]
+        answers = [
+            Client(self.ports[kind], self.any_address()).ask(Accept=accept)
+            for accept in 6 * len(self.farm.nodes) * ["text/html", "image/png"]
+        ]
         return {answer.server if answer.status == 200 else answer.status for answer in answers}
 
     def wait_for_users(self, names):
         for kind in self.ports:
-            e2e_case.wait_until(lambda: self.users(kind) == names,
-                                lambda: f"{kind} uses {names}, not {self.users(kind)}", self.deadline(30))
+            e2e_case.wait_until(
+                lambda: self.users(kind) == names,
+                lambda: f"{kind} uses {names}, not {self.users(kind)}",
+                self.deadline(30),
+            )
 
     def client_of(self, kind, name):
         """Returns a client that has sent a POST to this server."""
+
         def find():
             client = Client(self.ports[kind], self.any_address())
             return client if client.ask("POST", body=b"x").server == name else None
 
-        return e2e_case.wait_until(find, f"{kind} sends a POST to {name}", self.deadline(20), interval=0)
+        return e2e_case.wait_until(
+            find, f"{kind} sends a POST to {name}", self.deadline(20), interval=0
+        )
 
 
 class Scripted(Farm):
@@ -192,19 +204,31 @@ class Scripted(Farm):
             self.addCleanup(self.servers[-1].stop)
 
     def requests_for(self, path):
-        return [(server.name, *request) for server in self.servers for request in server.requests if request[1] == path]
+        return [
+            (server.name, *request)
+            for server in self.servers
+            for request in server.requests
+            if request[1] == path
+        ]
 
     def test_three_servers_and_then_five(self):
         self.check_the_size()
         self.start_balancers(BALANCERS)
         self.check_every_balancer()
-        cookies = {(kind, server.name): self.client_of(kind, server.name).headers["Cookie"]
-                   for kind in BALANCERS for server in self.servers}
+        cookies = {
+            (kind, server.name): self.client_of(kind, server.name).headers["Cookie"]
+            for kind in BALANCERS
+            for server in self.servers
+        }
         self.add_servers(2)
         self.start_balancers(BALANCERS)
         self.check_every_balancer()
         for (kind, name), cookie in cookies.items():
-            self.assertEqual(name, Client(self.ports[kind]).ask(Cookie=cookie).server, f"{kind}: a cookie outlives new servers")
+            self.assertEqual(
+                name,
+                Client(self.ports[kind]).ask(Cookie=cookie).server,
+                f"{kind}: a cookie outlives new servers",
+            )
 
     def test_the_same_command_after_a_join(self):
         def generate(kind):
@@ -236,17 +260,29 @@ class Scripted(Farm):
         for kind in ("haproxy", "nginx", "caddy", "traefik"):
             for options in ([], ["--site=www.example.com"]):
                 parts = self.generate(kind, *options)["parts"]
-                self.assertEqual([], [part["name"] for part in parts if part["nodes"]], f"{kind}: nothing for web servers")
+                self.assertEqual(
+                    [],
+                    [part["name"] for part in parts if part["nodes"]],
+                    f"{kind}: nothing for web servers",
+                )
         for kind, most in MOST_DIRECTIVES.items():
             lines = added(self.generate(kind)["parts"][0]["text"])
             self.assertLessEqual(len(re.findall(r"(?m)^ *\w", lines)), most, kind)
         for kind in ("haproxy", "nginx"):
-            self.assert_the_page_shows(self.generate(kind)["parts"][0]["text"], "cli/manual/balancer.md")
+            self.assert_the_page_shows(
+                self.generate(kind)["parts"][0]["text"], "cli/manual/balancer.md"
+            )
 
     def assert_the_page_shows(self, real, page):
-        for old, new in ((f":{self.web_port}", ":80"), (f"port {self.node_port}", "port 7440"), ("127.0.0.1", "10.0.0.")):
+        for old, new in (
+            (f":{self.web_port}", ":80"),
+            (f"port {self.node_port}", "port 7440"),
+            ("127.0.0.1", "10.0.0."),
+        ):
             real = real.replace(old, new)
-        self.assertTrue(f"```diff\n{real}```" in (e2e_case.ROOT / page).read_text(), f"{page} lacks:\n{real}")
+        self.assertTrue(
+            f"```diff\n{real}```" in (e2e_case.ROOT / page).read_text(), f"{page} lacks:\n{real}"
+        )
 
     def check_every_balancer(self):
         for kind in BALANCERS:
@@ -260,40 +296,71 @@ class Scripted(Farm):
 
     def check_the_cookie(self, kind):
         for path in ("/uploads/a.jpg", "/theme/logo.png"):
-            self.assertIsNone(Client(self.ports[kind]).ask(path=path).cookie, "a CDN can cache a picture")
+            self.assertIsNone(
+                Client(self.ports[kind]).ask(path=path).cookie, "a CDN can cache a picture"
+            )
         for server in self.servers:
             server.uploads.add("/uploads/everywhere.jpg")
         for server in self.servers:
             client = self.client_of(kind, server.name)
             for number in range(2, 8):
                 client.address = f"127.1.0.{number}"
-                self.assertEqual(server.name, client.ask("POST", body=b"chunk").server, "the address has changed")
+                self.assertEqual(
+                    server.name, client.ask("POST", body=b"chunk").server, "the address has changed"
+                )
                 picture = client.ask(path="/uploads/everywhere.jpg")
                 self.assertEqual((server.name, None), (picture.server, picture.cookie))
             site = Client(self.ports[kind], "127.3.0.1")
-            self.assertEqual(server.name, site.ask(Cookie=client.ask().getheader("Got-Cookie")).server,
-                             "the site calls itself with the client's cookies")
+            self.assertEqual(
+                server.name,
+                site.ask(Cookie=client.ask().getheader("Got-Cookie")).server,
+                "the site calls itself with the client's cookies",
+            )
         self.assertEqual(200, Client(self.ports[kind]).ask(Cookie="syncline_server=nobody").status)
 
     def check_the_header(self, kind):
         for path in ("/", "/uploads/a.jpg"):
-            for forwarded, chain in (({}, []), ({"X_Forwarded_For": "192.0.2.7, 192.0.2.8"}, ["192.0.2.7", "192.0.2.8"])):
-                answer = Client(self.ports[kind], "127.2.0.9").ask(path=path, Syncline_Forwarded_For="forged", **forwarded)
-                self.assertEqual([""] if kind == "traefik" else [*chain, "127.2.0.9"],
-                                 re.split(", ?", answer.getheader("Got-Syncline-Forwarded-For")))
-                self.assertTrue(answer.getheader("Got-X-Forwarded-For").endswith("127.2.0.9"), answer.headers)
+            for forwarded, chain in (
+                ({}, []),
+                ({"X_Forwarded_For": "192.0.2.7, 192.0.2.8"}, ["192.0.2.7", "192.0.2.8"]),
+            ):
+                answer = Client(self.ports[kind], "127.2.0.9").ask(
+                    path=path, Syncline_Forwarded_For="forged", **forwarded
+                )
+                self.assertEqual(
+                    [""] if kind == "traefik" else [*chain, "127.2.0.9"],
+                    re.split(", ?", answer.getheader("Got-Syncline-Forwarded-For")),
+                )
+                self.assertTrue(
+                    answer.getheader("Got-X-Forwarded-For").endswith("127.2.0.9"), answer.headers
+                )
 
     def check_the_hash(self, kind):
-        for plain, with_port in (("192.0.2.{}", "192.0.2.{}:{}"), ("2001:db8::{}", "[2001:db8::{}]:{}")):
+        for plain, with_port in (
+            ("192.0.2.{}", "192.0.2.{}:{}"),
+            ("2001:db8::{}", "[2001:db8::{}]:{}"),
+        ):
             client, used = Client(self.ports[kind], keeps_cookies=False), set()
             for number in range(1, 21):
                 servers = {client.ask(X_Forwarded_For=plain.format(number)).server}
                 for edge, method, more in ((1, "GET", ""), (2, "POST", ", 198.51.100.1:80")):
                     client.address = f"127.2.0.{edge}"
-                    servers.add(client.ask(method, X_Forwarded_For=with_port.format(number, 40000 + edge) + more).server)
-                offset = client.ask("HEAD", "/uploads/everywhere.jpg", X_Forwarded_For=plain.format(number))
-                self.assertIn(offset.server, servers, "a client of the tus protocol asks how much has arrived")
-                self.assertEqual(1, len(servers), f"neither a port nor the CDN's edge moves {plain.format(number)}")
+                    servers.add(
+                        client.ask(
+                            method, X_Forwarded_For=with_port.format(number, 40000 + edge) + more
+                        ).server
+                    )
+                offset = client.ask(
+                    "HEAD", "/uploads/everywhere.jpg", X_Forwarded_For=plain.format(number)
+                )
+                self.assertIn(
+                    offset.server, servers, "a client of the tus protocol asks how much has arrived"
+                )
+                self.assertEqual(
+                    1,
+                    len(servers),
+                    f"neither a port nor the CDN's edge moves {plain.format(number)}",
+                )
                 used |= servers
             self.assertGreater(len(used), 1, plain)
 
@@ -306,19 +373,32 @@ class Scripted(Farm):
             path = f"/uploads/only%20{server.name}%3F.jpg"
             server.uploads.add(path)
             with concurrent.futures.ThreadPoolExecutor(8) as pool:
-                statuses = set(pool.map(lambda client: read(path + "?v=1", client), clients + 16 * [None]))
+                statuses = set(
+                    pool.map(lambda client: read(path + "?v=1", client), clients + 16 * [None])
+                )
             self.assertEqual({200}, statuses, f"only {server.name} has it")
         for client in (clients[0], Client(self.ports[kind])):
             path = f"/uploads/{uuid.uuid4().hex}"
             answer = client.ask(path=path)
-            self.assertEqual((404, b"page", None), (answer.status, answer.content, answer.cookie), "the site's own answer")
+            self.assertEqual(
+                (404, b"page", None),
+                (answer.status, answer.content, answer.cookie),
+                "the site's own answer",
+            )
             self.assertLessEqual(len(self.requests_for(path)), len(self.servers) + extra_requests)
-        for method, start, status in (("GET", "/nowhere", 404), ("POST", "/uploads/", 404), (other_write, "/uploads/", 404),
-                                      ("POST", "/uploads/broken", 503), (other_write, "/broken", 503)):
+        for method, start, status in (
+            ("GET", "/nowhere", 404),
+            ("POST", "/uploads/", 404),
+            (other_write, "/uploads/", 404),
+            ("POST", "/uploads/broken", 503),
+            (other_write, "/broken", 503),
+        ):
             path, body = start + uuid.uuid4().hex, b"" if method == "GET" else b"body"
             answer = clients[0].ask(method, path, body or None)
             self.assertEqual((status, b"page"), (answer.status, answer.content))
-            self.assertEqual([("web1", method, path, body)], self.requests_for(path), "it is sent once")
+            self.assertEqual(
+                [("web1", method, path, body)], self.requests_for(path), "it is sent once"
+            )
 
     def test_servers_that_come_and_go(self):
         self.start_balancers(BALANCERS)
@@ -332,15 +412,22 @@ class Scripted(Farm):
         replacements = {}
         for kind, client in clients.items():
             # A balancer may check each of its groups by itself.
-            e2e_case.wait_until(lambda: client.ask(path="/uploads/deleted.jpg").status == 404 and client.ask().server != "web3",
-                                f"{kind} leaves web3 out", self.deadline(15))
+            e2e_case.wait_until(
+                lambda: client.ask(path="/uploads/deleted.jpg").status == 404
+                and client.ask().server != "web3",
+                f"{kind} leaves web3 out",
+                self.deadline(15),
+            )
             replacements[kind] = client.ask("POST", body=b"chunk").server
             self.assertIn(replacements[kind], ("web1", "web2"), kind)
 
         self.say("its return moves no client in the middle of an upload")
         third.is_ready = True
         self.wait_for_users({"web1", "web2", "web3"})
-        self.assertEqual(replacements, {kind: client.ask("POST", body=b"chunk").server for kind, client in clients.items()})
+        self.assertEqual(
+            replacements,
+            {kind: client.ask("POST", body=b"chunk").server for kind, client in clients.items()},
+        )
 
         self.say("if no server is ready, all are used")
         first.is_ready = second.is_ready = False
@@ -348,11 +435,16 @@ class Scripted(Farm):
         third.is_ready = False
         self.wait_for_users({"web1", "web2", "web3"})
         for kind, port in self.ports.items():
+
             def posts():
                 return Client(port, "127.9.9.9").ask("POST", f"/{kind}", b"body")
 
-            e2e_case.wait_until(lambda: posts().server == "web1", f"{kind} sends a POST to web1", self.deadline(15))
-            self.assertEqual("127.9.9.9", posts().getheader("Got-X-Forwarded-For").split("|")[-1], kind)
+            e2e_case.wait_until(
+                lambda: posts().server == "web1", f"{kind} sends a POST to web1", self.deadline(15)
+            )
+            self.assertEqual(
+                "127.9.9.9", posts().getheader("Got-X-Forwarded-For").split("|")[-1], kind
+            )
             self.assertEqual({b"body"}, {request[-1] for request in self.requests_for(f"/{kind}")})
 
         self.say("a dead web server is left out even while its node says ready")
@@ -382,14 +474,21 @@ class Scripted(Farm):
         self.servers[0].uploads.add("/uploads/a.jpg")
         for kind, port in self.ports.items():
             client = Client(port)
-            self.assertEqual({(server.name, None) for server in self.servers},
-                             {((answer := client.ask("POST")).server, answer.cookie) for _ in range(9)}, kind)
+            self.assertEqual(
+                {(server.name, None) for server in self.servers},
+                {((answer := client.ask("POST")).server, answer.cookie) for _ in range(9)},
+                kind,
+            )
             if kind in RETRYING:
-                self.assertEqual({200}, {client.ask(path="/uploads/a.jpg").status for _ in range(9)}, kind)
+                self.assertEqual(
+                    {200}, {client.ask(path="/uploads/a.jpg").status for _ in range(9)}, kind
+                )
 
         self.say("servers that are given by host names")
         # The resolver takes 0x7f00000b for 127.0.0.11.
-        self.start_balancers(["nginx"], *(f"--server=web{n}=0x7f0000{10 + n:02x}" for n in (1, 2, 3)))
+        self.start_balancers(
+            ["nginx"], *(f"--server=web{n}=0x7f0000{10 + n:02x}" for n in (1, 2, 3))
+        )
         self.check_the_cookie("nginx")
         self.servers[0].is_ready = False
         self.wait_for_users({"web2", "web3"})
@@ -401,7 +500,11 @@ class Scripted(Farm):
         self.start_balancers(BALANCERS, "--fetch-on-miss", "--checks=app")
         for kind, port in self.ports.items():
             self.assertEqual(404, Client(port).ask(path=f"/uploads/{kind}").status)
-            self.assertEqual(1, len(self.requests_for(f"/uploads/{kind}")), "the first server has asked the others")
+            self.assertEqual(
+                1,
+                len(self.requests_for(f"/uploads/{kind}")),
+                "the first server has asked the others",
+            )
         self.servers[1].is_ready = False
         self.wait_for_users({"web1", "web3"})
 
@@ -416,14 +519,26 @@ class Unchanged(Farm):
     def start_web_server(self, node):
         app = Application(node)
         self.addCleanup(app.stop)
-        text = self.SITE.format(address=node.host.address, port=self.web_port, app=app.port, folder=node.folder, name=node.name)
-        server = WebServer("nginx", self.farm.directory / node.name / "nginx", [{"file": "site.conf", "text": text}])
+        text = self.SITE.format(
+            address=node.host.address,
+            port=self.web_port,
+            app=app.port,
+            folder=node.folder,
+            name=node.name,
+        )
+        server = WebServer(
+            "nginx",
+            self.farm.directory / node.name / "nginx",
+            [{"file": "site.conf", "text": text}],
+        )
         self.addCleanup(server.stop)
         server.start()
         return server
 
     def check(self, kind, *options):
-        return self.farm.nodes[0].cli("lb", "check", f"http://127.0.0.1:{self.ports[kind]}/uploads/", *options)
+        return self.farm.nodes[0].cli(
+            "lb", "check", f"http://127.0.0.1:{self.ports[kind]}/uploads/", *options
+        )
 
     def test_a_rolling_restart(self):
         self.add_nodes(3)
@@ -432,14 +547,19 @@ class Unchanged(Farm):
         done = self.check("haproxy", "--timeout=1ms")
         self.assertEqual(1, done.returncode, "the health port is still closed:\n" + done.stdout)
 
-        command = re.search(r"syncline (config set .*)", self.farm.nodes[0].command("lb", "caddy", f"--app-port={self.web_port}"))
+        command = re.search(
+            r"syncline (config set .*)",
+            self.farm.nodes[0].command("lb", "caddy", f"--app-port={self.web_port}"),
+        )
         self.farm.nodes[0].command(*command[1].split())
         for kind in self.ports:
             done = self.check(kind, "--timeout=30s")
             self.assertEqual(0, done.returncode, f"{kind}: {done.stdout}{done.stderr}")
             self.assertIn("web1 got no request while it was drained", done.stdout)
             if kind in RETRYING:
-                self.assertEqual({"ok"}, {line.split()[0] for line in done.stdout.splitlines()}, done.stdout)
+                self.assertEqual(
+                    {"ok"}, {line.split()[0] for line in done.stdout.splitlines()}, done.stdout
+                )
             self.say(f"{kind} passes the check")
 
         self.restart_under_load()
@@ -462,8 +582,11 @@ class Unchanged(Farm):
             server that has the upload. That happens twice in a restart, and ends by itself.
             """
             early_reads[kind, server] += 1
-            e2e_case.wait_until(lambda: Client(self.ports[kind]).ask(path=path).content == body,
-                                f"{kind} serves {path}", self.deadline(10))
+            e2e_case.wait_until(
+                lambda: Client(self.ports[kind]).ask(path=path).content == body,
+                f"{kind} serves {path}",
+                self.deadline(10),
+            )
             return early_reads[kind, server] <= 2
 
         def upload_and_read(kind):
@@ -474,11 +597,16 @@ class Unchanged(Farm):
                 uploader = uploader if count % 3 else Client(self.ports[kind])
                 stored = uploader.ask("POST", f"/upload/{name}", body)
                 read = Client(self.ports[kind]).ask(path=f"/uploads/{name}")
-                is_missing = (stored.status, read.status) == (201, 404) and stored.server in restarted
+                is_missing = (stored.status, read.status) == (
+                    201,
+                    404,
+                ) and stored.server in restarted
                 if is_missing and is_early_read(kind, stored.server, f"/uploads/{name}", body):
                     continue
                 if (stored.status, read.status) != (201, 200) or read.content != body:
-                    wrong.append((kind, stored.status, stored.server, read.status, len(read.content)))
+                    wrong.append(
+                        (kind, stored.status, stored.server, read.status, len(read.content))
+                    )
             self.say(f"{kind}: {len(wrong)} of {count} uploads went wrong")
             return wrong
 

@@ -71,13 +71,21 @@ class Doubt(e2e_case.ClusterTest):
 
     def start_site(self, name, kind, ours):
         port = free_port()
-        site = site_part(kind, SITES[kind], ["--fetch-on-miss"] if ours else [], PORT=port,
-                         FASTCGI=self.fastcgi, ROOT=self.node.folder.parent)
+        site = site_part(
+            kind,
+            SITES[kind],
+            ["--fetch-on-miss"] if ours else [],
+            PORT=port,
+            FASTCGI=self.fastcgi,
+            ROOT=self.node.folder.parent,
+        )
         self.serve(name, kind, port, [*ours, site])
 
     def printed(self, kind, *options):
         servers = [f"--server=web{n}=127.0.0.{n}" for n in (1, 2, 3)]
-        printed = self.node.json("lb", kind, "--fetch-on-miss", *servers, "--uri", "/uploads/", *options)
+        printed = self.node.json(
+            "lb", kind, "--fetch-on-miss", *servers, "--uri", "/uploads/", *options
+        )
         return parts_of(printed, self.node.name)
 
     def setUp(self):
@@ -85,8 +93,11 @@ class Doubt(e2e_case.ClusterTest):
         self.node, self.fastcgi, self.sites = self.farm.nodes[0], free_port(), {}
         (self.node.folder.parent / "index.php").write_text(APPLICATION)
         (self.node.folder / "here.jpg").write_text("photo")
-        php = subprocess.Popen([program("php-cgi"), "-n", "-b", f"127.0.0.1:{self.fastcgi}"],
-                               env={"PHP_FCGI_MAX_REQUESTS": "0"}, preexec_fn=die_with_parent)
+        php = subprocess.Popen(
+            [program("php-cgi"), "-n", "-b", f"127.0.0.1:{self.fastcgi}"],
+            env={"PHP_FCGI_MAX_REQUESTS": "0"},
+            preexec_fn=die_with_parent,
+        )
         self.addCleanup(php.wait)
         self.addCleanup(php.kill)
         self.start_site("backend", "nginx", [])
@@ -94,7 +105,12 @@ class Doubt(e2e_case.ClusterTest):
         for kind in filter(installed, SITES):
             self.start_site(kind, kind, self.printed(kind))
             port = free_port()
-            self.serve(f"{kind}-proxy", kind, port, self.printed(kind, "--app-port", port, "--app-backend", backend))
+            self.serve(
+                f"{kind}-proxy",
+                kind,
+                port,
+                self.printed(kind, "--app-port", port, "--app-backend", backend),
+            )
 
     def assert_answers(self, check):
         for site, port in self.sites.items():
@@ -109,8 +125,10 @@ class Doubt(e2e_case.ClusterTest):
         self.say("one member is silent")
         self.farm.isolate(third)
         # In front of an application, our nginx site takes its 404 for a plain one.
-        self.assert_answers(lambda site, usual, status, kept: not kept and
-                            status == (503 if (site, usual) == ("nginx-proxy", 404) else usual))
+        self.assert_answers(
+            lambda site, usual, status, kept: not kept
+            and status == (503 if (site, usual) == ("nginx-proxy", 404) else usual)
+        )
         self.say("this server is cut off")
         self.farm.isolate(second)
         self.assert_answers(lambda site, usual, status, kept: status == 503)

@@ -17,14 +17,19 @@ from farm.web_server import WebServer, installed, parts_of
 SITE, OTHER = "www.example.com", "shop.example.com"
 # For each program: the file that was there, with the lines that our parts' heads ask for.
 APP_SERVERS = {
-    "nginx": ("site.conf", """
+    "nginx": (
+        "site.conf",
+        """
 server { listen PORT; server_name shop.example.com; return 200 shop; }
 server {
     listen PORT; server_name www.example.com; root ROOT;
     location = /who { }
     include snippets/syncline-checks.conf;
-}"""),
-    "apache": ("sites-available/site.conf", """Listen PORT
+}""",
+    ),
+    "apache": (
+        "sites-available/site.conf",
+        """Listen PORT
 <VirtualHost *:PORT>
     ServerName shop.example.com
     ErrorDocument 200 shop
@@ -34,18 +39,24 @@ server {
     ServerName www.example.com
     DocumentRoot ROOT
     Include conf-available/syncline-checks.conf
-</VirtualHost>"""),
-    "caddy": ("Caddyfile", """http://shop.example.com:PORT {
+</VirtualHost>""",
+    ),
+    "caddy": (
+        "Caddyfile",
+        """http://shop.example.com:PORT {
     respond shop
 }
 http://www.example.com:PORT {
     root * ROOT
     file_server
     import syncline-checks.caddy
-}"""),
+}""",
+    ),
 }
 BALANCERS = {
-    "haproxy": ("haproxy.cfg", """defaults
+    "haproxy": (
+        "haproxy.cfg",
+        """defaults
     mode http
     timeout connect 5s
     timeout client 9s
@@ -56,8 +67,11 @@ frontend all
     default_backend app
 backend shop
     server first FIRST
-BACKENDS"""),
-    "nginx": ("site.conf", """
+BACKENDS""",
+    ),
+    "nginx": (
+        "site.conf",
+        """
 server {
     listen PORT; server_name shop.example.com;
     location / { proxy_pass http://FIRST; }
@@ -66,8 +80,11 @@ server {
     listen PORT; server_name www.example.com;
     proxy_set_header Host $host;
     include snippets/syncline-route.conf;
-}"""),
-    "apache": ("sites-available/site.conf", """Listen PORT
+}""",
+    ),
+    "apache": (
+        "sites-available/site.conf",
+        """Listen PORT
 <VirtualHost *:PORT>
     ServerName shop.example.com
     ProxyPass / http://FIRST/
@@ -76,14 +93,18 @@ server {
     ServerName www.example.com
     ProxyPreserveHost On
     Include conf-available/syncline-route.conf
-</VirtualHost>"""),
-    "caddy": ("Caddyfile", """http://shop.example.com:PORT {
+</VirtualHost>""",
+    ),
+    "caddy": (
+        "Caddyfile",
+        """http://shop.example.com:PORT {
     reverse_proxy FIRST
 }
 http://www.example.com:PORT {
     import syncline-route.caddy
 }
-import syncline-balancer.caddy"""),
+import syncline-balancer.caddy""",
+    ),
 }
 
 
@@ -140,7 +161,9 @@ class ExistingFarm(e2e_case.ClusterTest):
         return node.json("lb", balancer, "--checks=app", f"--site={SITE}", *servers, *options)
 
     def serve(self, kind, port, parts, file, text):
-        server = WebServer(kind, self.farm.directory / str(port), [*parts, {"file": file, "text": text}])
+        server = WebServer(
+            kind, self.farm.directory / str(port), [*parts, {"file": file, "text": text}]
+        )
         self.addCleanup(server.stop)
         server.start()
         e2e_case.wait_until(server.listening(port), server.log, self.deadline(15))
@@ -149,7 +172,9 @@ class ExistingFarm(e2e_case.ClusterTest):
         (file, text), port = APP_SERVERS[kind], self.places[node.name]
         (node.folder.parent / "who").write_text(node.name)
         parts = parts_of(self.printed(node, "haproxy", "--app-server", kind), node.name)
-        self.serve(kind, port, parts, file, change(filled(text, PORT=port, ROOT=node.folder.parent)))
+        self.serve(
+            kind, port, parts, file, change(filled(text, PORT=port, ROOT=node.folder.parent))
+        )
 
     def start_balancer(self, kind, *options, change=lambda text: text):
         (file, text), port = BALANCERS[kind], free_port()
@@ -164,19 +189,36 @@ class ExistingFarm(e2e_case.ClusterTest):
         def users():
             return {ask(port, SITE, "/who")[1] for _ in range(30)}
 
-        e2e_case.wait_until(lambda: users() == names, lambda: f"{names} answer at {port}, not {users()}", self.deadline(20))
+        e2e_case.wait_until(
+            lambda: users() == names,
+            lambda: f"{names} answer at {port}, not {users()}",
+            self.deadline(20),
+        )
 
     def check_of(self, port, *options):
-        return ["lb", "check", f"http://127.0.0.1:{port}/uploads/", f"--header=Host: {SITE}", "--app-path=/who", *options]
+        return [
+            "lb",
+            "check",
+            f"http://127.0.0.1:{port}/uploads/",
+            f"--header=Host: {SITE}",
+            "--app-path=/who",
+            *options,
+        ]
 
     def assert_nothing_is_left(self):
         def left():
-            return [name for node in self.farm.nodes for name in (*node.folder.rglob("*.bin"), *node.folder.rglob("*.dat"))]
+            return [
+                name
+                for node in self.farm.nodes
+                for name in (*node.folder.rglob("*.bin"), *node.folder.rglob("*.dat"))
+            ]
 
         def listed():
             return [text for node in self.farm.nodes if ".bin" in (text := node.command("deleted"))]
 
-        e2e_case.wait_until(lambda: not left() and not listed(), lambda: f"{left()} {listed()}", self.deadline(20))
+        e2e_case.wait_until(
+            lambda: not left() and not listed(), lambda: f"{left()} {listed()}", self.deadline(20)
+        )
         for node in self.farm.nodes:
             node.wait_ready()
 
@@ -191,7 +233,11 @@ class ExistingFarm(e2e_case.ClusterTest):
             self.assertEqual((200, "shop"), ask(port, OTHER, "/who"))
         last = self.farm.nodes[-1]
         done = last.cli(*self.check_of(ports["haproxy"], "--timeout=30s", "--probes=48"))
-        self.assertEqual((0, {"ok"}), (done.returncode, {line.split()[0] for line in done.stdout.splitlines()}), done.stdout)
+        self.assertEqual(
+            (0, {"ok"}),
+            (done.returncode, {line.split()[0] for line in done.stdout.splitlines()}),
+            done.stdout,
+        )
         self.assertIn("web3 got no request while it was drained", done.stdout)
         self.assertRegex(done.stdout, r"POST went to web1 \d+, web2 \d+, web3 \d+")
         self.assert_nothing_is_left()
@@ -201,22 +247,29 @@ class ExistingFarm(e2e_case.ClusterTest):
 
     def test_checks_that_reach_another_site_and_a_rule_for_post(self):
         def spoil(text):
-            return filled(text, **{f"Host: {SITE}": "Host: localhost", "shop if {": "shop if METH_POST or {"})
+            return filled(
+                text, **{f"Host: {SITE}": "Host: localhost", "shop if {": "shop if METH_POST or {"}
+            )
 
         for node in self.farm.nodes:
             self.start_app_server(node, "nginx")
         first, port = self.farm.nodes[0], self.start_balancer("haproxy", change=spoil)
         done = first.cli(*self.check_of(port, "--timeout=1ms"))
         self.assertEqual(1, done.returncode, done.stdout + done.stderr)
-        self.assertRegex(done.stdout, r"(?m)^problem +health checks: web1 got requests while it was drained")
+        self.assertRegex(
+            done.stdout, r"(?m)^problem +health checks: web1 got requests while it was drained"
+        )
         self.assertRegex(done.stdout, r"(?m)^problem +method pinning: every POST went to web1")
         self.assert_nothing_is_left()
 
         self.say("Ctrl-C does not leave the server drained")
         # Before it drains, the check waits its whole timeout for POSTs to reach the other servers.
         timeout = f"--timeout={self.deadline(3):.0f}s"
-        check = first.host.popen([self.farm.binaries / "syncline", *self.check_of(port, timeout), "--home", first.home],
-                                 stderr=subprocess.PIPE, text=True)
+        check = first.host.popen(
+            [self.farm.binaries / "syncline", *self.check_of(port, timeout), "--home", first.home],
+            stderr=subprocess.PIPE,
+            text=True,
+        )
         with check:
             self.assertIn("Sending requests", check.stderr.readline())
             self.assertIn("Draining web1", check.stderr.readline())
@@ -226,12 +279,22 @@ class ExistingFarm(e2e_case.ClusterTest):
 
     def test_what_our_nginx_lines_must_not_change(self):
         first = self.farm.nodes[0]
-        for number, (outer, rule) in enumerate((("", "satisfy any;"), ("", "auth_request /login;"),
-                                                ("auth_request /login;", ""))):
-            site = {"file": "site.conf", "text": f"{outer} server {{ listen {free_port()}; "
-                                                 f"{rule} include snippets/syncline-route.conf; }}"}
-            balancer = WebServer("nginx", self.farm.directory / f"closed{number}", [*parts_of(self.printed(first, "nginx")), site])
-            self.assertIn("is duplicate", balancer.check()[1], "our sub-request would open this site")
+        for number, (outer, rule) in enumerate(
+            (("", "satisfy any;"), ("", "auth_request /login;"), ("auth_request /login;", ""))
+        ):
+            site = {
+                "file": "site.conf",
+                "text": f"{outer} server {{ listen {free_port()}; "
+                f"{rule} include snippets/syncline-route.conf; }}",
+            }
+            balancer = WebServer(
+                "nginx",
+                self.farm.directory / f"closed{number}",
+                [*parts_of(self.printed(first, "nginx")), site],
+            )
+            self.assertIn(
+                "is duplicate", balancer.check()[1], "our sub-request would open this site"
+            )
 
     def test_an_upload_page_that_renames(self):
         first = self.farm.nodes[0]
@@ -241,22 +304,43 @@ class ExistingFarm(e2e_case.ClusterTest):
         page, port = RenamingPage(first.folder / "2026"), self.places["web1"]
         self.addCleanup(page.server_close)
         self.addCleanup(page.shutdown)
-        location = ("location ~ ^/(upload|login)$ "
-                    f"{{ proxy_pass http://127.0.0.1:{page.server_port}; }} location")
+        location = (
+            "location ~ ^/(upload|login)$ "
+            f"{{ proxy_pass http://127.0.0.1:{page.server_port}; }} location"
+        )
         self.start_app_server(first, "nginx", lambda text: text.replace("location", location))
         alone = ["--except=web2", "--except=web3"]
         done = first.cli(*self.check_of(port, "--upload-path=/upload", "--timeout=1ms", *alone))
         self.assertEqual(0, done.returncode, done.stdout + done.stderr)
-        self.assertRegex(done.stdout, r"(?m)^ok +an upload \(POST\) was accepted, and stored as 2026/\w+\.dat$")
+        self.assertRegex(
+            done.stdout, r"(?m)^ok +an upload \(POST\) was accepted, and stored as 2026/\w+\.dat$"
+        )
         self.assertIn("12 of 12 uploads were there", done.stdout)
         self.assert_nothing_is_left()
-        sizes = [version["size"] for version in first.json("history", "2026/0")["versions"] if version["restorable"]]
+        sizes = [
+            version["size"]
+            for version in first.json("history", "2026/0")["versions"]
+            if version["restorable"]
+        ]
         self.assertIn(len("logo"), sizes, "the site has made root purge a file")
         done = first.cli(*self.check_of(port, "--upload-path=/login", "--timeout=1ms"))
-        self.assertRegex(done.stdout, r"(?m)^problem +an upload \(POST\) got status 303, but the file did not appear")
-        done = first.cli("lb", "check", f"http://127.0.0.1:{port}/wrong/", f"--header=Host: {SITE}", "--timeout=1ms", *alone)
-        self.assertRegex(done.stdout, r"(?m)^unclear +reading uploads: cannot tell, because \S+/wrong/ does not serve the "
-                                      r"test files in \S+ \(status 404\)")
+        self.assertRegex(
+            done.stdout,
+            r"(?m)^problem +an upload \(POST\) got status 303, but the file did not appear",
+        )
+        done = first.cli(
+            "lb",
+            "check",
+            f"http://127.0.0.1:{port}/wrong/",
+            f"--header=Host: {SITE}",
+            "--timeout=1ms",
+            *alone,
+        )
+        self.assertRegex(
+            done.stdout,
+            r"(?m)^unclear +reading uploads: cannot tell, because \S+/wrong/ does not serve the "
+            r"test files in \S+ \(status 404\)",
+        )
         self.assertEqual(0, done.returncode, done.stdout)
 
 

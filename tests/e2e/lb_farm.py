@@ -20,13 +20,21 @@ BOTH_STEPS = ("--barrier", "--fetch-on-miss")
 # The lines that an administrator adds to a site, by the word that stands for them in a test's site.
 # FIRST and LAST are in the site's block, HOOK is in the application's location, and END is outside.
 BARRIER_LINES = {
-    "nginx": {"FIRST": "include snippets/syncline-barrier-server.conf;",
-              "HOOK": "include snippets/syncline-barrier.conf;"},
+    "nginx": {
+        "FIRST": "include snippets/syncline-barrier-server.conf;",
+        "HOOK": "include snippets/syncline-barrier.conf;",
+    },
     "apache": {"FIRST": "Include conf-available/syncline.conf"},
-    "caddy": {"FIRST": "import syncline-barrier.caddy", "END": "import syncline-barrier-server.caddy"}}
-FETCH_LINES = {"nginx": {"LAST": "include snippets/syncline.conf;"},
-               "apache": {"FIRST": "Include conf-available/syncline.conf"},
-               "caddy": {"LAST": "import syncline.caddy"}}
+    "caddy": {
+        "FIRST": "import syncline-barrier.caddy",
+        "END": "import syncline-barrier-server.caddy",
+    },
+}
+FETCH_LINES = {
+    "nginx": {"LAST": "include snippets/syncline.conf;"},
+    "apache": {"FIRST": "Include conf-available/syncline.conf"},
+    "caddy": {"LAST": "import syncline.caddy"},
+}
 SITE_FILES = {"nginx": "site.conf", "apache": "sites-available/site.conf", "caddy": "Caddyfile"}
 
 
@@ -160,8 +168,16 @@ class Php:
     def __init__(self, settings=(), **env):
         self.port = free_port()
         self.process = subprocess.Popen(
-            [program("php-cgi"), "-n", "-b", f"127.0.0.1:{self.port}", *(f"-d{each}" for each in settings)],
-            env={"PHP_FCGI_MAX_REQUESTS": "0", **env}, preexec_fn=die_with_parent)
+            [
+                program("php-cgi"),
+                "-n",
+                "-b",
+                f"127.0.0.1:{self.port}",
+                *(f"-d{each}" for each in settings),
+            ],
+            env={"PHP_FCGI_MAX_REQUESTS": "0", **env},
+            preexec_fn=die_with_parent,
+        )
 
     def stop(self):
         self.process.kill()
@@ -175,8 +191,21 @@ class Application:
         self.node, self.port = node, free_port()
         waiting = ["--wait-at", f"http://127.0.0.1:{node.http_port}"] if waits else []
         self.process = subprocess.Popen(
-            [sys.executable, "-B", e2e_case.ROOT / "scripts/lib/demo_app.py", "--name", node.name, "--folder", node.folder,
-             "--port", str(self.port), *waiting], start_new_session=True, preexec_fn=die_with_parent)
+            [
+                sys.executable,
+                "-B",
+                e2e_case.ROOT / "scripts/lib/demo_app.py",
+                "--name",
+                node.name,
+                "--folder",
+                node.folder,
+                "--port",
+                str(self.port),
+                *waiting,
+            ],
+            start_new_session=True,
+            preexec_fn=die_with_parent,
+        )
 
     def stop(self):
         self.process.kill()

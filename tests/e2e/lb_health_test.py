@@ -51,9 +51,14 @@ GUARDED_SITES = (
     ("nginx", NGINX, "if ($uri != /page) { return 301 https://$host$request_uri; }"),
     ("nginx", NGINX, "auth_basic staff; auth_basic_user_file /dev/null;"),
     ("apache", APACHE, "RewriteEngine on\nRewriteRule !^/page https://%{HTTP_HOST}/ [R]"),
-    ("apache", APACHE, "<LocationMatch ^/(?!page)>\nAuthType Basic\nAuthName staff\n"
-                       "Require valid-user\n</LocationMatch>"),
-    ("caddy", CADDY, "redir @others https://{host}{uri}"))
+    (
+        "apache",
+        APACHE,
+        "<LocationMatch ^/(?!page)>\nAuthType Basic\nAuthName staff\n"
+        "Require valid-user\n</LocationMatch>",
+    ),
+    ("caddy", CADDY, "redir @others https://{host}{uri}"),
+)
 
 
 class Application(http.server.ThreadingHTTPServer):
@@ -126,8 +131,10 @@ class Health(Farm):
         e2e_case.wait_until(server.listening(port), server.log, self.deadline(30))
 
     def users(self, kind):
-        answers = [Client(self.ports[kind], self.any_address()).ask(path="/page", Host=SITE)
-                   for _ in range(24)]
+        answers = [
+            Client(self.ports[kind], self.any_address()).ask(path="/page", Host=SITE)
+            for _ in range(24)
+        ]
         return {answer.server if answer.status == 200 else answer.status for answer in answers}
 
     def check_a_drain(self):
@@ -153,11 +160,15 @@ class Health(Farm):
         self.wait_for_users({"web1"})
         # HAProxy sends a refused request elsewhere, so only its log shows what the check has found.
         for backend in ("app", "app_syncline"):
-            e2e_case.wait_until(lambda: f"Server {backend}/web2 is DOWN" in self.logs(), self.logs,
-                                self.deadline(30))
+            e2e_case.wait_until(
+                lambda: f"Server {backend}/web2 is DOWN" in self.logs(),
+                self.logs,
+                self.deadline(30),
+            )
         self.farm.nodes[0].kill9()
-        e2e_case.wait_until(lambda: "Running on backup" in self.logs(), self.logs,
-                            self.deadline(30))
+        e2e_case.wait_until(
+            lambda: "Running on backup" in self.logs(), self.logs, self.deadline(30)
+        )
         self.wait_for_users({"web1"})
 
     def logs(self):
@@ -170,8 +181,12 @@ class Health(Farm):
         changes, notes = part["text"], "\n".join(part["notes"])
         send = f"http-check send meth GET uri /page ver HTTP/1.1 hdr Host {SITE}\n"
         self.start_haproxy("send", with_own_check(changes, notes, "option httpchk\n", send))
-        self.start_haproxy("expect", with_own_check(changes, notes, "option httpchk GET /\n",
-                                                    expect="http-check expect status 404\n"))
+        self.start_haproxy(
+            "expect",
+            with_own_check(
+                changes, notes, "option httpchk GET /\n", expect="http-check expect status 404\n"
+            ),
+        )
         old_form = rf"option httpchk GET /page HTTP/1.1\r\nHost:\ {SITE}" + "\n"
         self.start_haproxy("old form", with_own_check(changes, notes, old_form))
         own = r'tcp-check send "GET / HTTP/1.0\r\n\r\n"' + "\ntcp-check expect string 404\n"
@@ -209,8 +224,9 @@ class Health(Farm):
             printed, servers = self.generate("haproxy", f"--app-server={kind}", *options), []
             for node in self.farm.nodes:
                 host, port = node.host.address, self.web_port
-                text = site.format(address=f"{host}:{port}", host=host, port=port, name=node.name,
-                                   rule=rule)
+                text = site.format(
+                    address=f"{host}:{port}", host=host, port=port, name=node.name, rule=rule
+                )
                 own = {"file": SITE_FILES[kind], "text": text}
                 servers.append(self.serve(kind, [*parts_of(printed, node.name), own]))
             if not self.balancers:

@@ -79,34 +79,74 @@ END"""
 SITES = {"nginx": NGINX, "apache": APACHE, "caddy": CADDY}
 USES_AUTH_REQUEST = ("nginx", "proxy_pass")  # which turns each refusal but 403 into 500
 
-Request = collections.namedtuple("Request", "target method body headers", defaults=("GET", None, {}))
+Request = collections.namedtuple(
+    "Request", "target method body headers", defaults=("GET", None, {})
+)
 ANN = {"Authorization": "Basic YW5uOnB3"}
 READ, WRITE = Request("/index.php"), Request("/index.php", "POST", 65535 * b"x")
-UPLOADS = [Request("/index.php", "POST", 65536 * b"x"),
-           Request("/page", "PUT", [b"of unknown ", b"length"]),
-           Request("/index.php", "PATCH", b"x", {"Content-Type": "application/offset+octet-stream"}),
-           Request("/index.php", "PUT", b"the last chunk", {"Content-Type": "video/mp4"}),
-           Request("/index.php", "POST", b"--a--\r\n", {"Content-Type": "Multipart/form-data; boundary=a"})]
-TOUR = [READ, WRITE, *UPLOADS, Request("/index.php", "HEAD"), Request("/index.php", "DELETE"),
-        *map(Request, ["/index.php/a%2Fb/c%20d%3F?x=%26&y=a+b", "/page/a%2Fb?long=1", "/named/a?b",
-                       "/index.php/a.css", "/a.css", "/denied/", "/internal/", "/members/", "/checked/",
-                       "/gone/", "/captured/word",
-                       "/syncline-barrier"]),
-        Request("/members/", headers=ANN), Request("/checked/", headers=ANN),
-        Request("/named/", "POST", b"a=b"), Request("/small/", "POST", 2000 * b"x"),
-        Request("/small/", "POST", [2000 * b"x"]), Request("/large/", "POST", 200_000 * b"x")]
+UPLOADS = [
+    Request("/index.php", "POST", 65536 * b"x"),
+    Request("/page", "PUT", [b"of unknown ", b"length"]),
+    Request("/index.php", "PATCH", b"x", {"Content-Type": "application/offset+octet-stream"}),
+    Request("/index.php", "PUT", b"the last chunk", {"Content-Type": "video/mp4"}),
+    Request(
+        "/index.php", "POST", b"--a--\r\n", {"Content-Type": "Multipart/form-data; boundary=a"}
+    ),
+]
+TOUR = [
+    READ,
+    WRITE,
+    *UPLOADS,
+    Request("/index.php", "HEAD"),
+    Request("/index.php", "DELETE"),
+    *map(
+        Request,
+        [
+            "/index.php/a%2Fb/c%20d%3F?x=%26&y=a+b",
+            "/page/a%2Fb?long=1",
+            "/named/a?b",
+            "/index.php/a.css",
+            "/a.css",
+            "/denied/",
+            "/internal/",
+            "/members/",
+            "/checked/",
+            "/gone/",
+            "/captured/word",
+            "/syncline-barrier",
+        ],
+    ),
+    Request("/members/", headers=ANN),
+    Request("/checked/", headers=ANN),
+    Request("/named/", "POST", b"a=b"),
+    Request("/small/", "POST", 2000 * b"x"),
+    Request("/small/", "POST", [2000 * b"x"]),
+    Request("/large/", "POST", 200_000 * b"x"),
+]
 # Each might make the node refuse the hook's question, or make the hook think that it has asked.
-TRICKS = [Request("/index.php?long=1", headers={"Syncline-Resume": "/internal/", "Syncline-Method": "PUT",
-                                                "Syncline-Client": "::2", "Syncline-Request": "PUT|"}),
-          Request("/index.php", headers={"User-Agent": 7000 * "a", "X-Forwarded-For": 7000 * "1"}),
-          Request("/index.php/a.css", headers={"Syncline-Waited": "GET"}),
-          Request("/index.php/syncline-readyz"), Request("/v1/barrier")]
+TRICKS = [
+    Request(
+        "/index.php?long=1",
+        headers={
+            "Syncline-Resume": "/internal/",
+            "Syncline-Method": "PUT",
+            "Syncline-Client": "::2",
+            "Syncline-Request": "PUT|",
+        },
+    ),
+    Request("/index.php", headers={"User-Agent": 7000 * "a", "X-Forwarded-For": 7000 * "1"}),
+    Request("/index.php/a.css", headers={"Syncline-Waited": "GET"}),
+    Request("/index.php/syncline-readyz"),
+    Request("/v1/barrier"),
+]
 
 
 def ask(port, request):
     connection = http.client.HTTPConnection("127.0.0.1", port, 20, ("127.9.9.9", 0))
     try:
-        connection.request(request.method, request.target, request.body, {"Host": "site", **request.headers})
+        connection.request(
+            request.method, request.target, request.body, {"Host": "site", **request.headers}
+        )
         answer = connection.getresponse()
         names = ("Content-Type", "Cache-Control", "Retry-After", "X-Captured")
         return answer.status, answer.read(), {name: answer.getheader(name) for name in names}
@@ -137,8 +177,16 @@ class Hooks(e2e_case.ClusterTest):
         return port
 
     def site(self, kind, php, port, ours=()):
-        site = site_part(kind, SITES[kind], ["--barrier"] if ours else [], APP="HOOK PASS",
-                         PASS="fastcgi_pass 127.0.0.1:FASTCGI;", PORT=port, FASTCGI=php.port, ROOT=self.root)
+        site = site_part(
+            kind,
+            SITES[kind],
+            ["--barrier"] if ours else [],
+            APP="HOOK PASS",
+            PASS="fastcgi_pass 127.0.0.1:FASTCGI;",
+            PORT=port,
+            FASTCGI=php.port,
+            ROOT=self.root,
+        )
         return self.serve(kind, port, [*ours, site], php.port)
 
     def sites(self, hook, node):
@@ -153,40 +201,71 @@ class Hooks(e2e_case.ClusterTest):
         if hook == "php":
             file = self.farm.directory / "barrier.php"
             file.write_text(printer.command(*options, "--part", "php"))
-            on_the_command_line = subprocess.run([program("php"), "-n", file], env={"REQUEST_METHOD": "GET"},
-                                                 capture_output=True, check=True)
+            on_the_command_line = subprocess.run(
+                [program("php"), "-n", file],
+                env={"REQUEST_METHOD": "GET"},
+                capture_output=True,
+                check=True,
+            )
             self.assertEqual((b"", []), (on_the_command_line.stdout, node.asked))
-            php = self.keep(Php([f"auto_prepend_file={file}", f"sys_temp_dir={self.farm.directory}"]))
+            php = self.keep(
+                Php([f"auto_prepend_file={file}", f"sys_temp_dir={self.farm.directory}"])
+            )
             return before, self.site(kind, php, port)
         return before, self.site(kind, php, port, parts_of(printer.json(*options), "web1"))
 
     def check_tour(self, hook, node, before, after):
         # Apache and Caddy do not reliably pass a chunked body to FastCGI, with or without a hook.
-        tour = [each for each in TOUR if hook not in ("apache", "caddy") or not isinstance(each.body, list)]
+        tour = [
+            each
+            for each in TOUR
+            if hook not in ("apache", "caddy") or not isinstance(each.body, list)
+        ]
         expected = [(request, ask(before, request)) for request in tour]
-        self.assertEqual(hashlib.md5(WRITE.body).hexdigest(), json.loads(ask(before, WRITE)[1])["body"])
+        self.assertEqual(
+            hashlib.md5(WRITE.body).hexdigest(), json.loads(ask(before, WRITE)[1])["body"]
+        )
         for node.short in (204, 202):
             for request, answer in expected:
-                self.assertEqual(answer, ask(after, request), f"{node.short}: {request.method} {request.target}")
+                self.assertEqual(
+                    answer, ask(after, request), f"{node.short}: {request.method} {request.target}"
+                )
         node.short = 204
         return expected
 
     def check_question(self, node, port):
         node.asked.clear()
-        headers = {"X-Forwarded-For": "192.0.2.7, 10.0.0.1", "User-Agent": "a/1 (b, c)", "Content-Type": "a/b",
-                   "Syncline-Forwarded-For": "192.0.2.8, 10.0.0.2", "Cookie": "secret", "Authorization": "secret",
-                   "Syncline-Client": "::2", "Syncline-Request": "GET||||::2|"}
+        headers = {
+            "X-Forwarded-For": "192.0.2.7, 10.0.0.1",
+            "User-Agent": "a/1 (b, c)",
+            "Content-Type": "a/b",
+            "Syncline-Forwarded-For": "192.0.2.8, 10.0.0.2",
+            "Cookie": "secret",
+            "Authorization": "secret",
+            "Syncline-Client": "::2",
+            "Syncline-Request": "GET||||::2|",
+        }
         ask(port, Request("/page?long=1", "PUT", b"12345", headers))
         ((method, target, sent),) = node.asked
         self.assertEqual(("GET", "/v1/barrier"), (method, target))
         self.assertNotRegex(str(sent), "secret|::2")
         told = told_by(sent)
         self.assertRegex(told.pop("Client"), r"^192\.0\.2\.7, 10\.0\.0\.1, ?127\.9\.9\.9$")
-        self.assertEqual({"Agent": "a/1 (b, c)", "Method": "PUT", "Type": "a/b", "Length": "5",
-                          "Forwarded-For": "192.0.2.8, 10.0.0.2"}, told)
+        self.assertEqual(
+            {
+                "Agent": "a/1 (b, c)",
+                "Method": "PUT",
+                "Type": "a/b",
+                "Length": "5",
+                "Forwarded-For": "192.0.2.8, 10.0.0.2",
+            },
+            told,
+        )
         # A forger must not be able to hide the address that the balancer has added.
         for padding in (300 * " ", 300 * ",", "\t", "\xe4"):
-            forged = dict.fromkeys(("X-Forwarded-For", "Syncline-Forwarded-For"), f"192.0.2.7{padding}, 10.0.0.1")
+            forged = dict.fromkeys(
+                ("X-Forwarded-For", "Syncline-Forwarded-For"), f"192.0.2.7{padding}, 10.0.0.1"
+            )
             ask(port, Request("/page", headers=forged))
             told = told_by(node.asked[-1][2])
             self.assertRegex(told["Client"], r"10\.0\.0\.1, ?127\.9\.9\.9$")
@@ -194,21 +273,31 @@ class Hooks(e2e_case.ClusterTest):
 
     def assert_refused(self, hook, port, request):
         status, body, _ = ask(port, request)
-        self.assertEqual(500 if hook in USES_AUTH_REQUEST else 503, status, f"{request.method} {request.target}")
+        self.assertEqual(
+            500 if hook in USES_AUTH_REQUEST else 503, status, f"{request.method} {request.target}"
+        )
         self.assertNotRegex(body, b"secret|REQUEST_URI")
 
     def check_refusals(self, hook, node, port):
         node.short = 409
-        self.assertEqual(409 if hook in ("apache", "php") else 403, ask(port, READ)[0], "for lb check")
+        self.assertEqual(
+            409 if hook in ("apache", "php") else 403, ask(port, READ)[0], "for lb check"
+        )
         node.short = 503
         node.asked.clear()
         for request in (READ, WRITE, *UPLOADS, *TRICKS):
             self.assert_refused(hook, port, request)
         self.assertEqual({("GET", "/v1/barrier")}, {asked[:2] for asked in node.asked})
-        self.assertNotIn("PUT", [told_by(sent)["Method"] for _, _, sent in node.asked[-len(TRICKS):]])
+        self.assertNotIn(
+            "PUT", [told_by(sent)["Method"] for _, _, sent in node.asked[-len(TRICKS) :]]
+        )
         if hook in ("apache", "php"):
             self.assertEqual("1", ask(port, WRITE)[2]["Retry-After"])
-        node.short, node.long, node.long_seconds = 202, 503, 1.2  # longer than the first question may take
+        node.short, node.long, node.long_seconds = (
+            202,
+            503,
+            1.2,
+        )  # longer than the first question may take
         self.assert_refused(hook, port, WRITE)
         first, second = node.asked[-2:]
         self.assertEqual(("/v1/barrier?long", told_by(first[2])), (second[1], told_by(second[2])))
@@ -218,10 +307,15 @@ class Hooks(e2e_case.ClusterTest):
         for request in (READ, WRITE):
             began = time.monotonic()
             self.assertEqual(200, ask(port, request)[0])
-            self.assertLess(time.monotonic() - began, self.deadline(2.5), "a frozen node holds no read")
+            self.assertLess(
+                time.monotonic() - began, self.deadline(2.5), "a frozen node holds no read"
+            )
         if hook in ("apache", "php"):
-            self.assertEqual([WRITE.method, READ.method], [told_by(sent)["Method"] for _, _, sent in node.asked[-2:]],
-                             "a frozen node costs one pause")
+            self.assertEqual(
+                [WRITE.method, READ.method],
+                [told_by(sent)["Method"] for _, _, sent in node.asked[-2:]],
+                "a frozen node costs one pause",
+            )
         self.assert_refused(hook, port, UPLOADS[0])
         node.stop()
         for request in UPLOADS:
@@ -249,7 +343,10 @@ class Hooks(e2e_case.ClusterTest):
         sites = [self.sites(hook, node) for hook, node in zip(hooks, nodes)]
         # Side by side, because each waits for time-outs.
         with concurrent.futures.ThreadPoolExecutor(len(hooks)) as pool:
-            checks = [pool.submit(self.check, hook, node, *ports) for hook, node, ports in zip(hooks, nodes, sites)]
+            checks = [
+                pool.submit(self.check, hook, node, *ports)
+                for hook, node, ports in zip(hooks, nodes, sites)
+            ]
         for hook, check in zip(hooks, checks):
             with self.subTest(hook):
                 check.result()

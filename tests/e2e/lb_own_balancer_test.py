@@ -28,10 +28,19 @@ from farm.web_server import WebServer, parts_of
 from lb_default_test import Farm
 from lb_farm import SITE_FILES
 
-COMPARED_HEADERS = ("Strict-Transport-Security", "X-Frame-Options", "Content-Security-Policy",
-                    "Cache-Control", "Location")
-UPGRADE = {"Connection": "Upgrade", "Upgrade": "websocket",
-           "Sec-WebSocket-Key": 22 * "A" + "==", "Sec-WebSocket-Accept": "ICX+Yqv66kxgM0FcWaLWlFLwTAI="}
+COMPARED_HEADERS = (
+    "Strict-Transport-Security",
+    "X-Frame-Options",
+    "Content-Security-Policy",
+    "Cache-Control",
+    "Location",
+)
+UPGRADE = {
+    "Connection": "Upgrade",
+    "Upgrade": "websocket",
+    "Sec-WebSocket-Key": 22 * "A" + "==",
+    "Sec-WebSocket-Accept": "ICX+Yqv66kxgM0FcWaLWlFLwTAI=",
+}
 BURST = 500  # connections to one health port from one address
 TRUSTING = ssl._create_unverified_context()
 
@@ -55,9 +64,13 @@ class Service(http.server.ThreadingHTTPServer):
                 return
             status, body = answer
             self.send_response(status)
-            headers = {"Connection": "close", "Content-Length": len(body), "X-Served-By": self.server.name,
-                       "Content-Security-Policy": "default-src 'self'",
-                       "Cache-Control": "max-age=600" if "/cached/" in self.path else "no-store"}
+            headers = {
+                "Connection": "close",
+                "Content-Length": len(body),
+                "X-Served-By": self.server.name,
+                "Content-Security-Policy": "default-src 'self'",
+                "Cache-Control": "max-age=600" if "/cached/" in self.path else "no-store",
+            }
             if "sets-cookie" in self.path:
                 headers["Set-Cookie"] = "form=token"
             for header in (UPGRADE if status == 101 else headers).items():
@@ -77,7 +90,9 @@ class Service(http.server.ThreadingHTTPServer):
         if certificate:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
             context.load_cert_chain(certificate)
-            self.socket = context.wrap_socket(self.socket, server_side=True, do_handshake_on_connect=False)
+            self.socket = context.wrap_socket(
+                self.socket, server_side=True, do_handshake_on_connect=False
+            )
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
     def handle_error(self, *_):
@@ -96,16 +111,39 @@ class OwnBalancer(Farm):
         super().setUp()
         self.add_nodes(3)
         self.certificate = self.farm.directory / "site.pem"
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
-                        "-nodes", "-subj", "/CN=site", "-addext", "subjectAltName=IP:127.0.0.1",
-                        "-keyout", self.certificate, "-out", self.certificate], check=True, capture_output=True)
+        subprocess.run(
+            [
+                "openssl",
+                "req",
+                "-x509",
+                "-newkey",
+                "ec",
+                "-pkeyopt",
+                "ec_paramgen_curve:P-256",
+                "-nodes",
+                "-subj",
+                "/CN=site",
+                "-addext",
+                "subjectAltName=IP:127.0.0.1",
+                "-keyout",
+                self.certificate,
+                "-out",
+                self.certificate,
+            ],
+            check=True,
+            capture_output=True,
+        )
         self.runs, self.dead, self.ended = [], set(), threading.Event()
         self.addCleanup(self.ended.set)
         self.tls_port, self.login_port = free_port(), free_port()
-        self.addresses = (f"127.1.{number // 200}.{1 + number % 200}" for number in itertools.count())
-        self.web_servers = [self.serve(node.name, (node.host.address, port), self.application, certificate)
-                            for node in self.farm.nodes
-                            for port, certificate in ((self.web_port, None), (self.tls_port, self.certificate))]
+        self.addresses = (
+            f"127.1.{number // 200}.{1 + number % 200}" for number in itertools.count()
+        )
+        self.web_servers = [
+            self.serve(node.name, (node.host.address, port), self.application, certificate)
+            for node in self.farm.nodes
+            for port, certificate in ((self.web_port, None), (self.tls_port, self.certificate))
+        ]
         self.start_login()
 
     def serve(self, *arguments):
@@ -114,8 +152,11 @@ class OwnBalancer(Farm):
         return service
 
     def start_login(self):
-        self.login = self.serve("login", (own.ADDRESSES[0], self.login_port),
-                                lambda request: (200 if request.headers["X-User"] == "ann" else 401, ""))
+        self.login = self.serve(
+            "login",
+            (own.ADDRESSES[0], self.login_port),
+            lambda request: (200 if request.headers["X-User"] == "ann" else 401, ""),
+        )
 
     def application(self, request):
         name, path = request.server.name, urllib.parse.urlsplit(request.path).path
@@ -133,8 +174,14 @@ class OwnBalancer(Farm):
             return 502, "PHP has died"
         if "/slow/" in path:
             self.ended.wait()
-        for word, answer in (("/slow/", None), ("/late/", (504, "too slow")), ("/drop/", None),
-                             ("/busy/", (503, "busy")), ("/health", (200, "healthy")), ("/socket/", (101, ""))):
+        for word, answer in (
+            ("/slow/", None),
+            ("/late/", (504, "too slow")),
+            ("/drop/", None),
+            ("/busy/", (503, "busy")),
+            ("/health", (200, "healthy")),
+            ("/socket/", (101, "")),
+        ):
             if word in path:
                 return answer
         if "only-" in request.path and f"only-{name}" not in request.path:
@@ -144,11 +191,19 @@ class OwnBalancer(Farm):
 
     def start(self, kind, text, parts=()):
         port = free_port()
-        words = {"PORT": port, "WEB": self.web_port, "TLS_PORT": self.tls_port, "LOGIN": self.login_port,
-                 "HERE": self.farm.directory}
+        words = {
+            "PORT": port,
+            "WEB": self.web_port,
+            "TLS_PORT": self.tls_port,
+            "LOGIN": self.login_port,
+            "HERE": self.farm.directory,
+        }
         text = re.sub(rf"\b({'|'.join(words)})\b", lambda word: str(words[word[0]]), text)
-        server = WebServer(kind, self.farm.directory / str(port),
-                           [*parts, {"file": SITE_FILES.get(kind, "haproxy.cfg"), "text": text}])
+        server = WebServer(
+            kind,
+            self.farm.directory / str(port),
+            [*parts, {"file": SITE_FILES.get(kind, "haproxy.cfg"), "text": text}],
+        )
         self.balancers.append(server)
         server.start()
         e2e_case.wait_until(server.listening(port), server.log, self.deadline(30))
@@ -156,28 +211,50 @@ class OwnBalancer(Farm):
 
     def start_both(self, kind, before, change, *options, uri="/uploads/", port=None):
         first = self.farm.nodes[0]
-        command = ["lb", kind, "--site=site", f"--uri={uri}", f"--app-port={port or self.web_port}", *options]
+        command = [
+            "lb",
+            kind,
+            "--site=site",
+            f"--uri={uri}",
+            f"--app-port={port or self.web_port}",
+            *options,
+        ]
         for advice in re.findall(r"syncline (config set .*)", first.command(*command)):
             first.command(*advice.split())
         self.assertNotIn("config set", first.command(*command), "that has been done")
         printed = first.json(*command)
-        self.ready_urls = {name: re.search(r"http://\S+/readyz", part["text"])[0]
-                           for part in printed["parts"] for name in part["nodes"]}
+        self.ready_urls = {
+            name: re.search(r"http://\S+/readyz", part["text"])[0]
+            for part in printed["parts"]
+            for name in part["nodes"]
+        }
         parts = parts_of(printed)
         texts = {part["name"]: part["text"] for part in parts}
         texts["notes"] = "\n".join(parts[0]["notes"])
         after = change(texts)
         self.plain = self.start(kind, before)
-        self.ours = self.start(kind, after, [part | {"text": texts[part["name"]]}
-                                             for part in parts if part["name"] in texts])
+        self.ours = self.start(
+            kind,
+            after,
+            [part | {"text": texts[part["name"]]} for part in parts if part["name"] in texts],
+        )
         self.wait_for_servers({"web1", "web2", "web3"})
 
     def ask(self, port, path, method="GET", headers={}, address=None):
-        connection = http.client.HTTPSConnection("127.0.0.1", port, timeout=60, context=TRUSTING,
-                                                 source_address=(address or next(self.addresses), 0))
+        connection = http.client.HTTPSConnection(
+            "127.0.0.1",
+            port,
+            timeout=60,
+            context=TRUSTING,
+            source_address=(address or next(self.addresses), 0),
+        )
         with contextlib.closing(connection):
-            connection.request(method, path, None if method == "GET" else "form",
-                               {"Host": "site", "X-User": "ann"} | headers)
+            connection.request(
+                method,
+                path,
+                None if method == "GET" else "form",
+                {"Host": "site", "X-User": "ann"} | headers,
+            )
             answer = connection.getresponse()
             if answer.status == 101:
                 connection.sock.sendall(b"echo\n")
@@ -189,12 +266,18 @@ class OwnBalancer(Farm):
         def servers():
             return {self.ask(self.ours, path, method).server for method in 15 * ("GET", "POST")}
 
-        e2e_case.wait_until(lambda: servers() == names, lambda: f"{names} answer, not {servers()}", self.deadline(40))
+        e2e_case.wait_until(
+            lambda: servers() == names,
+            lambda: f"{names} answer, not {servers()}",
+            self.deadline(40),
+        )
 
     def assert_same(self, *request, address=None):
         """Returns the status."""
         address = address or next(self.addresses)
-        plain, ours = [seen_in(self.ask(port, *request, address=address)) for port in (self.plain, self.ours)]
+        plain, ours = [
+            seen_in(self.ask(port, *request, address=address)) for port in (self.plain, self.ours)
+        ]
         self.assertEqual(plain, ours, request)
         return ours[0]
 
@@ -202,13 +285,21 @@ class OwnBalancer(Farm):
         mark = uuid.uuid4().hex
         for path, method in itertools.product(("/", "/uploads/a.jpg"), ("GET", "POST")):
             self.assertGreater(self.assert_same(f"{path}?{mark}", method, headers), 400, headers)
-        self.assertEqual([], [path for path in self.runs if mark in path], "it has reached a web server")
+        self.assertEqual(
+            [], [path for path in self.runs if mark in path], "it has reached a web server"
+        )
 
     def check_a_good_day(self, has_cache=True):
         for path, method in itertools.product(
-                ("/", "/admin/", "/old/a/?b=%20", "/a.css", "/uploads", "/uploads/a%20b.jpg"), ("GET", "POST")):
+            ("/", "/admin/", "/old/a/?b=%20", "/a.css", "/uploads", "/uploads/a%20b.jpg"),
+            ("GET", "POST"),
+        ):
             self.assertEqual(200, self.assert_same(path, method), path)
-        for path, status in (("/about", 301), ("/only-nobody/", 404), ("/uploads/only-nobody.jpg", 404)):
+        for path, status in (
+            ("/about", 301),
+            ("/only-nobody/", 404),
+            ("/uploads/only-nobody.jpg", 404),
+        ):
             self.assertEqual(status, self.assert_same(path), path)
         self.assertEqual(101, self.assert_same("/socket/", "GET", UPGRADE))
         for _ in range(3):
@@ -218,8 +309,13 @@ class OwnBalancer(Farm):
         self.assert_kept_out({"X-Closed": "yes"})
         first = self.ask(self.ours, "/", "POST")
         cookie = {"Cookie": first.getheader("Set-Cookie").partition(";")[0]}
-        self.assertEqual({first.server}, {self.ask(self.ours, path, "GET", cookie).server
-                                          for path in 4 * ("/", "/admin/", "/a.css")})
+        self.assertEqual(
+            {first.server},
+            {
+                self.ask(self.ours, path, "GET", cookie).server
+                for path in 4 * ("/", "/admin/", "/a.css")
+            },
+        )
 
     def check_nginx_rules(self):
         for path in ("/", "/uploads/a.jpg"):
@@ -234,13 +330,18 @@ class OwnBalancer(Farm):
 
     def check_the_host_is_the_web_server(self, host="site"):
         for port in (self.plain, self.ours):
-            self.assertIn(f":{self.web_port}'", self.ask(port, "/", "GET", {"Host": host}).content.decode())
+            self.assertIn(
+                f":{self.web_port}'", self.ask(port, "/", "GET", {"Host": host}).content.decode()
+            )
 
     def check_the_login(self):
         def wait_until_open(is_open):
             for port in (self.plain, self.ours):
-                e2e_case.wait_until(lambda: (self.ask(port, "/").status == 200) == is_open,
-                                    "the site is open only while the login service runs", self.deadline(20))
+                e2e_case.wait_until(
+                    lambda: (self.ask(port, "/").status == 200) == is_open,
+                    "the site is open only while the login service runs",
+                    self.deadline(20),
+                )
 
         self.assert_kept_out({"X-User": "eve"})
         self.login.stop()
@@ -251,7 +352,10 @@ class OwnBalancer(Farm):
 
     def check_the_retry(self, start="/uploads/"):
         def statuses():
-            return {self.ask(self.ours, f"{start}only-{node.name}.jpg").status for node in 8 * self.farm.nodes}
+            return {
+                self.ask(self.ours, f"{start}only-{node.name}.jpg").status
+                for node in 8 * self.farm.nodes
+            }
 
         e2e_case.wait_until(lambda: statuses() == {200}, statuses, self.deadline(20))
 
@@ -268,11 +372,18 @@ class OwnBalancer(Farm):
     def check_bad_pages(self, **most_runs):
         """These come last, because they make the plain nginx give up on all its servers."""
         for page in ("busy", "late", "uploads/late", "uploads/crash", "crash", "slow", "drop"):
-            plain, ours = self.ask(self.plain, f"/{page}/"), self.ask(self.ours, f"/{page}/?counted")
+            plain, ours = self.ask(self.plain, f"/{page}/"), self.ask(
+                self.ours, f"/{page}/?counted"
+            )
             self.assertEqual(seen_in(plain), seen_in(ours), page)
-            self.assertIn(self.runs.count(f"/{page}/?counted"), range(1, 1 + most_runs.get(page, 1)), page)
-            self.assertEqual({200}, {self.ask(self.ours, "/", method).status for method in 5 * ("GET", "POST")},
-                             f"other visitors, after /{page}/")
+            self.assertIn(
+                self.runs.count(f"/{page}/?counted"), range(1, 1 + most_runs.get(page, 1)), page
+            )
+            self.assertEqual(
+                {200},
+                {self.ask(self.ours, "/", method).status for method in 5 * ("GET", "POST")},
+                f"other visitors, after /{page}/",
+            )
 
     def check_the_error_page(self):
         for server in self.web_servers:
@@ -282,24 +393,35 @@ class OwnBalancer(Farm):
             self.assertEqual(b"sorry", self.ask(self.ours, path).content)
 
     def test_haproxy(self):
-        self.start_both("haproxy", own.HAPROXY, own.change_haproxy, "--backend=site", port=self.tls_port)
+        self.start_both(
+            "haproxy", own.HAPROXY, own.change_haproxy, "--backend=site", port=self.tls_port
+        )
         self.check_a_good_day()
         self.check_the_login()
         self.check_the_retry()
-        writers = {address: self.ask(self.ours, "/", "PUT", address=address).server
-                   for address in itertools.islice(self.addresses, 20)}
+        writers = {
+            address: self.ask(self.ours, "/", "PUT", address=address).server
+            for address in itertools.islice(self.addresses, 20)
+        }
         self.dead.add("web2")
         self.wait_for_servers({"web1", "web3"})
         for address, server in writers.items():
-            self.assertIn(server, ("web2", self.ask(self.ours, "/", "PUT", address=address).server),
-                          "another server's failure has moved a client without cookies")
+            self.assertIn(
+                server,
+                ("web2", self.ask(self.ours, "/", "PUT", address=address).server),
+                "another server's failure has moved a client without cookies",
+            )
         self.dead.clear()
         self.check_a_drain()
         self.check_bad_pages()
         self.say("without Syncline, the site's own check still decides")
         for node in self.farm.nodes:
             node.kill9()
-        e2e_case.wait_until(lambda: "Running on backup" in self.balancers[-1].log(), "no node is ready", self.deadline(20))
+        e2e_case.wait_until(
+            lambda: "Running on backup" in self.balancers[-1].log(),
+            "no node is ready",
+            self.deadline(20),
+        )
         self.check_a_dead_application()
         self.check_the_error_page()
 
@@ -314,7 +436,9 @@ class OwnBalancer(Farm):
         self.check_the_error_page()
 
     def test_nginx_with_the_subrequest(self):
-        self.start_both("nginx", own.NGINX_WITHOUT_LOGIN, own.change_nginx_with_subrequest, "--subrequest")
+        self.start_both(
+            "nginx", own.NGINX_WITHOUT_LOGIN, own.change_nginx_with_subrequest, "--subrequest"
+        )
         self.check_nginx_rules()
         self.check_a_good_day()
         self.check_the_retry()
@@ -335,7 +459,9 @@ class OwnBalancer(Farm):
         self.check_the_error_page()
 
     def test_apache(self):
-        (self.farm.directory / "login.lua").write_text(own.APACHE_LOGIN.replace("LOGIN", str(self.login_port)))
+        (self.farm.directory / "login.lua").write_text(
+            own.APACHE_LOGIN.replace("LOGIN", str(self.login_port))
+        )
         self.start_both("apache", own.APACHE, own.change_apache)
         self.assertEqual(403, self.assert_same("/staff/"))
         self.check_a_good_day()
@@ -346,14 +472,23 @@ class OwnBalancer(Farm):
         self.check_the_error_page()
 
     def test_haproxy_with_a_cookie_weights_and_a_maintenance_page(self):
-        self.start_both("haproxy", own.HAPROXY_WEIGHTED, own.change_weighted_haproxy, "--backend=site")
+        self.start_both(
+            "haproxy", own.HAPROXY_WEIGHTED, own.change_weighted_haproxy, "--backend=site"
+        )
         self.check_the_retry()
-        self.assertRegex(self.ask(self.ours, "/", "POST").getheader("Set-Cookie"), "place=at-.*Secure; SameSite=None")
+        self.assertRegex(
+            self.ask(self.ours, "/", "POST").getheader("Set-Cookie"),
+            "place=at-.*Secure; SameSite=None",
+        )
         picture = self.ask(self.ours, "/uploads/only-web2.jpg", "GET", {"Cookie": "place=at-web1"})
         self.assertEqual(("web2", None), (picture.server, picture.getheader("Set-Cookie")))
-        self.assertRegex(self.ask(self.ours, "/").getheader("Set-Cookie"), "place=at-", "also without a POST")
+        self.assertRegex(
+            self.ask(self.ours, "/").getheader("Set-Cookie"), "place=at-", "also without a POST"
+        )
         form = self.ask(self.ours, "/uploads/sets-cookie", "GET", {"Cookie": "place=at-web1"})
-        self.assertEqual("form=token", form.getheader("Set-Cookie"), "only a retry loses its cookies")
+        self.assertEqual(
+            "form=token", form.getheader("Set-Cookie"), "only a retry loses its cookies"
+        )
         self.check_a_dead_application()
         for node, suffix in itertools.product(self.farm.nodes, ("", ":any")):
             with socket.socket(socket.AF_UNIX) as admin:
@@ -363,7 +498,9 @@ class OwnBalancer(Farm):
         self.wait_for_servers({"login"})
 
     def test_haproxy_waits_for_a_slow_check_as_long_as_before(self):
-        self.start_both("haproxy", own.HAPROXY_SLOW, own.change_haproxy_with_a_slow_check, "--backend=site")
+        self.start_both(
+            "haproxy", own.HAPROXY_SLOW, own.change_haproxy_with_a_slow_check, "--backend=site"
+        )
         self.seconds_for_checks = 2.5
 
         def checks():
@@ -373,12 +510,21 @@ class OwnBalancer(Farm):
                 rows = list(csv.DictReader(table))
             return [row for row in rows if row["check_duration"]]
 
-        e2e_case.wait_until(lambda: all(int(row["check_duration"]) > 1900 for row in checks()), checks, self.deadline(20))
+        e2e_case.wait_until(
+            lambda: all(int(row["check_duration"]) > 1900 for row in checks()),
+            checks,
+            self.deadline(20),
+        )
         self.assertEqual(6 * ["L7OK"], [row["check_status"].lstrip("* ") for row in checks()])
 
     def test_caddy_notices_the_death_of_a_second_application_but_not_a_crashing_page(self):
         needs.program("caddy")
-        self.farm.nodes[0].command("config", "set", "health_port", f"open+web:http://first:{self.start_first_application()}/")
+        self.farm.nodes[0].command(
+            "config",
+            "set",
+            "health_port",
+            f"open+web:http://first:{self.start_first_application()}/",
+        )
         self.start_both("caddy", own.CADDY_ALONE, own.change_caddy_alone)
         cookies = {}
         while len(cookies) < 3:
@@ -388,7 +534,10 @@ class OwnBalancer(Farm):
             self.assertEqual(502, self.ask(self.ours, "/drop/", method, cookie).status)
             self.assertEqual(name, self.ask(self.ours, "/", "POST", cookie).server)
         self.web_servers[0].stop()
-        self.assertEqual([502, 200, 200], [self.ask(self.ours, "/", "POST", cookies["web1"]).status for _ in range(3)])
+        self.assertEqual(
+            [502, 200, 200],
+            [self.ask(self.ours, "/", "POST", cookies["web1"]).status for _ in range(3)],
+        )
 
     def start_first_application(self):
         port = free_port()
@@ -397,18 +546,32 @@ class OwnBalancer(Farm):
         return port
 
     def test_other_forms_of_nginx(self):
-        second_site = added(self.generate("nginx", "--backend=my-shop.example")["parts"][0]["text"], "", "upstream")
-        for before, change in ((own.NGINX_WITH_PATH, own.change_nginx_with_path),
-                               (own.NGINX_WITH_TRY_FILES, own.change_nginx_with_try_files)):
-            self.start_both("nginx", before, lambda parts: change(parts) + second_site, "--backend=site",
-                            "--app-server=apache")
+        second_site = added(
+            self.generate("nginx", "--backend=my-shop.example")["parts"][0]["text"], "", "upstream"
+        )
+        for before, change in (
+            (own.NGINX_WITH_PATH, own.change_nginx_with_path),
+            (own.NGINX_WITH_TRY_FILES, own.change_nginx_with_try_files),
+        ):
+            self.start_both(
+                "nginx",
+                before,
+                lambda parts: change(parts) + second_site,
+                "--backend=site",
+                "--app-server=apache",
+            )
             for path in ("/", "/uploads/a.jpg", "/uploads-old/a.jpg"):
                 self.assertEqual(200, self.assert_same(path))
-            self.assertIn("syncline_key=", self.ask(self.ours, "/", "POST").getheader("Set-Cookie", ""))
+            self.assertIn(
+                "syncline_key=", self.ask(self.ours, "/", "POST").getheader("Set-Cookie", "")
+            )
             self.ask(self.ours, "/crash/")
             for node in 4 * self.farm.nodes:
-                self.assertEqual(node.name, self.ask(self.ours, f"/uploads/only-{node.name}.jpg").server,
-                                 "the crash has left one server out, but not its uploads")
+                self.assertEqual(
+                    node.name,
+                    self.ask(self.ours, f"/uploads/only-{node.name}.jpg").server,
+                    "the crash has left one server out, but not its uploads",
+                )
         self.status_when_dead = 503  # as from Apache and IIS
         self.check_a_dead_application()
         self.dead.update(node.name for node in self.farm.nodes)
@@ -425,17 +588,25 @@ class OwnBalancer(Farm):
         def without(words, text):
             return re.sub(f"({words}) .*", "", text)
 
-        self.start_both("apache", without("LuaHookAccessChecker", own.APACHE),
-                        lambda parts: without("LuaHookAccessChecker", own.change_apache_to_standby(parts)))
+        self.start_both(
+            "apache",
+            without("LuaHookAccessChecker", own.APACHE),
+            lambda parts: without("LuaHookAccessChecker", own.change_apache_to_standby(parts)),
+        )
         self.assertEqual(200, self.assert_same("/"))
         words = "LuaHookAccessChecker|ProxyPreserveHost"
-        self.start_both("apache", without(words, own.APACHE),
-                        lambda parts: without(words, own.change_apache_to_standby(parts)))
+        self.start_both(
+            "apache",
+            without(words, own.APACHE),
+            lambda parts: without(words, own.change_apache_to_standby(parts)),
+        )
         self.check_the_host_is_the_web_server()
 
     def test_a_script_sends_the_uploads(self):
-        for kind, before, change, port in (("haproxy", own.HAPROXY, own.change_haproxy, self.tls_port),
-                                           ("nginx", own.NGINX, own.change_nginx, self.web_port)):
+        for kind, before, change, port in (
+            ("haproxy", own.HAPROXY, own.change_haproxy, self.tls_port),
+            ("nginx", own.NGINX, own.change_nginx, self.web_port),
+        ):
             self.start_both(kind, before, change, "--backend=site", uri="/download.php", port=port)
             self.check_the_retry("/download.php?file=")
 
@@ -464,7 +635,9 @@ class OwnBalancer(Farm):
             self.assertEqual("web1", visitor.getresponse().getheader("X-Served-By"))
 
     def test_the_subrequest_bears_a_burst(self):
-        resource.setrlimit(resource.RLIMIT_NOFILE, 2 * resource.getrlimit(resource.RLIMIT_NOFILE)[1:])
+        resource.setrlimit(
+            resource.RLIMIT_NOFILE, 2 * resource.getrlimit(resource.RLIMIT_NOFILE)[1:]
+        )
         first, port = self.farm.nodes[0], free_port()
         first.command("config", "set", "health_port", "open")
         parts = parts_of(self.generate("nginx", "--subrequest", "--listen", port))
@@ -481,7 +654,9 @@ class OwnBalancer(Farm):
             self.addCleanup(visitor.close)
             visitor.request("GET", "/", headers={"Cookie": cookie})
         first.process.send_signal(signal.SIGCONT)
-        self.assertEqual({"web1"}, {visitor.getresponse().getheader("X-Served-By") for visitor in visitors})
+        self.assertEqual(
+            {"web1"}, {visitor.getresponse().getheader("X-Served-By") for visitor in visitors}
+        )
 
 
 if __name__ == "__main__":

@@ -67,11 +67,29 @@ SITES = {"nginx": NGINX, "apache": APACHE, "caddy": CADDY}
 KINDS = list(filter(installed, SITES))
 FETCH = """if ($syncline_miss) {
     set $syncline_named @fetching; set $syncline_again $uri; rewrite ^ /syncline-fetch last; }"""
-PAGES = ["/", "/page?a=%26&b", "/a%20b?c", "/shop/cart?a", "/store/cart?a", "/old/a?b",
-         "/moved/a?b", "/checked/a", "/uploads/none"]
-CLOSED = ["/denied/", "/members/", "/flagged/", "/fl%61gged/", "/%3F/flagged/", "/page?closed=1",
-          *(prefix + "/protected/a.txt" for prefix in ("", "/shop", "/store", "/uploads")),
-          "/store/%70rotected/a.txt", "/shop/%70rotected/a.txt", "/store//protected/a.txt"]
+PAGES = [
+    "/",
+    "/page?a=%26&b",
+    "/a%20b?c",
+    "/shop/cart?a",
+    "/store/cart?a",
+    "/old/a?b",
+    "/moved/a?b",
+    "/checked/a",
+    "/uploads/none",
+]
+CLOSED = [
+    "/denied/",
+    "/members/",
+    "/flagged/",
+    "/fl%61gged/",
+    "/%3F/flagged/",
+    "/page?closed=1",
+    *(prefix + "/protected/a.txt" for prefix in ("", "/shop", "/store", "/uploads")),
+    "/store/%70rotected/a.txt",
+    "/shop/%70rotected/a.txt",
+    "/store//protected/a.txt",
+]
 BODIES = [None, b"small", 20_000 * b"x"]
 UPGRADE = {"Connection": "Upgrade", "Upgrade": "websocket"}
 
@@ -86,8 +104,10 @@ class Echo(http.server.ThreadingHTTPServer):
             self.server.paths.append(self.path)
             body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
             text = f"{self.command} {self.path} {len(body)} {self.headers['X-Forwarded-Proto']}"
-            upgrades = all(self.headers.get(name, "").lower() == value.lower()
-                           for name, value in UPGRADE.items())
+            upgrades = all(
+                self.headers.get(name, "").lower() == value.lower()
+                for name, value in UPGRADE.items()
+            )
             self.send_response(101 if upgrades else 200)
             # Under load, Caddy sometimes cuts an answer without a length, also without our lines.
             plain = {"Connection": "close", "Content-Length": len(text.encode())}
@@ -154,12 +174,22 @@ class SameSite(e2e_case.ClusterTest):
 
     def parts(self, kind, port, node_port, text, more=""):
         """With the port of a node, the site has the lines of both optional steps."""
-        site = site_part(kind, text, BOTH_STEPS if node_port else [], MORE=more,
-                         FETCH=FETCH if node_port else "", PASS="proxy_pass http://BACKEND;",
-                         BACKEND=self.application.address, PORT=port, ROOT=self.root)
+        site = site_part(
+            kind,
+            text,
+            BOTH_STEPS if node_port else [],
+            MORE=more,
+            FETCH=FETCH if node_port else "",
+            PASS="proxy_pass http://BACKEND;",
+            BACKEND=self.application.address,
+            PORT=port,
+            ROOT=self.root,
+        )
         if not node_port:
             return [site]
-        printed = self.node.json("lb", kind, *BOTH_STEPS, "--http-port", node_port, "--app-port", port)
+        printed = self.node.json(
+            "lb", kind, *BOTH_STEPS, "--http-port", node_port, "--app-port", port
+        )
         return [*parts_of(printed, "web1"), site]
 
     def site(self, kind, node_port=None, more=""):
@@ -179,22 +209,29 @@ class SameSite(e2e_case.ClusterTest):
                         self.assertEqual(1, [each[1] for each in node.asked].count("/v1/barrier"))
 
     def test_nginx_refuses_a_site_whose_rules_the_barrier_would_change(self):
-        text = "IN_HTTP server { FIRST listen PORT; IN_SERVER location / { HOOK IN_LOCATION PASS } }"
+        text = (
+            "IN_HTTP server { FIRST listen PORT; IN_SERVER location / { HOOK IN_LOCATION PASS } }"
+        )
         places = ("IN_HTTP", "IN_SERVER", "IN_LOCATION")
         for place, rule in itertools.product(places, ("satisfy any;", "auth_request /login;", "")):
             site = text
             for each in places:
                 site = site.replace(each, rule if each == place else "")
             port = free_port()
-            nginx = WebServer("nginx", self.farm.directory / str(port),
-                              self.parts("nginx", port, self.node.http_port, site))
+            nginx = WebServer(
+                "nginx",
+                self.farm.directory / str(port),
+                self.parts("nginx", port, self.node.http_port, site),
+            )
             self.assertIn("is duplicate" if rule else "is successful", nginx.check()[1], site)
 
     def test_nginx_asks_the_node_whatever_else_the_site_does_with_a_request(self):
-        for more in ("if (!-e $request_filename) { rewrite ^ /job last; }",
-                     "if ($uri !~ ^/page) { return 204; }",
-                     "error_page 500 502 503 =200 /sorry.txt; proxy_intercept_errors on;",
-                     "proxy_cache pages; proxy_cache_key same; proxy_cache_valid any 1h;"):
+        for more in (
+            "if (!-e $request_filename) { rewrite ^ /job last; }",
+            "if ($uri !~ ^/page) { return 204; }",
+            "error_page 500 502 503 =200 /sorry.txt; proxy_intercept_errors on;",
+            "proxy_cache pages; proxy_cache_key same; proxy_cache_valid any 1h;",
+        ):
             node, port = self.keep(ScriptedNode()), free_port()
             text = "proxy_cache_path ROOT/../cache keys_zone=pages:1m;" + NGINX
             self.serve("nginx", port, self.parts("nginx", port, node.server_port, text, more))
@@ -222,7 +259,10 @@ class SameSite(e2e_case.ClusterTest):
             self.assertEqual(status, got, target)
 
     def test_an_error_page_opens_no_internal_location(self):
-        ports = [self.site("nginx", each, "error_page 404 = @app;") for each in (None, self.node.http_port)]
+        ports = [
+            self.site("nginx", each, "error_page 404 = @app;")
+            for each in (None, self.node.http_port)
+        ]
         for target, body in itertools.product(("/protected/a.txt", "/page"), BODIES):
             before, after = (ask(port, target, body) for port in ports)
             self.assertEqual(before, after)
@@ -251,7 +291,9 @@ class SameSite(e2e_case.ClusterTest):
             location /permitted/ { HOOK if ($permit = "") { return 403; } PASS }"""
         node = self.keep(ScriptedNode())
         ports = [self.site("nginx", each, more) for each in (None, node.server_port)]
-        for target, body in itertools.product(("/staff/", "/staff/later/", "/former/", "/permitted/"), BODIES):
+        for target, body in itertools.product(
+            ("/staff/", "/staff/later/", "/former/", "/permitted/"), BODIES
+        ):
             with self.subTest(target=target, bytes=len(body or "")):
                 self.assertEqual([403, 403], [ask(port, target, body)[0] for port in ports])
         node.short = 503
@@ -277,8 +319,11 @@ class SameSite(e2e_case.ClusterTest):
             port = self.site(kind, self.node.http_port)
             with socket.create_connection(("127.0.0.1", port)) as caller:
                 caller.sendall(f"GET /job/{kind} HTTP/1.0\r\nHost: site\r\n\r\n".encode())
-            e2e_case.wait_until(lambda: f"/job/{kind}" in self.application.paths,
-                                f"{kind} calls the application", self.deadline(15))
+            e2e_case.wait_until(
+                lambda: f"/job/{kind}" in self.application.paths,
+                f"{kind} calls the application",
+                self.deadline(15),
+            )
 
     def test_apache_sends_all_of_a_file_that_arrives_at_the_barrier(self):
         node = self.keep(ScriptedNode())
@@ -291,19 +336,35 @@ class SameSite(e2e_case.ClusterTest):
         for kind in KINDS:
             site = free_port()
             balancer = free_port()
-            printed = self.node.json("lb", kind, *BOTH_STEPS, "--checks=app", "--app-port", site,
-                                     "--listen", balancer, "--app-backend", self.application.address)
+            printed = self.node.json(
+                "lb",
+                kind,
+                *BOTH_STEPS,
+                "--checks=app",
+                "--app-port",
+                site,
+                "--listen",
+                balancer,
+                "--app-backend",
+                self.application.address,
+            )
             self.serve(kind, site, parts_of(printed, "web1"))
             self.serve(kind, balancer, parts_of(printed))
-            self.assertEqual((200, b"GET / 0 https"),
-                             ask(site, "/", headers={"X-Forwarded-Proto": "https"}), kind)
+            self.assertEqual(
+                (200, b"GET / 0 https"),
+                ask(site, "/", headers={"X-Forwarded-Proto": "https"}),
+                kind,
+            )
             self.assertEqual(101, ask(balancer, "/", headers=UPGRADE)[0], kind)
 
     def test_a_stranger_cannot_order_a_failure(self):
-        tricks = [{"User-Agent": "syncline-lb-check/refuse"},
-                  {f"Junk-{number}": 4000 * "a" for number in range(10)},
-                  {"User-Agent": "{http.request.uri.query.a}"},
-                  {"X-Forwarded-For": "{http.request.uri.query.a}"}, {"Expect": "100-continue"}]
+        tricks = [
+            {"User-Agent": "syncline-lb-check/refuse"},
+            {f"Junk-{number}": 4000 * "a" for number in range(10)},
+            {"User-Agent": "{http.request.uri.query.a}"},
+            {"X-Forwarded-For": "{http.request.uri.query.a}"},
+            {"Expect": "100-continue"},
+        ]
         for kind in KINDS:
             port = self.site(kind, self.node.http_port)
             for target, headers in itertools.product(("/?a=%0a", "/uploads/none?a=%0a"), tricks):
@@ -331,21 +392,33 @@ class SameSite(e2e_case.ClusterTest):
         self.assertEqual({None}, {told["Content-Length"] for _, _, told in node.asked})
 
     def test_the_web_server_passes_on_the_two_checks_and_nothing_else(self):
-        lines = {"nginx": ("include snippets/syncline-checks.conf;", ""),
-                 "apache": ("Include conf-available/syncline-checks.conf", ""),
-                 "caddy": ("import syncline-checks.caddy", "import syncline-checks.caddy")}
+        lines = {
+            "nginx": ("include snippets/syncline-checks.conf;", ""),
+            "apache": ("Include conf-available/syncline-checks.conf", ""),
+            "caddy": ("import syncline-checks.caddy", "import syncline-checks.caddy"),
+        }
         for kind, host in itertools.product(KINDS, ("site", "syncline-check")):
             port = free_port()
             named = ["--site=site"] if host == "site" else []
             printed = self.node.json("lb", kind, "--checks=app", "--app-port", port, *named)
             inside, outside = lines[kind]
-            text = SITES[kind].replace("END", outside) if outside and not named else SITES[kind].replace("FIRST", inside)
-            self.serve(kind, port, [*parts_of(printed, "web1"), *self.parts(kind, port, None, text)])
+            text = (
+                SITES[kind].replace("END", outside)
+                if outside and not named
+                else SITES[kind].replace("FIRST", inside)
+            )
+            self.serve(
+                kind, port, [*parts_of(printed, "web1"), *self.parts(kind, port, None, text)]
+            )
             headers = {"Host": host, "X-Forwarded-For": "192.0.2.7"}
             with self.subTest(kind, host=host):
                 self.assertEqual((200, b"ready\n"), ask(port, "/syncline-readyz", headers=headers))
                 self.assertEqual((200, b"ok\n"), ask(port, "/syncline-healthz", headers=headers))
-                for target in ("/syncline-metrics", "/syncline-readyz/../metrics", "/syncline-readyz/%2e%2e/metrics"):
+                for target in (
+                    "/syncline-metrics",
+                    "/syncline-readyz/../metrics",
+                    "/syncline-readyz/%2e%2e/metrics",
+                ):
                     self.assertNotIn(b"syncline_", ask(port, target, headers=headers)[1], target)
 
 

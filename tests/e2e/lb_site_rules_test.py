@@ -15,24 +15,50 @@ from lb_farm import BOTH_STEPS, SITE_FILES, Php, SlowNode, site_part
 
 PHP = b"<?php /* secret */ echo 'ran ', $_SERVER['REQUEST_URI'], ' ', $_SERVER['QUERY_STRING'];"
 UPLOADS = {
-    "a.txt": b"public", "a.jpg": b"public", "ä b%?#+.jpg": b"public", "run.php": PHP,
-    "dump.sql": b"secret", ".env": b"secret", "members/a.txt": b"secret",
-    "internal/a.txt": b"secret", "gone/a.txt": b"secret", "checked/a.txt": b"secret",
-    "private/.htaccess": b"Require all denied\n", "private/2026/invoice.txt": b"secret",
+    "a.txt": b"public",
+    "a.jpg": b"public",
+    "ä b%?#+.jpg": b"public",
+    "run.php": PHP,
+    "dump.sql": b"secret",
+    ".env": b"secret",
+    "members/a.txt": b"secret",
+    "internal/a.txt": b"secret",
+    "gone/a.txt": b"secret",
+    "checked/a.txt": b"secret",
+    "private/.htaccess": b"Require all denied\n",
+    "private/2026/invoice.txt": b"secret",
 }
 TARGETS = ["/uploads/" + urllib.parse.quote(name) for name in UPLOADS] + [
-    "/uploads/a.txt?v=1", "/uploads/nowhere.txt?size=2", "/uploads/nowhere.jpg",
-    "/uploads/nowhere.sql", "/uploads/outside/a.txt", "/uploads/dump.sq%6c", "/uploads/run.ph%70",
-    "/uploads/%70rivate/2026/invoice.txt", "/uploads/a.txt%0d%0aX:%20y", "/uploads/a%3Fb",
-    "/page?x=1", "/nowhere.jpg", "/index.php", "/v1/status",
+    "/uploads/a.txt?v=1",
+    "/uploads/nowhere.txt?size=2",
+    "/uploads/nowhere.jpg",
+    "/uploads/nowhere.sql",
+    "/uploads/outside/a.txt",
+    "/uploads/dump.sq%6c",
+    "/uploads/run.ph%70",
+    "/uploads/%70rivate/2026/invoice.txt",
+    "/uploads/a.txt%0d%0aX:%20y",
+    "/uploads/a%3Fb",
+    "/page?x=1",
+    "/nowhere.jpg",
+    "/index.php",
+    "/v1/status",
 ]
 # These need not be fetched on a miss, but must never show a secret.
 TRICKS = [
-    "/uploads//private/2026/invoice.txt", "/uploads/x/../dump.sql", "/uploads/run.php/x.txt",
-    "/uploads/private%2f2026/invoice.txt", "/uploads/dump.sql%3f.txt", "/uploads/dump.sql%23.txt",
-    "/uploads/dump.sq%256c", "/uploads/%252e%252e/%252e%252e/file/dump.sql", "/syncline-fetch",
-    "/syncline-readyz/../v1/status", "/uploads/.syncline/kept.txt",
-    "/uploads/%2esyncline/kept.txt", "/html/index.php",
+    "/uploads//private/2026/invoice.txt",
+    "/uploads/x/../dump.sql",
+    "/uploads/run.php/x.txt",
+    "/uploads/private%2f2026/invoice.txt",
+    "/uploads/dump.sql%3f.txt",
+    "/uploads/dump.sql%23.txt",
+    "/uploads/dump.sq%256c",
+    "/uploads/%252e%252e/%252e%252e/file/dump.sql",
+    "/syncline-fetch",
+    "/syncline-readyz/../v1/status",
+    "/uploads/.syncline/kept.txt",
+    "/uploads/%2esyncline/kept.txt",
+    "/html/index.php",
 ]
 
 NGINX = r"""server {
@@ -154,7 +180,9 @@ class SiteRules(e2e_case.ClusterTest):
         """Starts the site. With options for `syncline lb`, the site has our lines."""
         port = free_port()
         ours = self.printed(kind, "--app-port", port, *options) if options else []
-        site = site_part(kind, text, BOTH_STEPS if ours else [], PORT=port, FASTCGI=self.fastcgi, ROOT=self.root)
+        site = site_part(
+            kind, text, BOTH_STEPS if ours else [], PORT=port, FASTCGI=self.fastcgi, ROOT=self.root
+        )
         return self.serve(kind, port, [*ours, site])
 
     def put_on_disk(self, files):
@@ -163,7 +191,9 @@ class SiteRules(e2e_case.ClusterTest):
 
     def compare(self, before, after):
         self.put_on_disk(UPLOADS)
-        expected = {(t, method): ask(before, t, method) for t in TARGETS for method in ("GET", "HEAD")}
+        expected = {
+            (t, method): ask(before, t, method) for t in TARGETS for method in ("GET", "HEAD")
+        }
         self.assertEqual((200, b"public"), expected["/uploads/a.txt", "GET"])
         self.assertEqual((200, b"ran /uploads/run.php "), expected["/uploads/run.php", "GET"])
         self.assertNotIn("secret", str(expected), "the site itself is closed")
@@ -227,8 +257,19 @@ class SiteRules(e2e_case.ClusterTest):
         backend = self.site("nginx", NGINX)
         for kind in filter(installed, SITE_FILES):
             port = free_port()
-            self.serve(kind, port, self.printed(kind, "--folder", self.uploads, "--app-port", port,
-                                                "--app-backend", f"127.0.0.1:{backend}"))
+            self.serve(
+                kind,
+                port,
+                self.printed(
+                    kind,
+                    "--folder",
+                    self.uploads,
+                    "--app-port",
+                    port,
+                    "--app-backend",
+                    f"127.0.0.1:{backend}",
+                ),
+            )
             self.put_on_disk({})
             for target in 2 * ["/uploads/a.txt", "/uploads/run.php", "/uploads/dump.sql"]:
                 self.assertEqual(ask(port, target), ask(backend, target), f"{kind}: {target}")

@@ -30,14 +30,21 @@ class WebDav(e2e_case.ClusterTest):
         return port
 
     def apache(self, port, folder, parts=()):
-        files = [pathlib.Path(part["file"]).name for part in parts if "conf-available" in part["file"]]
+        files = [
+            pathlib.Path(part["file"]).name for part in parts if "conf-available" in part["file"]
+        ]
         ours = "\n".join(f"Include conf-available/{file}" for file in files)
         text = SITE.format(modules=APACHE_MODULES, port=port, folder=folder, ours=ours)
         return self.serve("apache", port, [*parts, {"file": "sites-available/dav", "text": text}])
 
     def litmus(self, port):
-        done = subprocess.run(["litmus", "-k", f"http://127.0.0.1:{port}/uploads/"], text=True,
-                              errors="replace", capture_output=True, cwd=self.farm.directory)
+        done = subprocess.run(
+            ["litmus", "-k", f"http://127.0.0.1:{port}/uploads/"],
+            text=True,
+            errors="replace",
+            capture_output=True,
+            cwd=self.farm.directory,
+        )
         return re.findall(r"summary for.*|\w+\.* (?:FAIL|WARNING|SKIPPED)", done.stdout)
 
     def test_litmus(self):
@@ -53,8 +60,17 @@ class WebDav(e2e_case.ClusterTest):
         front = free_port()
         for node in self.farm.nodes:
             node.wait_ready()
-            printed = node.json("lb", "haproxy", "--app-server=apache", "--barrier", "--fetch-on-miss",
-                                "--checks=app", "--listen", front, *servers)
+            printed = node.json(
+                "lb",
+                "haproxy",
+                "--app-server=apache",
+                "--barrier",
+                "--fetch-on-miss",
+                "--checks=app",
+                "--listen",
+                front,
+                *servers,
+            )
             self.apache(ports[node.name], node.folder, parts_of(printed, node.name))
         self.assertEqual(expected, self.litmus(self.serve("haproxy", front, parts_of(printed))))
 

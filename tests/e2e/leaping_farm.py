@@ -22,7 +22,9 @@ _LEAP = struct.Struct("qq")
 # The keys of a connection outlast a leap of this many seconds.
 _SHORT_LEAP = 100
 # Every safeguard logs a warning when it acts, except the repair of an unproven fork.
-_ACTION = re.compile(r"^\S+ (?:(?:warning|error|critical) (?!no connection to ).*|.*revert to a snapshot.*)$", re.M)
+_ACTION = re.compile(
+    r"^\S+ (?:(?:warning|error|critical) (?!no connection to ).*|.*revert to a snapshot.*)$", re.M
+)
 
 
 class Calendar:
@@ -33,14 +35,31 @@ class Calendar:
         directory = test.enterContext(tempfile.TemporaryDirectory())
         os.chmod(directory, 0o755)
         library = f"{directory}/leaping-clock.so"
-        subprocess.run(["cc", "-O1", "-Wall", "-shared", "-fPIC", "-o", library,
-                        e2e_case.ROOT / "tests/e2e/leaping_clock.c"], check=True)
+        subprocess.run(
+            [
+                "cc",
+                "-O1",
+                "-Wall",
+                "-shared",
+                "-fPIC",
+                "-o",
+                library,
+                e2e_case.ROOT / "tests/e2e/leaping_clock.c",
+            ],
+            check=True,
+        )
         self._file = test.enterContext(open(f"{directory}/calendar", "wb", buffering=0))
         self._file.truncate(_CALENDAR_BYTES)
         self._leaps = self._ahead = 0
         self.leap(30 * DAY, [])
-        test.enterContext(unittest.mock.patch.dict(os.environ, LD_PRELOAD=library, LEAPING_CLOCK=self._file.name,
-                                                   ASAN_OPTIONS="verify_asan_link_order=0"))
+        test.enterContext(
+            unittest.mock.patch.dict(
+                os.environ,
+                LD_PRELOAD=library,
+                LEAPING_CLOCK=self._file.name,
+                ASAN_OPTIONS="verify_asan_link_order=0",
+            )
+        )
 
     def leap(self, seconds, processes):
         """Stops the processes meanwhile, so that file times they have read keep their meaning."""
@@ -49,7 +68,11 @@ class Calendar:
         for process in processes:
             os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
         self._ahead += seconds
-        os.pwrite(self._file.fileno(), _LEAP.pack(time.time_ns(), self._ahead), 8 + self._leaps * _LEAP.size)
+        os.pwrite(
+            self._file.fileno(),
+            _LEAP.pack(time.time_ns(), self._ahead),
+            8 + self._leaps * _LEAP.size,
+        )
         self._leaps += 1
         os.pwrite(self._file.fileno(), struct.pack("q", self._leaps), 0)
         time.sleep(0.012)  # the kernel dates files by a clock that is up to 10 ms late
@@ -72,9 +95,14 @@ class LeapingFarmTest(e2e_case.ClusterTest):
             self.add_sessions(node)
         for setting in (("days", "0", "--yes"), ("mass_change", "off"), ("disposable", "true")):
             first.command("config", "set", *setting, "--folder", "sessions")
-        self.until(lambda: all(folder["disposable"] == (folder["name"] == "sessions")
-                               for node in self.running() for folder in self.status(node)["folders"]),
-                   "all servers have the settings")
+        self.until(
+            lambda: all(
+                folder["disposable"] == (folder["name"] == "sessions")
+                for node in self.running()
+                for folder in self.status(node)["folders"]
+            ),
+            "all servers have the settings",
+        )
 
     def add_sessions(self, node):
         sessions = node.folder.with_name("sessions")
@@ -90,7 +118,9 @@ class LeapingFarmTest(e2e_case.ClusterTest):
 
     def status(self, node):
         """Asks by HTTP, because a command would take most of the time of a day."""
-        code, text = self.until(lambda: (answer := node.http("/v1/status"))[0] and answer, f"{node.name} answers")
+        code, text = self.until(
+            lambda: (answer := node.http("/v1/status"))[0] and answer, f"{node.name} answers"
+        )
         self.assertEqual(200, code, text)
         return json.loads(text)
 
@@ -111,6 +141,7 @@ class LeapingFarmTest(e2e_case.ClusterTest):
 
     def wait_replicated(self):
         """Waits until the running servers show what the site has done, and have confirmed it."""
+
         def digest(file):
             try:
                 return tree.digest(file.read_bytes())
@@ -119,8 +150,10 @@ class LeapingFarmTest(e2e_case.ClusterTest):
 
         for path in self._changed:
             for node in self.running():
-                self.until(lambda: digest(node.folder.parent / path) == self.expected.get(path),
-                           f"{node.name} has the right {path}")
+                self.until(
+                    lambda: digest(node.folder.parent / path) == self.expected.get(path),
+                    f"{node.name} has the right {path}",
+                )
         self._changed.clear()
         self.wait_calm()
 
@@ -130,10 +163,19 @@ class LeapingFarmTest(e2e_case.ClusterTest):
         def is_calm(node):
             status = self.status(node)
             linked = [peer for peer in status["peers"] if peer["linked"]]
-            return (len(linked) == len(self.running()) - 1 and all(peer["behind"] == 0 for peer in linked)
-                    and all(folder["state"] == "ok" and folder["pending"] == 0 for folder in status["folders"]))
+            return (
+                len(linked) == len(self.running()) - 1
+                and all(peer["behind"] == 0 for peer in linked)
+                and all(
+                    folder["state"] == "ok" and folder["pending"] == 0
+                    for folder in status["folders"]
+                )
+            )
 
-        self.until(lambda: all(map(is_calm, self.running())), "the servers are connected and have caught up")
+        self.until(
+            lambda: all(map(is_calm, self.running())),
+            "the servers are connected and have caught up",
+        )
 
     def leap(self, seconds):
         self.calendar.leap(seconds, [node.process for node in self.running()])
@@ -158,7 +200,9 @@ class LeapingFarmTest(e2e_case.ClusterTest):
     def has_forgotten(self, node, path):
         """True if the node has erased the tombstone of a deleted file."""
         answer = json.loads(node.cli("explain", node.folder.parent / path, "--json").stdout)
-        return [server["reason"] for server in answer["servers"] if server["server"] == node.name] == ["unknown"]
+        return [
+            server["reason"] for server in answer["servers"] if server["server"] == node.name
+        ] == ["unknown"]
 
     # The verdict.
 
@@ -171,14 +215,21 @@ class LeapingFarmTest(e2e_case.ClusterTest):
         for node in self.running():
             status = self.status(node)
             self.assertEqual([], status["problems"], node.name)
-            self.assertEqual([], [alarm for folder in status["folders"] for alarm in folder["alarms"]], node.name)
+            self.assertEqual(
+                [], [alarm for folder in status["folders"] for alarm in folder["alarms"]], node.name
+            )
             self.assertEqual(0, status["totals"]["conflicts"], node.name)
 
     def assert_files_are_right(self):
         for node in self.running():
-            found = {f"{folder}/{path}": digest for folder in ("uploads", "sessions")
-                     for path, digest in tree.contents(node.folder.with_name(folder)).items()}
-            self.assertEqual([], sorted({path for path, _ in found.items() ^ self.expected.items()}), node.name)
+            found = {
+                f"{folder}/{path}": digest
+                for folder in ("uploads", "sessions")
+                for path, digest in tree.contents(node.folder.with_name(folder)).items()
+            }
+            self.assertEqual(
+                [], sorted({path for path, _ in found.items() ^ self.expected.items()}), node.name
+            )
 
     def assert_healthy_after_return(self):
         """A node checks a difference between two logs a second time before it acts, which short

@@ -18,9 +18,33 @@ RATE = 20 / e2e_case.SLOWER  # uploads a second
 class Load(unittest.TestCase):
     def load(self, balancer, mode, disturbed_by, *more):
         done = subprocess.run(
-            [sys.executable, "-B", LOAD, "--binaries", e2e_case.BINARIES, "--balancer", balancer, "--mode", mode, "--with", disturbed_by,
-             "--seconds", str(SECONDS), "--rate", str(RATE), "--later", "6", "--json", "--directory", e2e_case.directory(True) or tempfile.gettempdir(), *more],
-            stdout=subprocess.PIPE, text=True, preexec_fn=die_with_parent)
+            [
+                sys.executable,
+                "-B",
+                LOAD,
+                "--binaries",
+                e2e_case.BINARIES,
+                "--balancer",
+                balancer,
+                "--mode",
+                mode,
+                "--with",
+                disturbed_by,
+                "--seconds",
+                str(SECONDS),
+                "--rate",
+                str(RATE),
+                "--later",
+                "6",
+                "--json",
+                "--directory",
+                e2e_case.directory(True) or tempfile.gettempdir(),
+                *more,
+            ],
+            stdout=subprocess.PIPE,
+            text=True,
+            preexec_fn=die_with_parent,
+        )
         self.assertTrue(done.stdout, f"the load broke off with exit status {done.returncode}")
         result = json.loads(done.stdout)
         self.assertEqual(0, done.returncode, json.dumps(result, indent=1))
@@ -32,8 +56,12 @@ class Load(unittest.TestCase):
 
     def test_a_killed_server_behind_nginx(self):
         result = self.load("nginx", "miss", "kill")
-        self.assertEqual({"web1", "web2", "web3"}, set(result["takers"]), "every server takes uploads")
-        self.assertEqual(0, result["gone"], "what only the killed one had is there again with its disk")
+        self.assertEqual(
+            {"web1", "web2", "web3"}, set(result["takers"]), "every server takes uploads"
+        )
+        self.assertEqual(
+            0, result["gone"], "what only the killed one had is there again with its disk"
+        )
 
     def test_a_newcomer_behind_nginx(self):
         result = self.load("nginx", "both", "join", "--files", "1500")

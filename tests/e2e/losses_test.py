@@ -18,21 +18,31 @@ class Losses(e2e_case.ClusterTest):
     def setUp(self):
         super().setUp()
         self.one, self.two = self.farm.nodes[:2]
-        self.shell("for y in 2024 2025 2026; do mkdir $F/$y; for n in $(seq 12); "
-                   "do echo $y $n >$F/$y/$n; done; done")
+        self.shell(
+            "for y in 2024 2025 2026; do mkdir $F/$y; for n in $(seq 12); "
+            "do echo $y $n >$F/$y/$n; done; done"
+        )
         self.wait_equal()
         self.photos = tree.contents(self.one.folder)
 
     def shell(self, script):
         """Runs beside web1's folder, which is $F."""
-        subprocess.run(["sh", "-ec", script], cwd=self.one.folder.parent, check=True,
-                       env=os.environ | {"F": str(self.one.folder)})
+        subprocess.run(
+            ["sh", "-ec", script],
+            cwd=self.one.folder.parent,
+            check=True,
+            env=os.environ | {"F": str(self.one.folder)},
+        )
 
     def until(self, condition, what):
-        return e2e_case.wait_until(condition, lambda: f"{what}: {self.one.cli('status').stdout}", self.deadline(60))
+        return e2e_case.wait_until(
+            condition, lambda: f"{what}: {self.one.cli('status').stdout}", self.deadline(60)
+        )
 
     def wait_gone(self, path):
-        self.until(lambda: not (self.two.folder / path).exists(), f"the deletion of {path} replicates")
+        self.until(
+            lambda: not (self.two.folder / path).exists(), f"the deletion of {path} replicates"
+        )
 
     def turn_history_off(self):
         self.one.command("config", "set", "days", "0", "--yes")
@@ -43,7 +53,11 @@ class Losses(e2e_case.ClusterTest):
 
 class MovedFolder(Losses):
     def report(self):
-        return "".join(line for line in self.one.cli("status").stdout.splitlines() if "moved or removed" in line)
+        return "".join(
+            line
+            for line in self.one.cli("status").stdout.splitlines()
+            if "moved or removed" in line
+        )
 
     def resume_when_asked(self):
         self.until(lambda: "--restored" in self.one.cli("status").stdout, "web1 asks")
@@ -92,8 +106,11 @@ class MovedFolder(Losses):
         self.resume_when_asked()
         (self.one.folder / "2026/2").unlink()
         self.wait_gone("2026/2")
-        self.photos |= {"2025/10": tree.digest(b"edited"), "2026/1": tree.digest(b"edited"),
-                        ".synclineignore": tree.digest(b"*.tmp\n")}
+        self.photos |= {
+            "2025/10": tree.digest(b"edited"),
+            "2026/1": tree.digest(b"edited"),
+            ".synclineignore": tree.digest(b"*.tmp\n"),
+        }
         del self.photos["2025/2"], self.photos["2026/2"]
         self.assert_the_advice_brings_all_back()
         self.assertTrue((self.two.folder / "log").is_dir(), "an empty directory comes back, too")
@@ -149,7 +166,9 @@ class MovedFolder(Losses):
         self.shell("mv $F old")
         self.until(self.report, "the directory is missed")
         self.shell("mv old $F")
-        self.until(lambda: self.one.status()["ready"] and not self.report(), "the report is withdrawn")
+        self.until(
+            lambda: self.one.status()["ready"] and not self.report(), "the report is withdrawn"
+        )
 
     def test_a_deploy_that_follows_an_ordinary_deletion_is_not_reported(self):
         self.shell("rm $F/2024/1")
@@ -166,17 +185,24 @@ class Commands(Losses):
         self.wait_equal()
         self.one.command("folder", "pause")
         self.shell("cp -a backup/. $F/2024; touch -d 2001-01-01 $F/2024/3")
-        self.assertEqual(["2024/1"], self.one.json("folder", "resume", "--restored", "--dry-run")["removed"]["paths"])
+        self.assertEqual(
+            ["2024/1"],
+            self.one.json("folder", "resume", "--restored", "--dry-run")["removed"]["paths"],
+        )
         self.assertEqual("paused", self.one.status()["state"])
         said = self.one.command("folder", "resume", "--restored")
         self.wait_equal()
-        self.assertEqual({path: self.photos[path] for path in ("2024/1", "2024/2")}, self.copies(said))
+        self.assertEqual(
+            {path: self.photos[path] for path in ("2024/1", "2024/2")}, self.copies(said)
+        )
 
     def test_no_command_follows_the_sites_symlink_that_a_check_of_the_path_misses(self):
         needs.root()
         self.one.command("folder", "pause")
-        self.shell("mkdir etc; echo secret >etc/shadow; ln -s etc sites; chown -h 33 sites; mv $F old; "
-                   "ln -s sites $F")
+        self.shell(
+            "mkdir etc; echo secret >etc/shadow; ln -s etc sites; chown -h 33 sites; mv $F old; "
+            "ln -s sites $F"
+        )
         for command in (["refill"], ["resume", "--restored"]):
             self.assert_refused(self.one.cli("folder", *command), 1, "another user's symlink")
         self.assertEqual(["shadow"], os.listdir(self.one.folder))
@@ -197,10 +223,14 @@ class Commands(Losses):
         self.wait_equal()
         self.one.stop()
         folder = self.one.folder
-        script = (f"mount -t tmpfs -o size=5m none {folder} && cp -a {folder.parent}/kept/. {folder} && "
-                  f"exec {self.farm.binaries}/syncline run --home {self.one.home}")
+        script = (
+            f"mount -t tmpfs -o size=5m none {folder} && cp -a {folder.parent}/kept/. {folder} && "
+            f"exec {self.farm.binaries}/syncline run --home {self.one.home}"
+        )
         with open(self.one.log, "ab") as log:
-            self.one.process = self.one.host.popen([*needs.NAMESPACES, "sh", "-c", script], stdout=log)
+            self.one.process = self.one.host.popen(
+                [*needs.NAMESPACES, "sh", "-c", script], stdout=log
+            )
         self.until(lambda: "--restored" in self.one.cli("status").stdout, "web1 asks")
         self.assert_refused(self.one.cli("folder", "resume", "--restored"), 1, "cannot keep a copy")
         inside = pathlib.Path(f"/proc/{self.one.process.pid}/root{folder}")
@@ -213,38 +243,63 @@ class Commands(Losses):
         self.addCleanup(os.close, keyboard)
         self.addCleanup(os.close, terminal)
         os.write(keyboard, b"n\n")
-        asked = subprocess.run([self.farm.binaries / "syncline", "folder", "resume", "--home", self.one.home],
-                               stdin=terminal, stdout=terminal, stderr=subprocess.PIPE, text=True)
+        asked = subprocess.run(
+            [self.farm.binaries / "syncline", "folder", "resume", "--home", self.one.home],
+            stdin=terminal,
+            stdout=terminal,
+            stderr=subprocess.PIPE,
+            text=True,
+        )
         self.assertIn("nothing was changed", asked.stderr)
         self.turn_history_off()
         refused = self.one.cli("folder", "resume", "--accept-changes", input="")
         self.assert_refused(refused, 1, "--yes")
-        self.assertRegex(refused.stdout, r"(?s)^3 files .* removed on the other servers.*\n1 file .* replaced.*NOT kept")
+        self.assertRegex(
+            refused.stdout,
+            r"(?s)^3 files .* removed on the other servers.*\n1 file .* replaced.*NOT kept",
+        )
         self.assertEqual("paused", self.one.status()["state"])
         self.one.command("folder", "resume", "--accept-changes", "--yes")
         self.wait_gone("2024/1")
 
     def test_rewind_restore_and_refill_count_first(self):
-        then = datetime.datetime.now(datetime.timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")
+        then = (
+            datetime.datetime.now(datetime.timezone.utc)
+            .isoformat(timespec="milliseconds")
+            .replace("+00:00", "Z")
+        )
         self.one.command("wait")
         self.shell("for n in 1 2 3 new; do echo changed >$F/2024/$n; done")
         self.wait_equal()
-        self.assertRegex(self.two.command("restore", "2024/1", "--at", then), "^replacing 1 file and removing 0")
-        self.assertRegex(self.two.command("rewind", self.two.folder, "--to", then, "--remove-new", "--yes"),
-                         "^replacing 2 files and removing 1")
+        self.assertRegex(
+            self.two.command("restore", "2024/1", "--at", then), "^replacing 1 file and removing 0"
+        )
+        self.assertRegex(
+            self.two.command("rewind", self.two.folder, "--to", then, "--remove-new", "--yes"),
+            "^replacing 2 files and removing 1",
+        )
         self.wait_equal()
         self.one.command("folder", "pause")
         self.shell("echo hidden >$F/shell.php")
-        self.assertRegex(self.one.command("folder", "refill"), "^1 file .* will be removed on this server\n  shell.php")
+        self.assertRegex(
+            self.one.command("folder", "refill"),
+            "^1 file .* will be removed on this server\n  shell.php",
+        )
 
     def test_a_join_over_other_files_and_the_restore_of_its_conflict(self):
         self.turn_history_off()
         third = self.farm.new_node()
         self.shell(f"cd {third.folder}; mkdir 2024; echo older >2024/1; touch -d 2001-01-01 2024/1")
-        joined = third.cli("join", "-", third.folder, *third._addresses(), input=self.one.invite() + "\n")
+        joined = third.cli(
+            "join", "-", third.folder, *third._addresses(), input=self.one.invite() + "\n"
+        )
         self.assertIn("will replace 1 file and remove 0 on this server", joined.stderr)
         third.start()
-        self.until(lambda: self.one.conflicts() and self.one.json("conflicts", "show", "2024/1")["loser_file"], "the conflict")
+        self.until(
+            lambda: self.one.conflicts()
+            and self.one.json("conflicts", "show", "2024/1")["loser_file"],
+            "the conflict",
+        )
         self.assert_refused(self.one.cli("conflicts", "drop", "2024/1"), 1, "--yes")
         said = self.one.command("conflicts", "restore", "2024/1")
         self.assertRegex(said, "^1 file .* will be replaced on all servers")
@@ -253,8 +308,10 @@ class Commands(Losses):
     def test_a_drop_without_a_history_goes_on_when_it_is_confirmed(self):
         self.turn_history_off()
         third = self.farm.new_node()
-        self.shell(f"cd {third.folder}; mkdir 2024; echo older | tee 2024/1 >2024/2; "
-                   "touch -d 2001-01-01 2024/*")
+        self.shell(
+            f"cd {third.folder}; mkdir 2024; echo older | tee 2024/1 >2024/2; "
+            "touch -d 2001-01-01 2024/*"
+        )
         third.join(self.one.invite())
         third.start()
         self.until(lambda: len(self.one.conflicts()) == 2, "two conflicts")

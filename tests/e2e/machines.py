@@ -13,8 +13,11 @@ import e2e_case
 
 SCRIPT = pathlib.Path(__file__).with_name("machines.sh")
 # The servers get no other variables of this process, because a proxy setting would mislead curl.
-_ENVIRONMENT = {"PATH": "/run/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C.UTF-8",
-                **{name: value for name, value in os.environ.items() if "SAN_OPTIONS" in name}}
+_ENVIRONMENT = {
+    "PATH": "/run/bin:/usr/sbin:/usr/bin:/sbin:/bin",
+    "LC_ALL": "C.UTF-8",
+    **{name: value for name, value in os.environ.items() if "SAN_OPTIONS" in name},
+}
 
 
 class Namespaces:
@@ -24,7 +27,10 @@ class Namespaces:
         """The command must print a line when it is ready, and end with its standard input."""
         self._holder = subprocess.Popen(
             ["unshare", "--net", "--mount", "--uts", "--pid", "--fork", "--mount-proc", *command],
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=_ENVIRONMENT)
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            env=_ENVIRONMENT,
+        )
         self.pid = self._holder.pid
         assert self._holder.stdout.readline(), f"{command} has failed"
 
@@ -32,11 +38,23 @@ class Namespaces:
         """Runs a bash script with `text` as its input. Returns the ended process, whose `stdout`
         includes the error output.
         """
-        enter = ["nsenter", f"--target={self.pid}", "--net", "--mount", "--uts",
-                 f"--pid=/proc/{self.pid}/ns/pid_for_children"]
-        return subprocess.run([*enter, "bash", "-ec", f"cd /run\n{script}"], input=text, text=True,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=_ENVIRONMENT,
-                              timeout=120 * e2e_case.SLOWER)
+        enter = [
+            "nsenter",
+            f"--target={self.pid}",
+            "--net",
+            "--mount",
+            "--uts",
+            f"--pid=/proc/{self.pid}/ns/pid_for_children",
+        ]
+        return subprocess.run(
+            [*enter, "bash", "-ec", f"cd /run\n{script}"],
+            input=text,
+            text=True,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            env=_ENVIRONMENT,
+            timeout=120 * e2e_case.SLOWER,
+        )
 
     def run(self, script, text=""):
         """Returns the output of a script that must succeed."""
@@ -59,8 +77,10 @@ class Server(Namespaces):
         self.run(f"mkdir -p {os.path.dirname(path)}; cat > {path}", text)
 
     def logs(self):
-        return "".join(f"--- {self.name}: {log.name}\n{log.read_text(errors='replace')}"
-                       for log in sorted(self.directory.glob("var/log/**/*.log")))
+        return "".join(
+            f"--- {self.name}: {log.name}\n{log.read_text(errors='replace')}"
+            for log in sorted(self.directory.glob("var/log/**/*.log"))
+        )
 
 
 class Network(Namespaces):
@@ -71,9 +91,25 @@ class Network(Namespaces):
         self.servers = {}
         for address, name, *_ in map(str.split, hosts.splitlines()):
             server = self.servers[name] = Server(name, directory / name)
-            subprocess.run(["ip", "link", "add", name, "netns", str(self.pid), "type", "veth",
-                            "peer", "name", "eth0", "netns", str(server.pid)],
-                           env=_ENVIRONMENT, check=True)
+            subprocess.run(
+                [
+                    "ip",
+                    "link",
+                    "add",
+                    name,
+                    "netns",
+                    str(self.pid),
+                    "type",
+                    "veth",
+                    "peer",
+                    "name",
+                    "eth0",
+                    "netns",
+                    str(server.pid),
+                ],
+                env=_ENVIRONMENT,
+                check=True,
+            )
             self.run(f"ip link set {name} master switch up")
             server.run(f"ip address add {address}/24 dev eth0; ip link set eth0 up")
             server.write("/etc/hosts", f"127.0.0.1 localhost\n{hosts}")

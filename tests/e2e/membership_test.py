@@ -10,17 +10,27 @@ class Membership(e2e_case.ClusterTest):
     links_can_be_cut = True
 
     def members(self, node):
-        return {member["name"]: member["state"] for member in node.json("cluster", "members")["members"]}
+        return {
+            member["name"]: member["state"] for member in node.json("cluster", "members")["members"]
+        }
 
     def wait_members(self, node, expected):
-        e2e_case.wait_until(lambda: self.members(node) == expected,
-                            lambda: f"{node.name} lists {expected}; it lists {self.members(node)}", self.deadline(20))
+        e2e_case.wait_until(
+            lambda: self.members(node) == expected,
+            lambda: f"{node.name} lists {expected}; it lists {self.members(node)}",
+            self.deadline(20),
+        )
 
     def wait_out(self, node, word):
         def is_out():
             status = node.status()
             return status["state"] == "stopped" and word in status["reason"]
-        e2e_case.wait_until(is_out, lambda: f"{node.name} says {word}; it says {node.http('/readyz')}", self.deadline(20))
+
+        e2e_case.wait_until(
+            is_out,
+            lambda: f"{node.name} says {word}; it says {node.http('/readyz')}",
+            self.deadline(20),
+        )
         self.assertEqual(503, node.http("/readyz")[0])
         self.assertEqual(503, node.http("/healthz")[0])
 
@@ -34,7 +44,9 @@ class Membership(e2e_case.ClusterTest):
 
     def assert_calls_nobody_down(self, former):
         e2e_case.wait_until(
-            lambda: not any(m["linked"] and not m["self"] for m in former.json("members")["members"]),
+            lambda: not any(
+                m["linked"] and not m["self"] for m in former.json("members")["members"]
+            ),
             "the former member has closed its connections",
             self.deadline(30),
         )
@@ -53,14 +65,19 @@ class Membership(e2e_case.ClusterTest):
             self.wait_members(node, {"web1": "joined", "web2": "joined", "web3": "left"})
         holder = next(node for node in self.farm.nodes if node.name in answer["have"])
         for i in range(30):
-            self.assertEqual((third.folder / f"upload-{i}").read_bytes(), (holder.folder / f"upload-{i}").read_bytes())
+            self.assertEqual(
+                (third.folder / f"upload-{i}").read_bytes(),
+                (holder.folder / f"upload-{i}").read_bytes(),
+            )
         self.wait_out(third, "left")
         self.assert_calls_nobody_down(third)
         self.assert_refused(third.cli("cluster", "leave"), 1, "no longer in the cluster")
         self.assert_refused(third.cli("wait", "upload-1"), 1, "left")
         third.stop()
         third.start()
-        e2e_case.wait_until(lambda: third.cli("status").returncode == 0, "it runs again", self.deadline(20))
+        e2e_case.wait_until(
+            lambda: third.cli("status").returncode == 0, "it runs again", self.deadline(20)
+        )
         self.wait_out(third, "left")
         self.assert_apart(third, first)
         self.assertEqual(["web2"], [peer["name"] for peer in first.status()["peers"]])
@@ -93,19 +110,31 @@ class Membership(e2e_case.ClusterTest):
         again.start()
         again.wait_ready(self.deadline(30))
         self.assertEqual("x", (again.folder / "still two").read_text())
-        e2e_case.wait_until((first.folder / "late").exists, "what it wrote meanwhile is a member's now", self.deadline(30))
+        e2e_case.wait_until(
+            (first.folder / "late").exists,
+            "what it wrote meanwhile is a member's now",
+            self.deadline(30),
+        )
 
     def test_evict_one_that_is_down(self):
         first, second, third = self.farm.nodes
         third.kill9()
         second.kill9()
-        e2e_case.wait_until(lambda: first.http("/readyz")[0] == 503, "one of three is no majority", self.deadline(30))
-        identity = next(m["id"] for m in first.json("cluster", "members")["members"] if m["name"] == "web3")
+        e2e_case.wait_until(
+            lambda: first.http("/readyz")[0] == 503,
+            "one of three is no majority",
+            self.deadline(30),
+        )
+        identity = next(
+            m["id"] for m in first.json("cluster", "members")["members"] if m["name"] == "web3"
+        )
         first.command("cluster", "evict", identity[:12])
         first.wait_ready(self.deadline(20))
         self.say("one of two is enough")
         third.start()  # knows nothing of it
-        e2e_case.wait_until(lambda: third.cli("status").returncode == 0, "it runs again", self.deadline(20))
+        e2e_case.wait_until(
+            lambda: third.cli("status").returncode == 0, "it runs again", self.deadline(20)
+        )
         self.wait_out(third, "evicted")
         second.start()
         second.wait_ready(self.deadline(30))
@@ -120,17 +149,27 @@ class Membership(e2e_case.ClusterTest):
         self.farm.reunite(third)
         third.command("resume")
         third.wait_ready(self.deadline(30))
-        e2e_case.wait_until((first.folder / "only here").exists, "it is a member still", self.deadline(30))
+        e2e_case.wait_until(
+            (first.folder / "only here").exists, "it is a member still", self.deadline(30)
+        )
 
 
 class MixedUp(e2e_case.ClusterTest):
     """Servers that the others cannot tell apart."""
+
     nodes = 2
 
     def wait_problem(self, node, *words):
         def told():
-            return any(all(word in p["problem"] for word in words) for p in node.status()["problems"])
-        e2e_case.wait_until(told, lambda: f"{node.name} names {words}; it names {node.status()['problems']}", self.deadline(20))
+            return any(
+                all(word in p["problem"] for word in words) for p in node.status()["problems"]
+            )
+
+        e2e_case.wait_until(
+            told,
+            lambda: f"{node.name} names {words}; it names {node.status()['problems']}",
+            self.deadline(20),
+        )
 
     def change_config(self, node, changes):
         config = node.home / "config.toml"
@@ -145,15 +184,21 @@ class MixedUp(e2e_case.ClusterTest):
         copy = self.farm.new_node()
         for source, target in ((second.home, copy.home), (second.folder, copy.folder)):
             shutil.copytree(source, target, dirs_exist_ok=True)
-        self.change_config(copy, {second.folder: copy.folder, second.port: copy.port, second.http_port: copy.http_port})
+        self.change_config(
+            copy,
+            {second.folder: copy.folder, second.port: copy.port, second.http_port: copy.http_port},
+        )
         second.start()
         self.farm.wait_linked()
         copy.start()
         return copy
 
     def wait_refused(self, copy):
-        e2e_case.wait_until(lambda: "--not-a-clone" in copy.http("/readyz")[1],
-                            lambda: f"the copy is refused; it says {copy.http('/readyz')}", self.deadline(30))
+        e2e_case.wait_until(
+            lambda: "--not-a-clone" in copy.http("/readyz")[1],
+            lambda: f"the copy is refused; it says {copy.http('/readyz')}",
+            self.deadline(30),
+        )
 
     def test_a_refused_copy_stays_out_until_an_administrator_decides(self):
         first, second = self.farm.nodes
@@ -164,8 +209,10 @@ class MixedUp(e2e_case.ClusterTest):
         (copy.folder / "photo").unlink()
         (copy.folder / "test").write_text("by a tester")
 
-        self.say("everything that could have remembered the refusal restarts, "
-                 "and the original stays down")
+        self.say(
+            "everything that could have remembered the refusal restarts, "
+            "and the original stays down"
+        )
         for node in (second, copy, first):
             node.stop()
         port = self.farm.new_node().port
@@ -191,8 +238,11 @@ class MixedUp(e2e_case.ClusterTest):
         self.say("the administrator decides for the copy")
         second.stop()
         copy.command("resume", "--not-a-clone")
-        e2e_case.wait_until(lambda: set(e2e_case.tree.contents(first.folder)) == {"test", "upload"},
-                            "its changes are replicated", self.deadline(30))
+        e2e_case.wait_until(
+            lambda: set(e2e_case.tree.contents(first.folder)) == {"test", "upload"},
+            "its changes are replicated",
+            self.deadline(30),
+        )
         copy.stop()
         copy.start()
         copy.wait_ready(self.deadline(30))
@@ -203,9 +253,14 @@ class MixedUp(e2e_case.ClusterTest):
         self.wait_problem(first, "web2's keys", f"127.0.0.1:{copy.port}")
         (first.folder / "large").write_bytes(os.urandom(30_000_000))
         first.command("wait", "large", "--timeout", "20s")
-        self.assertEqual((first.folder / "large").read_bytes(), (second.folder / "large").read_bytes())
-        e2e_case.wait_until(lambda: "a second server with this server's keys" in copy.http("/readyz")[1],
-                            lambda: f"the copy knows; it says {copy.http('/readyz')}", self.deadline(20))
+        self.assertEqual(
+            (first.folder / "large").read_bytes(), (second.folder / "large").read_bytes()
+        )
+        e2e_case.wait_until(
+            lambda: "a second server with this server's keys" in copy.http("/readyz")[1],
+            lambda: f"the copy knows; it says {copy.http('/readyz')}",
+            self.deadline(20),
+        )
         self.assertEqual(503, copy.http("/readyz")[0])
         (copy.folder / "upload").write_text("reaches nobody")
         self.assert_refused(copy.cli("wait", "upload"), 1, "stop the clone")

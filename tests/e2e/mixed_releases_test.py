@@ -13,13 +13,15 @@ class MixedReleases(e2e_case.ClusterTest):
     def update(self, node):
         self.assertEqual(0, node.stop())
         with open(node.log, "ab") as log:
-            node.process = node.host.popen([e2e_case.BINARIES / "next-release-node", node.home],
-                                           stdout=log, stderr=log)
+            node.process = node.host.popen(
+                [e2e_case.BINARIES / "next-release-node", node.home], stdout=log, stderr=log
+            )
         self.farm.wait_linked(self.deadline(30))
 
     def arrives(self, node, name):
-        e2e_case.wait_until((node.folder / name).exists, f"{name} is on {node.name}",
-                            self.deadline(30))
+        e2e_case.wait_until(
+            (node.folder / name).exists, f"{name} is on {node.name}", self.deadline(30)
+        )
 
     def upload_until(self, done):
         written = {}
@@ -64,7 +66,9 @@ class MixedReleases(e2e_case.ClusterTest):
         self.arrives(last, "link")
         last.stop()
         index = b"".join(path.read_bytes() for path in (last.home / "index").iterdir())
-        stored = re.split(b"[\x03\x83]\x0athe-target", index)[1:]  # a symlink, with an owner if root
+        stored = re.split(b"[\x03\x83]\x0athe-target", index)[
+            1:
+        ]  # a symlink, with an owner if root
         self.assertTrue(any(NEW_FIELD in entry[:300] for entry in stored), "the link's new field")
 
 

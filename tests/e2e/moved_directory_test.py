@@ -11,12 +11,27 @@ MOVES = {
     "old parent removed": ("mv a/ann/album a/bob/ && rmdir a/ann", "a/bob/album"),
     "into a new parent": ("mkdir cat && mv a/ann/album cat/ && rm -r a", "cat/album"),
     "old parent made again": ("mv a/ann/album a/bob/ && rmdir a/ann && mkdir a/ann", "a/bob/album"),
-    "old parent becomes a link": ("mv a/ann/album a/bob/ && rmdir a/ann && ln -s bob a/ann", "a/bob/album"),
-    "old parent renamed before": ("mv a/ann a/old && mv a/old/album a/bob/ && rmdir a/old", "a/bob/album"),
+    "old parent becomes a link": (
+        "mv a/ann/album a/bob/ && rmdir a/ann && ln -s bob a/ann",
+        "a/bob/album",
+    ),
+    "old parent renamed before": (
+        "mv a/ann a/old && mv a/old/album a/bob/ && rmdir a/old",
+        "a/bob/album",
+    ),
     "old parent renamed after": ("mv a/ann/album a/bob/ && mv a/ann a/old", "a/bob/album"),
-    "new parent renamed before": ("mv a/bob a/cat && mv a/ann/album a/cat/ && rmdir a/ann", "a/cat/album"),
-    "new parent renamed after": ("mv a/ann/album a/bob/ && rmdir a/ann && mv a/bob cat", "cat/album"),
-    "through a temporary parent": ("mkdir tmp && mv a/ann/album tmp/ && rmdir a/ann && mv tmp cat", "cat/album"),
+    "new parent renamed before": (
+        "mv a/bob a/cat && mv a/ann/album a/cat/ && rmdir a/ann",
+        "a/cat/album",
+    ),
+    "new parent renamed after": (
+        "mv a/ann/album a/bob/ && rmdir a/ann && mv a/bob cat",
+        "cat/album",
+    ),
+    "through a temporary parent": (
+        "mkdir tmp && mv a/ann/album tmp/ && rmdir a/ann && mv tmp cat",
+        "cat/album",
+    ),
     "into the parent's place": ("mv a/ann/album tmp && rmdir a/ann && mv tmp a/ann", "a/ann"),
 }
 
@@ -42,8 +57,13 @@ class MovedDirectory(e2e_case.ClusterTest):
                     subprocess.run(["sh", "-ec", command], cwd=first.folder / name, check=True)
                 finally:
                     first.process.send_signal(signal.SIGCONT)
-                e2e_case.wait_until(lambda: tree.snapshot(first.folder / name) == tree.snapshot(second.folder / name),
-                                    "the move has arrived", self.deadline(60), interval=0.2)
+                e2e_case.wait_until(
+                    lambda: tree.snapshot(first.folder / name)
+                    == tree.snapshot(second.folder / name),
+                    "the move has arrived",
+                    self.deadline(60),
+                    interval=0.2,
+                )
                 after = self.identities(second.folder / name / target)
                 self.assertEqual(PHOTOS, len(before & after), "the other photos were written again")
         self.wait_equal()

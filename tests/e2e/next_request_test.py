@@ -79,7 +79,9 @@ class Visitor:
         finally:
             connection.close()
         if answer.status != 200:
-            raise AssertionError(f"{action} {name}: status {answer.status} from {answer.getheader('X-Served-By')}")
+            raise AssertionError(
+                f"{action} {name}: status {answer.status} from {answer.getheader('X-Served-By')}"
+            )
         if cookie := answer.getheader("Set-Cookie"):
             self.cookie = {"Cookie": cookie.partition(";")[0]}
         self.servers.add(answer.getheader("X-Served-By"))
@@ -93,7 +95,9 @@ class NextRequest(e2e_case.ClusterTest):
         super().setUp()
         self.root = self.farm.directory / "html"
         self.root.mkdir()
-        shutil.copy(pathlib.Path(__file__).with_name("next_request_site.php"), self.root / "site.php")
+        shutil.copy(
+            pathlib.Path(__file__).with_name("next_request_site.php"), self.root / "site.php"
+        )
         self.ports = {node.name: free_port() for node in self.farm.nodes}
         for node, (hook, kind) in zip(self.farm.nodes, WEB_SERVER_OF_HOOK.items()):
             self.start_site(node, kind if installed(kind) else "nginx", hook == "php")
@@ -109,15 +113,24 @@ class NextRequest(e2e_case.ClusterTest):
         php = Php(settings, FOLDER=str(node.folder), SERVER=node.name)
         self.addCleanup(php.stop)
         port = self.ports[node.name]
-        site = site_part(kind, SITES[kind], [] if uses_php_hook else ["--barrier"], PORT=port,
-                         FASTCGI=php.port, ROOT=self.root)
+        site = site_part(
+            kind,
+            SITES[kind],
+            [] if uses_php_hook else ["--barrier"],
+            PORT=port,
+            FASTCGI=php.port,
+            ROOT=self.root,
+        )
         self.serve(kind, [*parts, site], port, php.port)
         self.wait_ready(node)
 
     def wait_ready(self, node):
         e2e_case.wait_until(
-            lambda: status_of(self.ports[node.name], "/syncline-readyz", {"Host": "syncline-check"}) == 200,
-            f"{node.name} is ready", self.deadline(30))
+            lambda: status_of(self.ports[node.name], "/syncline-readyz", {"Host": "syncline-check"})
+            == 200,
+            f"{node.name} is ready",
+            self.deadline(30),
+        )
 
     def printed(self, node, balancer, *options):
         servers = [f"--server={name}=127.0.0.1:{port}" for name, port in self.ports.items()]
@@ -132,7 +145,9 @@ class NextRequest(e2e_case.ClusterTest):
 
     def balancer(self, *options, kind="haproxy"):
         port = free_port()
-        self.serve(kind, parts_of(self.printed(self.farm.nodes[0], kind, "--listen", port, *options)), port)
+        self.serve(
+            kind, parts_of(self.printed(self.farm.nodes[0], kind, "--listen", port, *options)), port
+        )
 
         def uses_all():
             visitor = Visitor(port)
@@ -155,14 +170,23 @@ class NextRequest(e2e_case.ClusterTest):
     def chunks_with_offsets(self):
         visitor, data, size = Visitor(self.in_turn), self.random.randbytes(400_000), 50_000
         for offset in range(0, len(data), size):
-            visitor.ask("append", "resumable", "PATCH", data[offset:offset + size],
-                        {"Content-Type": "application/offset+octet-stream", "Upload-Offset": str(offset)})
+            visitor.ask(
+                "append",
+                "resumable",
+                "PATCH",
+                data[offset : offset + size],
+                {"Content-Type": "application/offset+octet-stream", "Upload-Offset": str(offset)},
+            )
         self.assertEqual(digest(data), visitor.ask("digest", "resumable"))
         self.assertEqual(set(self.ports), visitor.servers)
 
     def second_requests(self):
         for number in range(4):
-            visitor, name, data = Visitor(self.in_turn), f"photo{number}", self.random.randbytes(3 * MIB)
+            visitor, name, data = (
+                Visitor(self.in_turn),
+                f"photo{number}",
+                self.random.randbytes(3 * MIB),
+            )
             visitor.ask("append", name, "POST", data)
             self.assertEqual(digest(data), visitor.ask("digest", name))
             visitor.ask("delete", name, "POST", b"")
@@ -191,7 +215,9 @@ class NextRequest(e2e_case.ClusterTest):
             for chunk in chunks:
                 visitor.address = next(_addresses)  # another edge of the CDN
                 visitor.ask("append", kind, "POST", chunk, forwarded)
-            self.assertEqual(digest(b"".join(chunks)), visitor.ask("digest", kind, headers=forwarded), kind)
+            self.assertEqual(
+                digest(b"".join(chunks)), visitor.ask("digest", kind, headers=forwarded), kind
+            )
             self.assertEqual(set(self.ports), visitor.servers)
 
     def through_restarts(self):
@@ -218,13 +244,19 @@ class NextRequest(e2e_case.ClusterTest):
 
     def growing_upload(self):
         def written():
-            counters = (pathlib.Path(f"/proc/{node.process.pid}/io").read_text() for node in self.farm.nodes)
+            counters = (
+                pathlib.Path(f"/proc/{node.process.pid}/io").read_text() for node in self.farm.nodes
+            )
             return sum(int(text.split("wchar:")[1].split()[0]) for text in counters)
 
         self.wait_equal()
-        visitor, data, before = Visitor(self.with_affinity), self.random.randbytes(32 * MIB), written()
+        visitor, data, before = (
+            Visitor(self.with_affinity),
+            self.random.randbytes(32 * MIB),
+            written(),
+        )
         for offset in range(0, len(data), 2 * MIB):
-            visitor.ask("append", "growing", "POST", data[offset:offset + 2 * MIB])
+            visitor.ask("append", "growing", "POST", data[offset : offset + 2 * MIB])
         self.assertEqual(1, len(visitor.servers))
         visitor.port = self.in_turn
         for _ in self.ports:
@@ -236,24 +268,45 @@ class NextRequest(e2e_case.ClusterTest):
         first, *others = self.farm.nodes
         self.wait_equal()
         first.command("config", "set", "upload", "1 MiB/s")
-        e2e_case.wait_until(lambda: all("at most 1048576 bytes/s" in node.log.read_text() for node in self.farm.nodes),
-                            "the rate is limited", self.deadline(15))
-        Visitor(self.ports[first.name]).ask("append", "film", "POST", self.random.randbytes(60 * MIB))
-        e2e_case.wait_until(lambda: all(node.status()["totals"]["pending"] for node in others),
-                            "the film is on its way", self.deadline(15))
+        e2e_case.wait_until(
+            lambda: all(
+                "at most 1048576 bytes/s" in node.log.read_text() for node in self.farm.nodes
+            ),
+            "the rate is limited",
+            self.deadline(15),
+        )
+        Visitor(self.ports[first.name]).ask(
+            "append", "film", "POST", self.random.randbytes(60 * MIB)
+        )
+        e2e_case.wait_until(
+            lambda: all(node.status()["totals"]["pending"] for node in others),
+            "the film is on its way",
+            self.deadline(15),
+        )
         reader, seconds = Visitor(self.in_turn), []
         for _ in range(15):
             began = time.monotonic()
             reader.ask("digest", "nothing")
             seconds.append(time.monotonic() - began)
-        self.assertFalse([node.name for node in others if (node.folder / "film").exists()], "the film is still on its way")
+        self.assertFalse(
+            [node.name for node in others if (node.folder / "film").exists()],
+            "the film is still on its way",
+        )
         # Three of four reads are on a server that lacks the film. One that waited would take 0.9 s.
         self.assertLess(sorted(seconds)[len(seconds) // 2], 0.5)
 
     def test_on_one_farm(self):
-        for step in (self.appended_chunks, self.chunks_with_offsets, self.second_requests,
-                     self.small_changes, self.file_session, self.growing_upload,
-                     self.behind_a_cdn, self.through_restarts, self.bystander):
+        for step in (
+            self.appended_chunks,
+            self.chunks_with_offsets,
+            self.second_requests,
+            self.small_changes,
+            self.file_session,
+            self.growing_upload,
+            self.behind_a_cdn,
+            self.through_restarts,
+            self.bystander,
+        ):
             with self.subTest(step.__name__):
                 step()
                 self.say(step.__name__.replace("_", " "))

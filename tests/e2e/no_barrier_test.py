@@ -45,8 +45,10 @@ class NoBarrierTest(e2e_case.ClusterTest):
         return e2e_case.wait_until(condition, what, self.deadline(30))
 
     def await_status(self, node, status, target="/readyz?peek"):
-        self.until(lambda: ask(node, target)[0] == status,
-                   lambda: f"{node.name} answers {status} at {target}, not {ask(node, target)[:2]}")
+        self.until(
+            lambda: ask(node, target)[0] == status,
+            lambda: f"{node.name} answers {status} at {target}, not {ask(node, target)[:2]}",
+        )
 
     def set_health_port(self, value):
         self.farm.nodes[0].command("config", "set", "health_port", value)
@@ -64,15 +66,25 @@ class HealthPort(NoBarrierTest):
             status, _, headers = ask(second, "/healthz", method, {"Host": "www.example.com"})
             self.assertEqual((200, 8), (status, len(headers["Syncline-Node"])))
         token = {"Authorization": "Bearer " + (second.home / "http-token").read_text().strip()}
-        for request in ("GET /", "GET /metrics", "GET /v1/status", "GET /v1/barrier", "POST /readyz",
-                        "GET /v1/fetch/uploads/a", "POST /v1/wait", "POST /v1/handover",
-                        "GET /readyz/../v1/status"):
+        for request in (
+            "GET /",
+            "GET /metrics",
+            "GET /v1/status",
+            "GET /v1/barrier",
+            "POST /readyz",
+            "GET /v1/fetch/uploads/a",
+            "POST /v1/wait",
+            "POST /v1/handover",
+            "GET /readyz/../v1/status",
+        ):
             method, target = request.split()
             self.assertEqual(404, ask(second, target, method, token)[0], request)
 
         self.say("an unready server gives no reason")
         second.command("folder", "pause", "uploads")
-        self.until(lambda: ask(second, "/readyz?peek")[:2] == (503, "not ready\n"), "it is not ready")
+        self.until(
+            lambda: ask(second, "/readyz?peek")[:2] == (503, "not ready\n"), "it is not ready"
+        )
         second.command("folder", "resume", "uploads")
 
         self.say("the setting outlasts a restart, and reaches a new server")
@@ -93,13 +105,25 @@ class HealthPort(NoBarrierTest):
         self.await_status(node, 200)
 
         def peak_kib():
-            return int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{node.process.pid}/status").read_text())[1])
+            return int(
+                re.search(
+                    r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{node.process.pid}/status").read_text()
+                )[1]
+            )
 
         before, count = peak_kib(), 800
-        head = (b"POST /healthz?" + b"q" * 8000 + b" HTTP/1.1\r\n" + b"".join(b"h%03x: v\r\n" % n for n in range(1000))
-                + b"Content-Length: 30000\r\n\r\n")
+        head = (
+            b"POST /healthz?"
+            + b"q" * 8000
+            + b" HTTP/1.1\r\n"
+            + b"".join(b"h%03x: v\r\n" % n for n in range(1000))
+            + b"Content-Length: 30000\r\n\r\n"
+        )
         with contextlib.ExitStack() as flood:
-            clients = [flood.enter_context(socket.create_connection(("127.0.0.1", node.port))) for _ in range(count)]
+            clients = [
+                flood.enter_context(socket.create_connection(("127.0.0.1", node.port)))
+                for _ in range(count)
+            ]
             for client in clients:
                 client.sendall(head + b"x" * 30000)
                 self.assertIn(b" 200 ", client.recv(100))
@@ -117,7 +141,9 @@ class HealthPort(NoBarrierTest):
         second.wait_ready()
         self.assertEqual(0, ask(first, "/readyz")[0])
         self.assertEqual((503, "the web server does not answer\n"), ask(second, "/readyz")[:2])
-        self.assertIn(f"no web server answers on TCP 127.0.0.1:{web_port}", second.cli("status").stdout)
+        self.assertIn(
+            f"no web server answers on TCP 127.0.0.1:{web_port}", second.cli("status").stdout
+        )
         with http.server.HTTPServer(("127.0.0.1", web_port), QuietHandler) as web_server:
             threading.Thread(target=web_server.serve_forever, daemon=True).start()
             self.await_status(second, 200)
@@ -137,8 +163,10 @@ class HealthPort(NoBarrierTest):
         with socket.create_server(("127.0.0.1", second.port)):
             self.set_health_port("open")
             self.until(lambda: kinds() == ["health_port"], lambda: f"a problem, not {kinds()}")
-            self.assertIn(f"another program listens on TCP 127.0.0.1:{second.port}",
-                          second.cli("status").stdout)
+            self.assertIn(
+                f"another program listens on TCP 127.0.0.1:{second.port}",
+                second.cli("status").stdout,
+            )
         self.await_status(second, 200)
         self.assertEqual([], kinds())
 
@@ -168,7 +196,10 @@ class ApplicationCheck(NoBarrierTest):
         self.host = f"www.example.com:{self.site.server_port}"
         self.set_health_port(f"open+web:http://{self.host}/up?a=1")
         self.node = self.farm.nodes[1]
-        self.until(lambda: self.host in self.node.command("config", "get", "health_port"), "the setting arrives")
+        self.until(
+            lambda: self.host in self.node.command("config", "get", "health_port"),
+            "the setting arrives",
+        )
         self.await_status(self.node, 200)
 
     def test_only_the_statuses_of_a_dead_application_fail(self):
@@ -184,7 +215,10 @@ class ApplicationCheck(NoBarrierTest):
 
         self.say("the same port without a URL")
         self.set_health_port(f"open+web:{self.site.server_port}")
-        self.until(lambda: ask(self.node, "/healthz") and self.site.requests[-1][0] == "OPTIONS", "OPTIONS is sent")
+        self.until(
+            lambda: ask(self.node, "/healthz") and self.site.requests[-1][0] == "OPTIONS",
+            "OPTIONS is sent",
+        )
         self.site.status = 503
         self.await_status(self.node, 503)
 
@@ -201,7 +235,10 @@ class ApplicationCheck(NoBarrierTest):
         self.assertLessEqual(requests, seconds + 1)
         self.site.may_answer.clear()
         before = len(self.site.requests)
-        self.until(lambda: ask(self.node, "/healthz") and len(self.site.requests) > before, "a request hangs")
+        self.until(
+            lambda: ask(self.node, "/healthz") and len(self.site.requests) > before,
+            "a request hangs",
+        )
         self.assertEqual(0, assert_ready_for(3)[0])
 
         self.say("a late answer still counts")
@@ -304,8 +341,11 @@ class Stop(NoBarrierTest):
                 stopped.set()
         self.assertEqual(0, first.process.wait(self.deadline(40)))
         self.assertGreaterEqual(size(second), closed)
-        self.assertTrue((first.folder / "video.part").read_bytes().startswith(
-            (second.folder / "video.part").read_bytes()))
+        self.assertTrue(
+            (first.folder / "video.part")
+            .read_bytes()
+            .startswith((second.folder / "video.part").read_bytes())
+        )
 
 
 if __name__ == "__main__":

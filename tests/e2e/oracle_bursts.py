@@ -57,25 +57,27 @@ def choose(random, existing):
         return function, paths, given
 
     move_aside = [on(remove, old), on(os.rename, path, old)]
-    return random.choice((
-        [on(write, fresh, given=[data])],
-        [on(write, path, given=[data])],
-        [on(write, new, given=[data]), on(os.rename, new, path)],
-        [on(unpack, fresh, given=[data])],
-        [on(os.rename, path, fresh)],
-        [on(remove, path)],
-        [on(remove, path), on(write, path, given=[data])],
-        [on(remove, path), on(unpack, path, given=[data])],
-        [*move_aside, on(remove, old)],
-        [*move_aside, on(os.rename, old, path)],
-        [*move_aside, on(os.mkdir, path)],
-        [on(unpack, new, given=[data]), *move_aside, on(os.rename, new, path), on(remove, old)],
-        [on(remove, path), on(lambda link: os.symlink("nowhere", link), path)],
-        [on(rewrite, path, given=[data, 0])],
-        [on(os.link, path, fresh)],
-        [on(os.chmod, path, given=[random.choice(MODES)])],
-        [on(time.sleep, given=[random.random() / 200])],
-    ))
+    return random.choice(
+        (
+            [on(write, fresh, given=[data])],
+            [on(write, path, given=[data])],
+            [on(write, new, given=[data]), on(os.rename, new, path)],
+            [on(unpack, fresh, given=[data])],
+            [on(os.rename, path, fresh)],
+            [on(remove, path)],
+            [on(remove, path), on(write, path, given=[data])],
+            [on(remove, path), on(unpack, path, given=[data])],
+            [*move_aside, on(remove, old)],
+            [*move_aside, on(os.rename, old, path)],
+            [*move_aside, on(os.mkdir, path)],
+            [on(unpack, new, given=[data]), *move_aside, on(os.rename, new, path), on(remove, old)],
+            [on(remove, path), on(lambda link: os.symlink("nowhere", link), path)],
+            [on(rewrite, path, given=[data, 0])],
+            [on(os.link, path, fresh)],
+            [on(os.chmod, path, given=[random.choice(MODES)])],
+            [on(time.sleep, given=[random.random() / 200])],
+        )
+    )
 
 
 def play(root, operations):
@@ -112,13 +114,19 @@ def edits(random, count):
         path, other = random.sample(names, 2)
         data = random.randbytes(random.choice((100, LARGE_BYTES)))
         hidden = (rewrite, [path], [data[:16], random.choice((0, 0, random.random() / 50))])
-        operations.append(random.choice((
-            hidden, hidden, hidden,
-            (write, [path], [data]),
-            (write, [path], [data]),
-            (os.rename, [path, other], []),
-            (os.chmod, [path], [random.choice(MODES)]),
-            (time.sleep, [], [random.random() / 50]),
-            random.choice(((remove, [path], []), (os.utime, [path], []))),
-        )))
+        operations.append(
+            random.choice(
+                (
+                    hidden,
+                    hidden,
+                    hidden,
+                    (write, [path], [data]),
+                    (write, [path], [data]),
+                    (os.rename, [path, other], []),
+                    (os.chmod, [path], [random.choice(MODES)]),
+                    (time.sleep, [], [random.random() / 50]),
+                    random.choice(((remove, [path], []), (os.utime, [path], []))),
+                )
+            )
+        )
     return operations

@@ -24,24 +24,36 @@ class Oracle(e2e_case.ClusterTest):
 
     def wait_indexed(self, node):
         """Waits until the node has nothing to do and its index counts what its folder holds."""
+
         def differences():
             entries = tree.snapshot(node.folder).values()
             sizes = [size for mode, size, _, _ in entries if stat.S_ISREG(mode)]
-            expected = {"state": "ok", "pending": 0, "files": len(sizes), "bytes": sum(sizes),
-                        "directories": 1 + sum(stat.S_ISDIR(entry[0]) for entry in entries)}
+            expected = {
+                "state": "ok",
+                "pending": 0,
+                "files": len(sizes),
+                "bytes": sum(sizes),
+                "directories": 1 + sum(stat.S_ISDIR(entry[0]) for entry in entries),
+            }
             found = node.status()["folders"][0]
-            return [f"{key} {found[key]}, not {value}" for key, value in expected.items()
-                    if found[key] != value]
+            return [
+                f"{key} {found[key]}, not {value}"
+                for key, value in expected.items()
+                if found[key] != value
+            ]
 
-        e2e_case.wait_until(lambda: not differences(),
-                            lambda: f"{node.name} knows its tree: {differences()}", self.deadline(20))
+        e2e_case.wait_until(
+            lambda: not differences(),
+            lambda: f"{node.name} knows its tree: {differences()}",
+            self.deadline(20),
+        )
 
 
 class OneNode(Oracle):
     nodes = 1
 
     def test_a_node_without_peers_never_changes_the_tree(self):
-        node, = self.farm.nodes
+        (node,) = self.farm.nodes
         twin = self.farm.directory / "twin"
         twin.mkdir()
         for root in (twin, node.folder):  # a node stops if a scan finds its folder empty
@@ -129,8 +141,11 @@ class ThreeNodes(Oracle):
         for name, release in plan:
             self.programs.run(name, release, self.twin / site, f"twin of {site}")
             self.programs.run(name, release, node.folder / site, site)
-            assert_same(describe(self.twin / site), describe(node.folder / site),
-                        f"{node.name}, {site}, after {name}")
+            assert_same(
+                describe(self.twin / site),
+                describe(node.folder / site),
+                f"{node.name}, {site}, after {name}",
+            )
 
     def judge(self, when):
         self.wait_equal(30)

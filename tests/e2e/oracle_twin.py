@@ -19,8 +19,10 @@ def describe(folder):
 
 def assert_same(expected, found, what):
     """Raises an AssertionError that lists the first differences of two {path: anything}."""
-    lines = [f"{path}: expected {expected.get(path)}, found {found.get(path)}"
-             for path in sorted(expected.keys() | found.keys())
-             if expected.get(path) != found.get(path)]
+    lines = [
+        f"{path}: expected {expected.get(path)}, found {found.get(path)}"
+        for path in sorted(expected.keys() | found.keys())
+        if expected.get(path) != found.get(path)
+    ]
     if lines:
         raise AssertionError("\n  ".join([f"{what}: {len(lines)} paths differ", *lines[:10]]))

@@ -11,9 +11,16 @@ MIB = 1 << 20
 
 def barrier(node, client, length=100_000, long=True):
     """Asks as a hook does for a POST. Returns current or stale, or else the status."""
-    headers = {"Syncline-Client": "192.0.2.1", "Syncline-Agent": client, "Syncline-Method": "POST",
-               "Syncline-Type": "multipart/form-data", "Syncline-Length": length}
-    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", node.http_port, 60)) as connection:
+    headers = {
+        "Syncline-Client": "192.0.2.1",
+        "Syncline-Agent": client,
+        "Syncline-Method": "POST",
+        "Syncline-Type": "multipart/form-data",
+        "Syncline-Length": length,
+    }
+    with contextlib.closing(
+        http.client.HTTPConnection("127.0.0.1", node.http_port, 60)
+    ) as connection:
         connection.request("GET", f"/v1/barrier?long={long:d}", headers=headers)
         answer = connection.getresponse()
         return answer.getheader("Syncline-Barrier", answer.status)
@@ -36,8 +43,11 @@ class OrdinaryDay(e2e_case.ClusterTest):
         self.until(lambda: second.status()["totals"]["pending"], "the backup is on its way")
         for client in ("customer of web2", "newcomer"):
             self.assertEqual("current", barrier(second, client))
-        self.until(lambda: barrier(second, "customer of web1", long=False) == 202
-                   and "nightly.zip from web1" in second.cli("status").stdout, "status names the cause")
+        self.until(
+            lambda: barrier(second, "customer of web1", long=False) == 202
+            and "nightly.zip from web1" in second.cli("status").stdout,
+            "status names the cause",
+        )
         self.assertFalse((second.folder / "nightly.zip").exists())
 
     def test_a_paused_folder_refuses_nobody_who_stays(self):

@@ -56,7 +56,9 @@ class Restores(Outcomes):
         self.assert_incomplete("locked/file", "cannot write the file")
         self.say("trouble with another file does not count")
         self.assertIn("done: 1 file restored", self.one.command("restore", "good"))
-        self.assertEqual((self.one.folder / "good").read_bytes(), (self.two.folder / "good").read_bytes())
+        self.assertEqual(
+            (self.one.folder / "good").read_bytes(), (self.two.folder / "good").read_bytes()
+        )
         thaw()
         self.two.command("folder", "pause")
         self.assert_incomplete("paused", "the folder is paused")
@@ -71,15 +73,27 @@ class Restores(Outcomes):
                 (node.folder / path).write_text(node.name)
         self.one.command("wait", self.one.folder, "--nodes", "1")
         self.two.command("folder", "resume", "--yes")
-        self.until(lambda: len(self.one.conflicts()) == len(self.two.conflicts()) == 3, "both have the conflicts")
+        self.until(
+            lambda: len(self.one.conflicts()) == len(self.two.conflicts()) == 3,
+            "both have the conflicts",
+        )
         self.sync()
-        self.until(lambda: all(self.one.json("conflicts", "show", path)["loser_file"] for path in "abc"), "the losers")
+        self.until(
+            lambda: all(self.one.json("conflicts", "show", path)["loser_file"] for path in "abc"),
+            "the losers",
+        )
         loser = self.one.json("conflicts", "show", "a")["conflict"]["loser"]["node"]
         self.assertIn("restored a", self.one.command("conflicts", "restore", "a"))
-        self.assertEqual([loser, loser], [(node.folder / "a").read_text() for node in self.farm.nodes])
+        self.assertEqual(
+            [loser, loser], [(node.folder / "a").read_text() for node in self.farm.nodes]
+        )
         self.two.command("folder", "pause")
         self.assert_refused(self.two.cli("conflicts", "restore", "b"), 1, "not in service")
-        self.assert_refused(self.one.cli("conflicts", "restore", "b"), 1, "not restored yet on web2: the folder is paused")
+        self.assert_refused(
+            self.one.cli("conflicts", "restore", "b"),
+            1,
+            "not restored yet on web2: the folder is paused",
+        )
         self.say("a server that is down is named, but is no failure")
         self.two.stop()
         self.until(lambda: not self.one.status()["peers"][0]["linked"], "web2 is missed")
@@ -92,6 +106,7 @@ class Restores(Outcomes):
         def delete(path):
             self.delete(path)
             return self.one.json("history", path)["versions"][0]["replaced"]
+
         for path in ("d/reused", "d/plain", "d/in use"):
             self.write(path, b"first")
         start, _, end = delete("d/reused"), delete("d/in use"), delete("d/plain")
@@ -100,8 +115,10 @@ class Restores(Outcomes):
         delete("d/reused")
         delete("d/new")
         self.one.command("restore", "d", "--deleted-from", start, "--deleted-until", end)
-        self.assertEqual({"reused": "first", "plain": "first", "in use": "later"},
-                         {file.name: file.read_text() for file in (self.two.folder / "d").iterdir()})
+        self.assertEqual(
+            {"reused": "first", "plain": "first", "in use": "later"},
+            {file.name: file.read_text() for file in (self.two.folder / "d").iterdir()},
+        )
 
 
 class Purges(Outcomes):
@@ -121,15 +138,20 @@ class Purges(Outcomes):
         """Returns web2's copy."""
         self.write("d/secret", SECRET)
         self.delete("d/secret")
-        return e2e_case.wait_until(lambda: [path for path in self.copies(self.two) if "/history/" in path],
-                                   "it is in the history", self.deadline(30))[0]
+        return e2e_case.wait_until(
+            lambda: [path for path in self.copies(self.two) if "/history/" in path],
+            "it is in the history",
+            self.deadline(30),
+        )[0]
 
     def purge(self):
         return self.one.cli("history", "purge", self.one.folder / "d/secret", "--yes")
 
     def assert_purged(self):
         done = self.purge()
-        self.assertEqual((0, "erased on all servers\n"), (done.returncode, done.stdout), done.stderr)
+        self.assertEqual(
+            (0, "erased on all servers\n"), (done.returncode, done.stdout), done.stderr
+        )
         self.assertEqual([], self.copies(self.one, self.two))
 
     def test_a_file_that_has_just_been_deleted_is_gone_when_the_command_ends(self):
@@ -161,7 +183,9 @@ class Purges(Outcomes):
         (self.two.folder / "d/secret").write_bytes(SECRET)
         self.two.command("folder", "refill", "--yes")
         (aside,) = self.two.store().glob("refill-*")
-        self.assert_refused(self.purge(), 1, f"web2 (delete the recovery copy {aside}/files/d/secret")
+        self.assert_refused(
+            self.purge(), 1, f"web2 (delete the recovery copy {aside}/files/d/secret"
+        )
         shutil.rmtree(aside)
         self.assert_purged()
 
@@ -169,7 +193,9 @@ class Purges(Outcomes):
         self.keep_in_the_history()
         self.two.command("folder", "add", self.two.folder.with_name("media"))
         self.two.command("folder", "remove", "uploads")
-        self.assert_refused(self.purge(), 1, "web2 (it has removed the folder", str(self.two.store()))
+        self.assert_refused(
+            self.purge(), 1, "web2 (it has removed the folder", str(self.two.store())
+        )
         shutil.rmtree(self.two.store())
         self.assert_purged()
 

@@ -8,9 +8,11 @@ import needs
 from farm import tree
 
 SITE = ["setpriv", "--reuid=www-data", "--regid=www-data", "--clear-groups"]
-WALK = ("foreach (new RecursiveIteratorIterator(new RecursiveDirectoryIterator('.')) as $file) "
-        "$file->getSize();")
-WALKERS = f'php -r {WALK!r} && tar -cf - . >../tar && du -s . && chmod -R g+w .'.replace("$", r"\$")
+WALK = (
+    "foreach (new RecursiveIteratorIterator(new RecursiveDirectoryIterator('.')) as $file) "
+    "$file->getSize();"
+)
+WALKERS = f"php -r {WALK!r} && tar -cf - . >../tar && du -s . && chmod -R g+w .".replace("$", r"\$")
 SECRET = b"a passport"
 
 
@@ -26,8 +28,11 @@ class OwnFiles(e2e_case.ClusterTest):
         for node in self.farm.nodes:
             shutil.chown(node.folder, "www-data", "www-data")
         self.mount = mount and getattr(self.two, mount)
-        self.site(self.one, f"echo -n {SECRET.decode()} >scan.txt; touch -d 2001-01-01 scan.txt; "
-                            "for i in 1 2 3 4 5; do echo $i >$i.jpg; done")
+        self.site(
+            self.one,
+            f"echo -n {SECRET.decode()} >scan.txt; touch -d 2001-01-01 scan.txt; "
+            "for i in 1 2 3 4 5; do echo $i >$i.jpg; done",
+        )
         self.one.found()
         self.one.start()
         self.one.wait_ready()
@@ -41,16 +46,22 @@ class OwnFiles(e2e_case.ClusterTest):
         bind = f"mount --bind {self.mount} {self.mount}" if self.mount else "true"
         run = f"{bind} && exec {self.farm.binaries}/syncline run --home {self.two.home}"
         with open(self.two.log, "ab") as log:
-            self.two.process = self.two.host.popen(["unshare", "-m", "sh", "-c", run], stdout=log, stderr=log)
+            self.two.process = self.two.host.popen(
+                ["unshare", "-m", "sh", "-c", run], stdout=log, stderr=log
+            )
 
     def until(self, condition, what):
         e2e_case.wait_until(condition, what, self.deadline(30))
 
     def root(self, node, script):
-        subprocess.run(["sh", "-ec", script], cwd=node.folder, check=True, stdout=subprocess.DEVNULL)
+        subprocess.run(
+            ["sh", "-ec", script], cwd=node.folder, check=True, stdout=subprocess.DEVNULL
+        )
 
     def site(self, node, script):
-        self.root(node, subprocess.list2cmdline(SITE) + " sh -ec '" + script.replace("'", r"'\''") + "'")
+        self.root(
+            node, subprocess.list2cmdline(SITE) + " sh -ec '" + script.replace("'", r"'\''") + "'"
+        )
 
     def assert_uploads_arrive(self):
         for node in self.farm.nodes:
@@ -63,14 +74,21 @@ class OwnFiles(e2e_case.ClusterTest):
         self.assertNotIn("replaced by a copy", self.two.log.read_text())
 
     def assert_history_is_kept_and_private(self):
-        self.assertEqual([SECRET], [path.read_bytes() for path in self.two.store().glob("history/*/*")])
+        self.assertEqual(
+            [SECRET], [path.read_bytes() for path in self.two.store().glob("history/*/*")]
+        )
         self.assertNotIn(tree.digest(SECRET), tree.contents(self.one.folder).values())
-        found = subprocess.run([*SITE, "grep", "-rls", SECRET, self.farm.directory], capture_output=True)
+        found = subprocess.run(
+            [*SITE, "grep", "-rls", SECRET, self.farm.directory], capture_output=True
+        )
         self.assertEqual(b"", found.stdout)
 
     def wait_marked(self):
         marker = self.two.folder / ".syncline" / "folder"
-        self.until(lambda: marker.exists() and marker.read_text().startswith("cluster"), "the marker is back")
+        self.until(
+            lambda: marker.exists() and marker.read_text().startswith("cluster"),
+            "the marker is back",
+        )
 
     def assert_site_can_walk(self):
         needs.program("php")
@@ -80,8 +98,11 @@ class OwnFiles(e2e_case.ClusterTest):
 
     def run_gentle_jobs(self):
         rule = f"d {self.two.folder}/.syncline - - - 0"
-        self.root(self.two, "find . -mindepth 1 -empty -delete; find . -type f -mtime +30 -delete; "
-                            "find . -type f -size +9M -delete; chmod -R a+rX .; chown -R www-data: .")
+        self.root(
+            self.two,
+            "find . -mindepth 1 -empty -delete; find . -type f -mtime +30 -delete; "
+            "find . -type f -size +9M -delete; chmod -R a+rX .; chown -R www-data: .",
+        )
         if shutil.which("systemd-tmpfiles"):
             self.root(self.two, f"echo '{rule}' | systemd-tmpfiles --clean -")
 
@@ -128,9 +149,14 @@ class OwnFiles(e2e_case.ClusterTest):
         self.start()
 
     def wait_history_has_moved(self):
-        self.until(lambda: f"to {self.two.store()}" in self.two.log.read_text(), "the node has copied the history")
+        self.until(
+            lambda: f"to {self.two.store()}" in self.two.log.read_text(),
+            "the node has copied the history",
+        )
         self.assertEqual([], self.two.status()["problems"])
-        self.assertEqual([["web2"]], [v["kept_on"] for v in self.two.json("history", "scan.txt")["versions"]])
+        self.assertEqual(
+            [["web2"]], [v["kept_on"] for v in self.two.json("history", "scan.txt")["versions"]]
+        )
 
     def test_a_moved_folder_takes_its_history_along(self):
         self.begin(mount="home")
@@ -153,12 +179,19 @@ class OwnFiles(e2e_case.ClusterTest):
         self.begin(mount="home")
         elsewhere = self.two.home / "old disk"
         self.move_folder("media", lambda store=self.two.store(): store.rename(elsewhere))
-        self.until(lambda: "--history-from" in self.two.cli("status").stdout, "status says what to type")
-        self.assert_refused(self.two.cli("folder", "resume", "--history-from", elsewhere / "history"), 1, "above")
+        self.until(
+            lambda: "--history-from" in self.two.cli("status").stdout, "status says what to type"
+        )
+        self.assert_refused(
+            self.two.cli("folder", "resume", "--history-from", elsewhere / "history"), 1, "above"
+        )
         self.two.command("folder", "resume", "--history-from", elsewhere)
         self.wait_history_has_moved()
         self.move_folder("files", lambda store=self.two.store(): shutil.rmtree(store))
-        self.until(lambda: "old versions are missing" in self.two.cli("status").stdout, "the loss is reported")
+        self.until(
+            lambda: "old versions are missing" in self.two.cli("status").stdout,
+            "the loss is reported",
+        )
         self.assertNotIn("cp ", self.two.command("status"))
         self.two.command("folder", "resume")
         self.assertEqual([], self.two.status()["problems"])
@@ -171,11 +204,15 @@ class OwnFiles(e2e_case.ClusterTest):
         new, victim = old.with_name(old.name.replace("uploads", "media")), self.two.home / "victim"
         victim.write_text("root's")
         shutil.chown(top, "www-data")
-        plant = (f"cd {top}; mv .syncline aside; mkdir -p {(old / kept).parent} {(new / kept).parent}; "
-                 f"printf %{len(SECRET)}s forged >{old / kept}; echo planted >{old}/history/x; "
-                 f"ln -s {victim} {new / kept}; ln -s {victim} {new}/history/carried")
+        plant = (
+            f"cd {top}; mv .syncline aside; mkdir -p {(old / kept).parent} {(new / kept).parent}; "
+            f"printf %{len(SECRET)}s forged >{old / kept}; echo planted >{old}/history/x; "
+            f"ln -s {victim} {new / kept}; ln -s {victim} {new}/history/carried"
+        )
         # Without the sign by which the node finds its store again, it takes the site's directory.
-        self.move_folder("media", lambda: ((old.parent / ".syncline").unlink(), self.site(self.two, plant)))
+        self.move_folder(
+            "media", lambda: ((old.parent / ".syncline").unlink(), self.site(self.two, plant))
+        )
         self.wait_history_has_moved()
         self.assertEqual("root's", victim.read_text())
         self.assertEqual(SECRET, (new / kept).read_bytes())
@@ -188,16 +225,24 @@ class OwnFiles(e2e_case.ClusterTest):
         self.two.stop()
         store = self.two.store()
         swap = f"{store}/staging/swap-1-d-0-{'0' * 32}-{'0' * 32}-"
-        self.root(self.two, f"chown -R www-data {store.parent}; mkdir -p {swap}held/private; "
-                            f"chmod 700 {swap}held/private; "
-                            f"echo secret >{swap}held/private/key")
-        self.site(self.two, "mkdir -p held/private; "
-                            "for name in ..%2fx . .syncline%2ffolder a%2f%2fb roots%2flink; do "
-                            f"ln -s /root {swap}$name; echo x >{swap.replace('-1-', '-2-')}$name.txt; done; "
-                            f"mkfifo {swap}fifo")
+        self.root(
+            self.two,
+            f"chown -R www-data {store.parent}; mkdir -p {swap}held/private; "
+            f"chmod 700 {swap}held/private; "
+            f"echo secret >{swap}held/private/key",
+        )
+        self.site(
+            self.two,
+            "mkdir -p held/private; "
+            "for name in ..%2fx . .syncline%2ffolder a%2f%2fb roots%2flink; do "
+            f"ln -s /root {swap}$name; echo x >{swap.replace('-1-', '-2-')}$name.txt; done; "
+            f"mkfifo {swap}fifo",
+        )
         self.start()
         self.until((self.one.folder / "roots/link").is_symlink, "the one valid name is published")
-        self.assertEqual(pwd.getpwnam("www-data").pw_uid, (self.one.folder / "roots/link").lstat().st_uid)
+        self.assertEqual(
+            pwd.getpwnam("www-data").pw_uid, (self.one.folder / "roots/link").lstat().st_uid
+        )
         self.assert_undisturbed()
         self.assertEqual([], list((self.two.folder / "held/private").iterdir()))
 
@@ -220,7 +265,9 @@ class OwnFiles(e2e_case.ClusterTest):
         store = self.two.store()
         self.assertEqual(self.two.folder / ".syncline", store)
         self.run_gentle_jobs()
-        self.until(lambda: (store.stat().st_uid, store.stat().st_mode & 0o77) == (0, 0), "it is closed")
+        self.until(
+            lambda: (store.stat().st_uid, store.stat().st_mode & 0o77) == (0, 0), "it is closed"
+        )
         self.assert_undisturbed()
         self.assert_history_is_kept_and_private()
         self.remove_unknown_files()
@@ -228,19 +275,29 @@ class OwnFiles(e2e_case.ClusterTest):
 
     def remove_refused_marker(self, path):
         """On another server the planted marker could become root's, and pass for a backup's."""
-        self.until(lambda: f"{path}: it is a copy of the folder's marker" in self.one.cli("status").stdout, "the copy is named")
+        self.until(
+            lambda: f"{path}: it is a copy of the folder's marker" in self.one.cli("status").stdout,
+            "the copy is named",
+        )
         self.assertFalse((self.one.folder / path).exists())
         self.site(self.two, f"rm {path}")
 
     def test_a_store_inside_is_never_published(self):
         self.begin(mount="folder")
-        plant = "mv .syncline {}; mkdir .syncline; printf '%s' '" + (self.two.store() / "folder").read_text() + "' >.syncline/folder"
+        plant = (
+            "mv .syncline {}; mkdir .syncline; printf '%s' '"
+            + (self.two.store() / "folder").read_text()
+            + "' >.syncline/folder"
+        )
         self.site(self.two, plant.format("loot"))
         self.until(lambda: self.two.store().stat().st_uid == 0, "the store has its name again")
         self.remove_refused_marker("loot/folder")
         self.assert_undisturbed()
         self.two.stop()
-        self.site(self.two, plant.format("more-loot") + "; touch -d '12:00:00.1234 tomorrow' .syncline/folder")  # an older one stops it
+        self.site(
+            self.two,
+            plant.format("more-loot") + "; touch -d '12:00:00.1234 tomorrow' .syncline/folder",
+        )  # an older one stops it
         self.start()
         self.remove_refused_marker("more-loot/folder")
         self.assert_undisturbed()
@@ -249,8 +306,11 @@ class OwnFiles(e2e_case.ClusterTest):
     def test_the_sites_container_can_cover_a_store_inside(self):
         """The advice of folders.md."""
         self.begin(mount="folder")
-        self.root(self.two, "unshare -m sh -ec 'mount -t tmpfs -o uid=33 none .syncline; "
-                            f"{subprocess.list2cmdline(SITE)} sh -ec \"tar -cf - . ; du -s .; chmod -R g+w .\"'")
+        self.root(
+            self.two,
+            "unshare -m sh -ec 'mount -t tmpfs -o uid=33 none .syncline; "
+            f'{subprocess.list2cmdline(SITE)} sh -ec "tar -cf - . ; du -s .; chmod -R g+w ."\'',
+        )
         self.assert_undisturbed()
 
     def test_the_site_cannot_pass_its_work_off_as_a_backup(self):
@@ -259,13 +319,21 @@ class OwnFiles(e2e_case.ClusterTest):
         self.root(self.two, "install -d -o www-data ../aside")
         self.site(self.two, "mv .syncline ../aside; cp -a ../aside/.syncline .")
         aside = self.two.folder.parent / "aside/.syncline/folder"
-        self.until(lambda: (marker / "folder").stat().st_mtime > aside.stat().st_mtime, "the node has its own marker")
+        self.until(
+            lambda: (marker / "folder").stat().st_mtime > aside.stat().st_mtime,
+            "the node has its own marker",
+        )
         self.assert_undisturbed()
         # The marker that it has put aside is genuine, and older than the index knows.
         self.two.stop()
-        self.site(self.two, "rm -r .syncline; mv ../aside/.syncline .; echo x >1.jpg; touch -d 2001-01-01 1.jpg")
+        self.site(
+            self.two,
+            "rm -r .syncline; mv ../aside/.syncline .; echo x >1.jpg; touch -d 2001-01-01 1.jpg",
+        )
         self.start()
-        self.until(lambda: "--restored" in self.two.cli("status").stdout, "an administrator is asked")
+        self.until(
+            lambda: "--restored" in self.two.cli("status").stdout, "an administrator is asked"
+        )
         self.assertNotIn("replaced by a copy", self.two.log.read_text())
         self.two.command("folder", "resume", "--restored")
         self.assert_uploads_arrive()
@@ -277,9 +345,14 @@ class OwnFiles(e2e_case.ClusterTest):
         self.root(self.two, "install -d -o www-data ../staging")
         self.start()
         self.assert_undisturbed()
-        self.assertEqual(["folder"], [path.name for path in (self.two.folder / ".syncline").iterdir()])
-        self.site(self.two, "chown -R www-data: .; rsync -a ./ ../staging; touch ../staging/banner; "
-                            "rsync -aI ../staging/ .")
+        self.assertEqual(
+            ["folder"], [path.name for path in (self.two.folder / ".syncline").iterdir()]
+        )
+        self.site(
+            self.two,
+            "chown -R www-data: .; rsync -a ./ ../staging; touch ../staging/banner; "
+            "rsync -aI ../staging/ .",
+        )
         self.assert_undisturbed()
 
     def test_a_chown_to_root_while_the_node_is_down_is_no_restore(self):

@@ -27,47 +27,88 @@ class Permissions(e2e_case.ClusterTest):
 
     def assert_is_sites(self, folder):
         stat = folder.stat()
-        self.assertEqual((self.site.pw_uid, self.site.pw_gid, 0o2775),
-                         (stat.st_uid, stat.st_gid, stat.st_mode & 0o7777))
+        self.assertEqual(
+            (self.site.pw_uid, self.site.pw_gid, 0o2775),
+            (stat.st_uid, stat.st_gid, stat.st_mode & 0o7777),
+        )
 
     def wait_for(self, condition, what):
         e2e_case.wait_until(condition, what, self.deadline(20))
 
     def test_capabilities_count_and_not_the_user(self):
         needs.program("setcap")
-        needs.that(subprocess.run(["setpriv", "--inh-caps=+lease", "true"]).returncode == 0, "CAP_LEASE")
+        needs.that(
+            subprocess.run(["setpriv", "--inh-caps=+lease", "true"]).returncode == 0, "CAP_LEASE"
+        )
         second, place = self.farm.new_node(), self.farm.directory
-        programs = [shutil.copy(self.farm.binaries / name, place) for name in ("syncline", "synclined")]
-        subprocess.check_call(["setcap", "cap_chown,cap_dac_override,cap_fowner,cap_fsetid,cap_lease=ep", programs[1]])
+        programs = [
+            shutil.copy(self.farm.binaries / name, place) for name in ("syncline", "synclined")
+        ]
+        subprocess.check_call(
+            ["setcap", "cap_chown,cap_dac_override,cap_fowner,cap_fsetid,cap_lease=ep", programs[1]]
+        )
         self.give_to_site(second.folder)
         second.home.mkdir(0o700)
         shutil.chown(second.home, "daemon")
-        as_node = ["setpriv", "--reuid=daemon", "--regid=daemon", "--clear-groups", "--pdeathsig=keep", programs[0]]
-        subprocess.run([*as_node, "join", "-", second.folder, "--home", second.home, *second._addresses()],
-                       input=self.first.invite(), text=True, check=True)
-        second.process = second.host.popen([*as_node, "run", "--home", second.home], stdout=sys.stderr)
+        as_node = [
+            "setpriv",
+            "--reuid=daemon",
+            "--regid=daemon",
+            "--clear-groups",
+            "--pdeathsig=keep",
+            programs[0],
+        ]
+        subprocess.run(
+            [*as_node, "join", "-", second.folder, "--home", second.home, *second._addresses()],
+            input=self.first.invite(),
+            text=True,
+            check=True,
+        )
+        second.process = second.host.popen(
+            [*as_node, "run", "--home", second.home], stdout=sys.stderr
+        )
         draft = place / "draft"
         draft.write_text("x")
         shutil.chown(draft, "mail", "adm")
         draft.rename(self.first.folder / "letter")
         self.wait_for((second.folder / "letter").exists, "the file arrives")
-        self.assertEqual(("mail", "adm"), ((second.folder / "letter").owner(), (second.folder / "letter").group()))
+        self.assertEqual(
+            ("mail", "adm"),
+            ((second.folder / "letter").owner(), (second.folder / "letter").group()),
+        )
         (place / "secret").touch(0o600)
         os.link(place / "secret", second.folder / "link")
-        self.wait_for(lambda: "hard link to a private file" in second.cli("status").stdout, "it is refused")
+        self.wait_for(
+            lambda: "hard link to a private file" in second.cli("status").stdout, "it is refused"
+        )
         self.assertFalse((self.first.folder / "link").exists())
 
     def test_a_root_of_somebody_else_holds_nothing_up(self):
         """As a container's volume: the node may write in it, but not change its mode."""
         second, place = self.farm.new_node(), self.farm.directory
-        programs = [shutil.copy(self.farm.binaries / name, place) for name in ("syncline", "synclined")]
+        programs = [
+            shutil.copy(self.farm.binaries / name, place) for name in ("syncline", "synclined")
+        ]
         second.folder.chmod(0o777)
         second.home.mkdir(0o700)
         shutil.chown(second.home, "www-data")
-        as_site = ["setpriv", "--reuid=www-data", "--regid=www-data", "--clear-groups", "--pdeathsig=keep", programs[0]]
-        subprocess.run([*as_site, "join", "-", second.folder, "--home", second.home, *second._addresses()],
-                       input=self.first.invite(), text=True, check=True)
-        second.process = second.host.popen([*as_site, "run", "--home", second.home], stdout=sys.stderr)
+        as_site = [
+            "setpriv",
+            "--reuid=www-data",
+            "--regid=www-data",
+            "--clear-groups",
+            "--pdeathsig=keep",
+            programs[0],
+        ]
+        subprocess.run(
+            [*as_site, "join", "-", second.folder, "--home", second.home, *second._addresses()],
+            input=self.first.invite(),
+            text=True,
+            check=True,
+        )
+        second.process = second.host.popen(
+            [*as_site, "run", "--home", second.home], stdout=sys.stderr
+        )
         second.wait_ready(self.deadline(60))
         self.wait_for(lambda: second.status()["totals"]["pending"] == 0, "nothing is pending")
         self.assertEqual([], second.status()["problems"])
@@ -76,14 +117,37 @@ class Permissions(e2e_case.ClusterTest):
 
     def test_no_mode_locks_out_a_node_that_is_not_root(self):
         second, place = self.farm.new_node(), self.farm.directory
-        programs = [shutil.copy(self.farm.binaries / name, place) for name in ("syncline", "synclined")]
+        programs = [
+            shutil.copy(self.farm.binaries / name, place) for name in ("syncline", "synclined")
+        ]
         self.give_to_site(second.folder)
         second.home.mkdir(0o700)
         shutil.chown(second.home, "www-data")
-        as_site = ["setpriv", "--reuid=www-data", "--regid=www-data", "--clear-groups", "--pdeathsig=keep"]
-        subprocess.run([*as_site, programs[0], "join", "-", second.folder, "--home", second.home, *second._addresses()],
-                       input=self.first.invite(), text=True, check=True)
-        second.process = second.host.popen([*as_site, programs[0], "run", "--home", second.home], stdout=sys.stderr)
+        as_site = [
+            "setpriv",
+            "--reuid=www-data",
+            "--regid=www-data",
+            "--clear-groups",
+            "--pdeathsig=keep",
+        ]
+        subprocess.run(
+            [
+                *as_site,
+                programs[0],
+                "join",
+                "-",
+                second.folder,
+                "--home",
+                second.home,
+                *second._addresses(),
+            ],
+            input=self.first.invite(),
+            text=True,
+            check=True,
+        )
+        second.process = second.host.popen(
+            [*as_site, programs[0], "run", "--home", second.home], stdout=sys.stderr
+        )
         second.wait_ready(self.deadline(60))
 
         def site(node, script):
@@ -97,15 +161,33 @@ class Permissions(e2e_case.ClusterTest):
         then = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(milliseconds=1)
         self.first.command("wait", "there/a")
         site(second, "chmod 000 here")
-        site(self.first, "echo bad >there/a; mkdir new; echo bad >new/b; chmod 000 there/a there new/b new")
-        self.wait_for(lambda: (second.folder / "new/b").exists() and mode(self.first, "here") == 0 and
-                      [mode(second, path) for path in ("there/a", "there", "new/b", "new")] == [0o400, 0o700] * 2,
-                      "the modes arrive, but for the owner's rights")
-        second.command("rewind", "uploads", "--to", then.isoformat(timespec="milliseconds"), "--remove-new", "--yes")
+        site(
+            self.first,
+            "echo bad >there/a; mkdir new; echo bad >new/b; chmod 000 there/a there new/b new",
+        )
+        self.wait_for(
+            lambda: (second.folder / "new/b").exists()
+            and mode(self.first, "here") == 0
+            and [mode(second, path) for path in ("there/a", "there", "new/b", "new")]
+            == [0o400, 0o700] * 2,
+            "the modes arrive, but for the owner's rights",
+        )
+        second.command(
+            "rewind",
+            "uploads",
+            "--to",
+            then.isoformat(timespec="milliseconds"),
+            "--remove-new",
+            "--yes",
+        )
         self.wait_equal()
-        self.assertEqual(["here", "there"], sorted(path.name for path in second.folder.glob("[!.]*")))
-        self.assertEqual(("good\n", 0o755, 0o755),
-                         ((second.folder / "there/a").read_text(), mode(second, "here"), mode(second, "there")))
+        self.assertEqual(
+            ["here", "there"], sorted(path.name for path in second.folder.glob("[!.]*"))
+        )
+        self.assertEqual(
+            ("good\n", 0o755, 0o755),
+            ((second.folder / "there/a").read_text(), mode(second, "here"), mode(second, "there")),
+        )
 
     def test_a_name_cannot_forge_a_log_line(self):
         folder = self.farm.directory / "x\nforged" / "media"
@@ -137,8 +219,9 @@ class Permissions(e2e_case.ClusterTest):
     def test_join_and_status_warn_while_the_site_cannot_write(self):
         second = self.farm.new_node()
         (second.folder / "old").write_text("x")
-        done = second.cli("cluster", "join", self.first.invite(), second.folder,
-                          *second._addresses())
+        done = second.cli(
+            "cluster", "join", self.first.invite(), second.folder, *second._addresses()
+        )
         self.assertIn("chown -hR www-data:www-data", done.stderr)
         self.assertEqual(0, second.folder.stat().st_uid)
         config = second.home / "config.toml"  # otherwise the owner arrives by itself
@@ -168,10 +251,13 @@ class Permissions(e2e_case.ClusterTest):
         needs.mounts()
         node = self.farm.new_node()
         node.found()
-        script = (f"mount --bind -o ro {node.folder} {node.folder} && "
-                  f"exec {self.farm.binaries / 'syncline'} run --home {node.home}")
-        node.process = node.host.popen(["unshare", "--mount", "sh", "-c", script],
-                                       stdout=sys.stderr)
+        script = (
+            f"mount --bind -o ro {node.folder} {node.folder} && "
+            f"exec {self.farm.binaries / 'syncline'} run --home {node.home}"
+        )
+        node.process = node.host.popen(
+            ["unshare", "--mount", "sh", "-c", script], stdout=sys.stderr
+        )
         self.wait_for(lambda: "ReadWritePaths" in node.cli("status").stdout, "status names it")
         self.assert_refused(node.cli("folder", "resume"), 1, "ReadWritePaths")
 

@@ -77,8 +77,16 @@ class Server:
         return run(e2e_case.BINARIES / "syncline", *words, "--home", self.home)
 
     def set_up(self, *words):
-        self.syncline(*words, self.folder, "--name", self.name, "--listen",
-                      f"127.0.0.1:{self.port}", "--http", f"127.0.0.1:{self.port + 1}")
+        self.syncline(
+            *words,
+            self.folder,
+            "--name",
+            self.name,
+            "--listen",
+            f"127.0.0.1:{self.port}",
+            "--http",
+            f"127.0.0.1:{self.port + 1}",
+        )
 
     def start(self, moved=True):
         uptime = int(time.clock_gettime(time.CLOCK_BOOTTIME))
@@ -86,7 +94,10 @@ class Server:
         with self.log.open("w") as log:
             self.process = subprocess.Popen(
                 [*prefix, e2e_case.BINARIES / "syncline", "run", "--home", self.home],
-                stdout=log, stderr=log, start_new_session=True)
+                stdout=log,
+                stderr=log,
+                start_new_session=True,
+            )
 
     def signal(self, number):
         if self.process and self.process.poll() is None:
@@ -109,15 +120,18 @@ class Server:
             self.process.wait()
         if self.is_mounted:
             command = ["umount", self.disk]
-            wait_until(lambda: not subprocess.run(command, capture_output=True).returncode,
-                       f"the disk of {self.name} is unmounted")
+            wait_until(
+                lambda: not subprocess.run(command, capture_output=True).returncode,
+                f"the disk of {self.name} is unmounted",
+            )
         self.is_mounted = False
 
     def answers_ok(self, method, url, body=None):
         try:
             with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.port + 1, 8)) as c:
-                c.request(method, url, body and json.dumps(body),
-                          {"Content-Type": "application/json"})
+                c.request(
+                    method, url, body and json.dumps(body), {"Content-Type": "application/json"}
+                )
                 return c.getresponse().status == 200
         except (OSError, http.client.HTTPException):
             return False
@@ -174,8 +188,11 @@ class Visitor:
 
 class Farm:
     def __init__(self, stack, file_system, chance):
-        directory = pathlib.Path(stack.enter_context(
-            tempfile.TemporaryDirectory(prefix="power-cut-", dir=e2e_case.directory(True))))
+        directory = pathlib.Path(
+            stack.enter_context(
+                tempfile.TemporaryDirectory(prefix="power-cut-", dir=e2e_case.directory(True))
+            )
+        )
         self.random, self.servers, self.boot_id = chance, [], directory / "boot_id"
         self.boot_id.write_text(f"{uuid.uuid4()}\n")
         run("mount", "--bind", self.boot_id, "/proc/sys/kernel/random/boot_id")
@@ -203,8 +220,10 @@ class Farm:
 
     def cut_under_load(self, victims, ends_with_new_files):
         only_new, stop = threading.Event(), threading.Event()
-        threads = [threading.Thread(target=visitor.work, args=(len(victims) == 3, only_new, stop))
-                   for visitor in self.visitors]
+        threads = [
+            threading.Thread(target=visitor.work, args=(len(victims) == 3, only_new, stop))
+            for visitor in self.visitors
+        ]
         for thread in threads:
             thread.start()
         try:
@@ -253,7 +272,9 @@ class Farm:
         file stays, as on a single server (KNOWN.md). The history must have the confirmed one.
         """
         server = self.servers[0]
-        earlier = json.loads(server.syncline("history", server.folder / path, "--json"))["versions"][1]
+        earlier = json.loads(server.syncline("history", server.folder / path, "--json"))[
+            "versions"
+        ][1]
         server.syncline("restore", server.folder / path, "--version", earlier["id"])
         restored = self.settle()[path]
         assert restored in allowed, f"lost: {path} is torn, and its history has {restored}"
@@ -270,14 +291,22 @@ class Farm:
             server.unmount()
             server.mount()
             on_disk[server] = server.files()
-            counts["torn on a disk"] += sum(found not in whole and path not in self.torn_for_good
-                                            for path, found in on_disk[server].items())
+            counts["torn on a disk"] += sum(
+                found not in whole and path not in self.torn_for_good
+                for path, found in on_disk[server].items()
+            )
         shown = self.restart(victims, cut.moved)
         final = self.settle()
-        faults = [f"{server.name} has not logged its recovery" for server in victims
-                  if "recovering from a power loss" not in server.log.read_text()]
-        counts["undone"] = sum(int(number) for server in victims for number in
-                               re.findall(r"reset (\d+) files? to", server.log.read_text()))
+        faults = [
+            f"{server.name} has not logged its recovery"
+            for server in victims
+            if "recovering from a power loss" not in server.log.read_text()
+        ]
+        counts["undone"] = sum(
+            int(number)
+            for server in victims
+            for number in re.findall(r"reset (\d+) files? to", server.log.read_text())
+        )
         for visitor in self.visitors:
             for path, allowed in list(visitor.allowed.items()):
                 is_torn = path in final and final[path] not in whole
@@ -286,7 +315,12 @@ class Farm:
                     self.torn_for_good.add(path)
                     del visitor.allowed[path]
                     continue
-                if is_torn and cut.servers == 3 and len(allowed) > 1 and on_disk[visitor.last_server[path]].get(path) == final[path]:
+                if (
+                    is_torn
+                    and cut.servers == 3
+                    and len(allowed) > 1
+                    and on_disk[visitor.last_server[path]].get(path) == final[path]
+                ):
                     counts["the site's own overwrite is torn"] += 1
                     visitor.allowed[path] = {self.restore_confirmed(path, allowed)}
                     continue
@@ -331,13 +365,18 @@ def main():
     options, sys.argv[1:] = parser.parse_known_args(arguments := sys.argv[1:])
     # Mounts, ports and processes end with these namespaces, however the test ends.
     isolated = ["unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"]
-    if INSIDE not in os.environ and os.access("/dev/loop-control", os.W_OK) and subprocess.run(
-            [*isolated, "--time", "true"], capture_output=True).returncode == 0:
+    if (
+        INSIDE not in os.environ
+        and os.access("/dev/loop-control", os.W_OK)
+        and subprocess.run([*isolated, "--time", "true"], capture_output=True).returncode == 0
+    ):
         os.environ[INSIDE] = "1"
         os.execvp("unshare", [*isolated, sys.executable, sys.argv[0], *arguments])
     if options.cuts:
-        PowerCutTest.series = [(("ext4", "xfs")[done // len(CUTS) % 2], CUTS[:options.cuts - done])
-                               for done in range(0, options.cuts, len(CUTS))]
+        PowerCutTest.series = [
+            (("ext4", "xfs")[done // len(CUTS) % 2], CUTS[: options.cuts - done])
+            for done in range(0, options.cuts, len(CUTS))
+        ]
     e2e_case.main()
 
 

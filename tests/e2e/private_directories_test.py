@@ -16,8 +16,10 @@ class PrivateDirectories(SiteTest):
         return [(problem["kind"], problem["path"]) for problem in node.status()["problems"]]
 
     def wait_reported(self, node, *paths):
-        self.until(lambda: self.reported(node) == [("private_directory", path) for path in paths],
-                   lambda: f"{node.name} reports {paths}: {self.reported(node)}")
+        self.until(
+            lambda: self.reported(node) == [("private_directory", path) for path in paths],
+            lambda: f"{node.name} reports {paths}: {self.reported(node)}",
+        )
 
     def assert_a_moved_directory_stays_private(self, layout):
         self.begin(layout, "uploads")
@@ -32,8 +34,13 @@ class PrivateDirectories(SiteTest):
         self.assert_a_moved_directory_stays_private(LAYOUT)
         self.wait_for_status("app/backups", NAMED)
         self.say("no command says that other servers have it")
-        for command in (["verify"], *(["wait", "--strict", self.two.folder / path]
-                                      for path in ("app", "app/backups", "app/backups/dump.sql"))):
+        for command in (
+            ["verify"],
+            *(
+                ["wait", "--strict", self.two.folder / path]
+                for path in ("app", "app/backups", "app/backups/dump.sql")
+            ),
+        ):
             done = self.two.cli(*command)
             self.assertEqual(1, done.returncode, command)
             self.assertRegex(done.stdout + done.stderr, r"app/backups\W+only root may enter")
@@ -48,7 +55,9 @@ class PrivateDirectories(SiteTest):
         self.two.command("wait", "--strict", self.two.folder)
 
     def test_the_site_moves_one_into_a_folder_that_it_writes_through_its_group(self):
-        self.assert_a_moved_directory_stays_private(f"{LAYOUT}; chown root uploads; chmod 775 uploads")
+        self.assert_a_moved_directory_stays_private(
+            f"{LAYOUT}; chown root uploads; chmod 775 uploads"
+        )
         self.say("the site may be able to change the folder's mode on another server")
         self.root("chmod 755 uploads", self.one.folder.parent)
         self.until(lambda: self.two.folder.stat().st_mode & 0o777 == 0o755, "the mode arrives")
@@ -62,8 +71,10 @@ class PrivateDirectories(SiteTest):
         """Without owners, the site owns the folder on web1, and so sets its mode on web2."""
         self.begin(LAYOUT, "uploads")
         self.two.command("config", "set", "owners", "off")
-        self.restart("mv uploads old; mkdir uploads; mkdir -m 700 storage/app/backups; "
-                     "echo secret >storage/app/backups/dump.sql")
+        self.restart(
+            "mv uploads old; mkdir uploads; mkdir -m 700 storage/app/backups; "
+            "echo secret >storage/app/backups/dump.sql"
+        )
         self.wait_for_status("--restored")
         self.two.command("folder", "resume", "--restored", "--yes")
         self.two.wait_ready(self.deadline(30))
@@ -102,6 +113,7 @@ class PrivateDirectories(SiteTest):
 
         def owners():
             return {path.owner() for path in (self.two.folder, *self.two.folder.glob("[0-9]*"))}
+
         for _ in range(4):
             self.root("chown root: .", self.one.folder)
             self.until(lambda: self.two.folder.owner() == "root", "root has the folder")
@@ -127,7 +139,9 @@ class PrivateDirectories(SiteTest):
     def test_doctors_advice_does_not_give_one_to_the_site(self):
         self.assert_a_moved_directory_stays_private(LAYOUT)
         self.root("mkdir uploads/a-checkout")
-        advice = re.search(r"-> (\(cd .*chown.*)", self.two.cli("doctor", "--user", "www-data").stdout)[1]
+        advice = re.search(
+            r"-> (\(cd .*chown.*)", self.two.cli("doctor", "--user", "www-data").stdout
+        )[1]
         self.root(f"{advice} 2>/dev/null || true")
         self.assertEqual("www-data", (self.two.folder / "a-checkout").owner())
         self.assertFalse(self.site_can_read(self.two.folder / "app/backups/dump.sql"))
@@ -152,8 +166,16 @@ class PrivateDirectories(SiteTest):
             node.wait_answering()
             self.wait_reported(node, "app/backups")
         self.site("mkdir -p storage/new/backups; touch storage/new/later")
-        self.assertEqual(0, renameat2(AT_FDCWD, bytes(self.top / "storage/new"), AT_FDCWD, bytes(self.two.folder / "app"),
-                                      RENAME_EXCHANGE))
+        self.assertEqual(
+            0,
+            renameat2(
+                AT_FDCWD,
+                bytes(self.top / "storage/new"),
+                AT_FDCWD,
+                bytes(self.two.folder / "app"),
+                RENAME_EXCHANGE,
+            ),
+        )
         self.until((self.one.folder / "app/later").exists, "the site's directory is replicated")
         self.assertEqual(1, self.two.cli("wait", "--strict", self.two.folder).returncode)
         self.assertEqual("secret\n", (self.one.folder / "app/backups/dump.sql").read_text())
@@ -163,12 +185,19 @@ class PrivateDirectories(SiteTest):
     def test_chown_chmod_and_an_acl_end_it(self):
         needs.program("setfacl")
         self.begin(LAYOUT, "uploads")
-        self.root("for d in a b c d; do mkdir -m 700 $d; echo x >$d/file; done; chmod 750 d", self.two.folder)
+        self.root(
+            "for d in a b c d; do mkdir -m 700 $d; echo x >$d/file; done; chmod 750 d",
+            self.two.folder,
+        )
         self.wait_reported(self.two, "a", "b", "c", "d")
         self.root("chown www-data a", self.two.folder)
-        self.until((self.one.folder / "a/file").exists, "a directory that was private for a moment arrives")
+        self.until(
+            (self.one.folder / "a/file").exists, "a directory that was private for a moment arrives"
+        )
         self.wait_reported(self.two, "b", "c", "d")
-        self.assertEqual({"a/file"}, {path for path in tree.contents(self.one.folder) if "file" in path})
+        self.assertEqual(
+            {"a/file"}, {path for path in tree.contents(self.one.folder) if "file" in path}
+        )
         self.root("chmod 755 b; setfacl -m u:www-data:rx c; chgrp www-data d", self.two.folder)
         self.wait_equal()
         self.wait_reported(self.two)
@@ -176,9 +205,13 @@ class PrivateDirectories(SiteTest):
     def test_root_fills_the_folder_with_cp_and_tar(self):
         """Both keep each directory private until it is full."""
         self.begin(LAYOUT, "uploads")
-        self.site("cd storage; for d in $(seq 20); do mkdir -p app/$d/deep; "
-                  "touch app/$d/deep/a app/$d/b; done")
-        self.root("cp -a storage/app uploads/copied; tar -C storage -cf - app | tar -C uploads -xf -")
+        self.site(
+            "cd storage; for d in $(seq 20); do mkdir -p app/$d/deep; "
+            "touch app/$d/deep/a app/$d/b; done"
+        )
+        self.root(
+            "cp -a storage/app uploads/copied; tar -C storage -cf - app | tar -C uploads -xf -"
+        )
         self.two.command("wait", self.two.folder, "--timeout", f"{self.deadline(30):.0f}s")
         self.assertEqual(tree.contents(self.two.folder), tree.contents(self.one.folder))
         self.assertEqual([], self.reported(self.two))
@@ -187,28 +220,44 @@ class PrivateDirectories(SiteTest):
         """On the other server, the directory is private to root between the two changes."""
         self.begin(LAYOUT, "uploads", "mkdir -m 700 invoices; echo x >invoices/1.pdf")
         self.restart("chown root: uploads/invoices; chmod 755 uploads/invoices")
-        self.until(lambda: (self.one.folder / "invoices").owner() == "root", "the new owner arrives")
+        self.until(
+            lambda: (self.one.folder / "invoices").owner() == "root", "the new owner arrives"
+        )
         self.wait_equal()
 
     def test_root_replaces_a_directory_and_opens_it_later(self):
         self.begin(LAYOUT, "uploads", "mkdir theme; touch theme/old theme/index")
         self.root("mkdir -m 700 new; echo 2 >new/index; touch new/new")
-        self.assertEqual(0, renameat2(AT_FDCWD, bytes(self.top / "new"), AT_FDCWD,
-                                      bytes(self.two.folder / "theme"), RENAME_EXCHANGE))
-        self.until(lambda: "only root may enter" in self.two.log.read_text(), "it has stayed private")
+        self.assertEqual(
+            0,
+            renameat2(
+                AT_FDCWD,
+                bytes(self.top / "new"),
+                AT_FDCWD,
+                bytes(self.two.folder / "theme"),
+                RENAME_EXCHANGE,
+            ),
+        )
+        self.until(
+            lambda: "only root may enter" in self.two.log.read_text(), "it has stayed private"
+        )
         self.site("echo x >theme/upload", self.one.folder)
         self.assertEqual(1, self.one.cli("wait", "--strict", "theme/upload").returncode)
         self.one.command("wait", "theme/upload")
         self.two.command("ready")
         self.root("chown -R www-data: uploads/theme")
         self.assert_syncs()
-        self.assertEqual({"index", "new", "upload"}, tree.contents(self.one.folder / "theme").keys())
+        self.assertEqual(
+            {"index", "new", "upload"}, tree.contents(self.one.folder / "theme").keys()
+        )
 
     def test_an_application_that_runs_as_root_gets_the_whole_folder(self):
         self.begin(f"{LAYOUT}; chown root uploads; chmod 2775 uploads", "uploads")
         self.root("mkdir -m 700 uploads/cache; touch uploads/cache/a")
         self.wait_for_status("give the whole folder to root")
-        self.assert_refused(self.two.cli("folder", "resume", "--owner", "root"), 1, "can still write")
+        self.assert_refused(
+            self.two.cli("folder", "resume", "--owner", "root"), 1, "can still write"
+        )
         for node in (self.one, self.two):
             self.root("chown -h root: uploads; chmod go-w uploads", node.folder.parent)
             node.command("folder", "resume", "--owner", "root")
@@ -223,7 +272,9 @@ class PrivateDirectories(SiteTest):
             node.command("wait", "--strict", node.folder)
 
     def test_most_files_are_missing_in_one_that_was_private_at_the_start(self):
-        self.begin(LAYOUT, "uploads", "mkdir media; for i in $(seq 120); do echo m$i >media/$i; done")
+        self.begin(
+            LAYOUT, "uploads", "mkdir media; for i in $(seq 120); do echo m$i >media/$i; done"
+        )
         self.restart("rm -r uploads/media; mkdir -m 700 uploads/media")
         self.wait_reported(self.two, "media")
         self.root("chown www-data: uploads/media")

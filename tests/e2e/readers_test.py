@@ -29,8 +29,10 @@ def fault(path, data):
     if len(head) != 3 or head[0] != path:
         return f"head {head}"
     if hashlib.sha256(data[:-32]).digest() != data[-32:]:
-        return (f"version {head[1]}: {len(data)} bytes, of which {head[2]} + 32 announced, "
-                "and the digest differs")
+        return (
+            f"version {head[1]}: {len(data)} bytes, of which {head[2]} + 32 announced, "
+            "and the digest differs"
+        )
     return None
 
 
@@ -61,7 +63,11 @@ class Readers(e2e_case.ClusterTest):
         names = [f"picture-{i}" for i in range(PATHS)]
         for node in self.farm.nodes:
             reads = multiprocessing.Value("Q", 0, lock=False)
-            seen = [name for i, name in enumerate(names) if self.by_rename(i) or self.owner(i) is not node]
+            seen = [
+                name
+                for i, name in enumerate(names)
+                if self.by_rename(i) or self.owner(i) is not node
+            ]
             arguments = (node.folder, seen, reads, self.faults)
             process = multiprocessing.Process(target=read_for_ever, args=arguments, daemon=True)
             process.start()
@@ -108,7 +114,11 @@ class Readers(e2e_case.ClusterTest):
             for i in range(PATHS):
                 name = f"picture-{i}"
                 last = (node.folder / name).read_bytes().split(b"\n", 1)[0].split()[1]
-                self.assertEqual(f"{ROUNDS - 1}".encode(), last, f"version of {name} on {node.name}; {node.conflicts()}")
+                self.assertEqual(
+                    f"{ROUNDS - 1}".encode(),
+                    last,
+                    f"version of {name} on {node.name}; {node.conflicts()}",
+                )
         faults = []
         while not self.faults.empty():
             faults.append(self.faults.get())

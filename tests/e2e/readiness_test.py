@@ -28,8 +28,11 @@ class Readiness(e2e_case.ClusterTest):
         return json.loads(done.stdout)["state"] if done.returncode == 0 else "not running yet"
 
     def wait_state(self, node, state):
-        e2e_case.wait_until(lambda: self.state(node) == state,
-                            lambda: f"{node.name} is {state}; it is {self.state(node)}: {node.http('/readyz')}", self.deadline(30))
+        e2e_case.wait_until(
+            lambda: self.state(node) == state,
+            lambda: f"{node.name} is {state}; it is {self.state(node)}: {node.http('/readyz')}",
+            self.deadline(30),
+        )
 
     def test_drain_and_resume(self):
         first, second, third = self.farm.nodes
@@ -42,7 +45,10 @@ class Readiness(e2e_case.ClusterTest):
         self.assertEqual((True, "drained"), (answer["done"], answer["state"]))
         holder = next(node for node in self.farm.nodes if node.name in answer["have"])
         for i in range(40):
-            self.assertEqual((first.folder / f"upload-{i}").read_bytes(), (holder.folder / f"upload-{i}").read_bytes())
+            self.assertEqual(
+                (first.folder / f"upload-{i}").read_bytes(),
+                (holder.folder / f"upload-{i}").read_bytes(),
+            )
         self.assert_out_of_service(first)
         check = first.cli("ready")
         self.assertEqual(1, check.returncode)
@@ -55,7 +61,11 @@ class Readiness(e2e_case.ClusterTest):
         self.assert_out_of_service(first)
         self.say("out of service over a restart")
         (first.folder / "written here all the same").write_text("x")
-        e2e_case.wait_until((second.folder / "written here all the same").exists, "it still syncs", self.deadline(30))
+        e2e_case.wait_until(
+            (second.folder / "written here all the same").exists,
+            "it still syncs",
+            self.deadline(30),
+        )
         self.assertEqual(0, second.cli("wait", "written here all the same").returncode)
         self.assertIn("ready", first.command("resume"))
         first.wait_ready(self.deadline(30))
@@ -81,10 +91,16 @@ class Readiness(e2e_case.ClusterTest):
         self.assertEqual(3, first.cli("drain", "--timeout", "500ms", "--json").returncode)
         self.farm.reunite(first)
         self.wait_state(first, "drained")
-        self.assertTrue((second.folder / "only here").exists() or (third.folder / "only here").exists())
+        self.assertTrue(
+            (second.folder / "only here").exists() or (third.folder / "only here").exists()
+        )
         second.stop()
         third.stop()
-        self.assertEqual(3, first.cli("drain", "--timeout", "4s").returncode, "asked again, somebody must have it now")
+        self.assertEqual(
+            3,
+            first.cli("drain", "--timeout", "4s").returncode,
+            "asked again, somebody must have it now",
+        )
 
     def test_catching_up_is_told(self):
         first, second, third = self.farm.nodes
@@ -112,7 +128,9 @@ class Readiness(e2e_case.ClusterTest):
         e2e_case.wait_until(ready, "it catches up", self.deadline(60), interval=0.005)
         self.assertIn((503, True), seen)
         self.assertEqual(film.read_bytes(), (third.folder / "film").read_bytes())
-        self.assertEqual(301, sum(path.is_file() for path in third.folder.iterdir()), "ready with every file")
+        self.assertEqual(
+            301, sum(path.is_file() for path in third.folder.iterdir()), "ready with every file"
+        )
 
 
 class Stop(e2e_case.ClusterTest):
@@ -122,12 +140,29 @@ class Stop(e2e_case.ClusterTest):
         needs.program("strace")
         first, second = self.farm.nodes
         calls = self.farm.directory / "calls"
-        tracer = subprocess.Popen(["strace", "-f", "-e", "trace=renameat,renameat2,linkat,syncfs", "-o", str(calls), "-p", str(first.process.pid)],
-                                  stderr=subprocess.PIPE, text=True)
+        tracer = subprocess.Popen(
+            [
+                "strace",
+                "-f",
+                "-e",
+                "trace=renameat,renameat2,linkat,syncfs",
+                "-o",
+                str(calls),
+                "-p",
+                str(first.process.pid),
+            ],
+            stderr=subprocess.PIPE,
+            text=True,
+        )
         needs.that("attached" in tracer.stderr.readline(), "the right to trace a process")
         for i in range(3):  # the end of a group before the first, none between the last and the end
             (second.folder / f"upload-{i}").write_text("x")
-            e2e_case.wait_until((first.folder / f"upload-{i}").exists, "it is applied", self.deadline(30), interval=0.001)
+            e2e_case.wait_until(
+                (first.folder / f"upload-{i}").exists,
+                "it is applied",
+                self.deadline(30),
+                interval=0.001,
+            )
         first.stop()
         tracer.wait(timeout=self.deadline(30))
         lines = calls.read_text().splitlines()
@@ -147,8 +182,15 @@ class Health(e2e_case.ClusterTest):
         node.stop()
         with open(node.log, "ab") as log:
             node.process = node.host.popen(
-                [*needs.NAMESPACES, "sh", "-c", f"{script} && exec {self.farm.binaries / 'syncline'} run --home {node.home}"],
-                stdout=log, stderr=log)
+                [
+                    *needs.NAMESPACES,
+                    "sh",
+                    "-c",
+                    f"{script} && exec {self.farm.binaries / 'syncline'} run --home {node.home}",
+                ],
+                stdout=log,
+                stderr=log,
+            )
 
     def unhealthy(self, node, word):
         status, text = node.http("/healthz")
@@ -160,8 +202,11 @@ class Health(e2e_case.ClusterTest):
         os.rename(node.folder, before)
         node.folder.mkdir()
         node.start()
-        self.run_in_namespace(node, f"mount -t tmpfs -o size=1m,nr_inodes=500 tmpfs {node.folder} && "
-                                    f"cp -a {before}/. {node.folder}")
+        self.run_in_namespace(
+            node,
+            f"mount -t tmpfs -o size=1m,nr_inodes=500 tmpfs {node.folder} && "
+            f"cp -a {before}/. {node.folder}",
+        )
         node.wait_ready(self.deadline(30))
 
     @e2e_case.own_folders
@@ -170,14 +215,36 @@ class Health(e2e_case.ClusterTest):
         self.give_a_small_disk(second)
 
         def remount(how):
-            subprocess.run(["nsenter", "--target", str(second.process.pid), "--user", "--mount", "--preserve-credentials",
-                            "mount", "--options-mode=ignore", "-o", f"remount,{how}", second.folder], check=True)
+            subprocess.run(
+                [
+                    "nsenter",
+                    "--target",
+                    str(second.process.pid),
+                    "--user",
+                    "--mount",
+                    "--preserve-credentials",
+                    "mount",
+                    "--options-mode=ignore",
+                    "-o",
+                    f"remount,{how}",
+                    second.folder,
+                ],
+                check=True,
+            )
+
         remount("ro")
         (first.folder / "upload").write_bytes(os.urandom(1000))
-        e2e_case.wait_until(lambda: self.unhealthy(second, "Read-only file system"),
-                            lambda: f"it says so: {second.http('/healthz')}", self.deadline(30))
+        e2e_case.wait_until(
+            lambda: self.unhealthy(second, "Read-only file system"),
+            lambda: f"it says so: {second.http('/healthz')}",
+            self.deadline(30),
+        )
         remount("rw")
-        e2e_case.wait_until(lambda: second.http("/healthz")[0] == 200 and second.ready(), "it can be written to again", self.deadline(30))
+        e2e_case.wait_until(
+            lambda: second.http("/healthz")[0] == 200 and second.ready(),
+            "it can be written to again",
+            self.deadline(30),
+        )
         self.assertEqual(0, first.cli("wait", "upload").returncode)
 
     @e2e_case.own_folders
@@ -188,11 +255,18 @@ class Health(e2e_case.ClusterTest):
         self.assertEqual(0, first.cli("wait", "fits").returncode)
         self.assertEqual(200, second.http("/healthz")[0])
         (first.folder / "does not").write_bytes(os.urandom(2_000_000))
-        e2e_case.wait_until(lambda: self.unhealthy(second, "no space left"),
-                            lambda: f"it says that the disk is full: {second.http('/healthz')}", self.deadline(30))
+        e2e_case.wait_until(
+            lambda: self.unhealthy(second, "no space left"),
+            lambda: f"it says that the disk is full: {second.http('/healthz')}",
+            self.deadline(30),
+        )
         self.assertEqual(200, first.http("/healthz")[0])
         os.remove(first.folder / "does not")
-        e2e_case.wait_until(lambda: second.http("/healthz")[0] == 200 and second.ready(), "it fits again", self.deadline(30))
+        e2e_case.wait_until(
+            lambda: second.http("/healthz")[0] == 200 and second.ready(),
+            "it fits again",
+            self.deadline(30),
+        )
 
     @e2e_case.own_folders
     def test_a_full_disk_names_the_history_and_a_command_that_frees_it(self):
@@ -210,23 +284,40 @@ class Health(e2e_case.ClusterTest):
         for name in ("old film", "small"):
             e2e_case.wait_until((disk / name).exists, f"{name} has arrived", self.deadline(30))
             (first.folder / name).unlink()
-            e2e_case.wait_until(lambda: not (disk / name).exists(), f"{name} has gone", self.deadline(30))
+            e2e_case.wait_until(
+                lambda: not (disk / name).exists(), f"{name} has gone", self.deadline(30)
+            )
         (first.folder / "upload").write_bytes(os.urandom(600_000))
 
         def advice():
             problems = " ".join(problem["problem"] for problem in second.status()["problems"])
             return re.findall(r"`syncline (history purge [^`]*)`", problems)
-        e2e_case.wait_until(advice, lambda: f"it names the history: {second.status()['problems']}", self.deadline(30))
+
+        e2e_case.wait_until(
+            advice,
+            lambda: f"it names the history: {second.status()['problems']}",
+            self.deadline(30),
+        )
         second.command(*shlex.split(advice()[0]), "--yes")
-        e2e_case.wait_until(lambda: (disk / "upload").exists() and second.ready(), "the upload fits", self.deadline(30))
+        e2e_case.wait_until(
+            lambda: (disk / "upload").exists() and second.ready(),
+            "the upload fits",
+            self.deadline(30),
+        )
         first.command("restore", "small")
 
     def wait_for_problems(self, node, observer, kinds):
         """Waits until the node lists exactly these kinds, and its only peer has heard of them."""
+
         def listed():
             reports = (node.status(), *observer.status()["peers"])
             return [[problem["kind"] for problem in report["problems"]] for report in reports]
-        e2e_case.wait_until(lambda: listed() == [kinds, kinds], lambda: f"{kinds}, not {listed()}", self.deadline(30))
+
+        e2e_case.wait_until(
+            lambda: listed() == [kinds, kinds],
+            lambda: f"{kinds}, not {listed()}",
+            self.deadline(30),
+        )
 
     @e2e_case.own_folders
     def test_a_disk_that_others_have_filled_is_a_problem_before_a_file_arrives(self):
@@ -253,20 +344,32 @@ class Health(e2e_case.ClusterTest):
         disk, before = second.home.parent, self.farm.directory / "before"
         second.stop()
         subprocess.run(["cp", "-a", disk, before], check=True)
-        self.run_in_namespace(second, f"mount -t tmpfs -o size=24m,mode=755 tmpfs {disk} && cp -a {before}/. {disk}")
+        self.run_in_namespace(
+            second, f"mount -t tmpfs -o size=24m,mode=755 tmpfs {disk} && cp -a {before}/. {disk}"
+        )
         second.wait_ready(self.deadline(30))
         inside = pathlib.Path(f"/proc/{second.process.pid}/root{disk}")
         flood = [first.folder / str(i) for i in range(100)]
         for i, path in enumerate(flood):
             path.write_bytes(os.urandom(1_000_000 if i < 20 else 50_000))
-        e2e_case.wait_until(lambda: self.unhealthy(second, "no space left on this server"),
-                            lambda: f"it says that the disk is full: {second.http('/healthz')}", self.deadline(30))
-        e2e_case.wait_until(lambda: json.loads(second.http("/v1/status")[1])["totals"]["files"] == len(flood),
-                            "its index has all of the flood", self.deadline(30))
+        e2e_case.wait_until(
+            lambda: self.unhealthy(second, "no space left on this server"),
+            lambda: f"it says that the disk is full: {second.http('/healthz')}",
+            self.deadline(30),
+        )
+        e2e_case.wait_until(
+            lambda: json.loads(second.http("/v1/status")[1])["totals"]["files"] == len(flood),
+            "its index has all of the flood",
+            self.deadline(30),
+        )
         self.assertGreater(shutil.disk_usage(inside).free, 500_000)
         for path in flood:
             path.unlink()
-        e2e_case.wait_until(lambda: second.http("/healthz")[0] == 200 and second.ready(), "it has followed", self.deadline(30))
+        e2e_case.wait_until(
+            lambda: second.http("/healthz")[0] == 200 and second.ready(),
+            "it has followed",
+            self.deadline(30),
+        )
 
     @e2e_case.own_folders
     def test_a_warning_before_the_disk_of_the_index_is_full(self):
@@ -275,24 +378,37 @@ class Health(e2e_case.ClusterTest):
         second.stop()
         os.rename(second.home, before)
         second.home.mkdir(mode=0o700)
-        self.run_in_namespace(second, f"mount -t tmpfs -o size=64m,nr_inodes=1000,mode=700 tmpfs {second.home} && "
-                                      f"cp -a {before}/. {second.home}")
+        self.run_in_namespace(
+            second,
+            f"mount -t tmpfs -o size=64m,nr_inodes=1000,mode=700 tmpfs {second.home} && "
+            f"cp -a {before}/. {second.home}",
+        )
         second.wait_ready(self.deadline(30))
         inside = pathlib.Path(f"/proc/{second.process.pid}/root{second.home}")
-        e2e_case.wait_until((inside / "index/reserve-3").exists, "it has a reserve", self.deadline(30))
+        e2e_case.wait_until(
+            (inside / "index/reserve-3").exists, "it has a reserve", self.deadline(30)
+        )
 
         def until_told(kinds):
             def told():
                 return [problem["kind"] for problem in first.status()["peers"][0]["problems"]]
-            e2e_case.wait_until(lambda: told() == kinds, lambda: f"{kinds}, not {told()}", self.deadline(30))
+
+            e2e_case.wait_until(
+                lambda: told() == kinds, lambda: f"{kinds}, not {told()}", self.deadline(30)
+            )
 
         def leave_free(mebibytes):
             (inside / "ballast").unlink(missing_ok=True)
-            (inside / "ballast").write_bytes(bytes(shutil.disk_usage(inside).free - (mebibytes << 20)))
+            (inside / "ballast").write_bytes(
+                bytes(shutil.disk_usage(inside).free - (mebibytes << 20))
+            )
 
         leave_free(4)
         until_told(["index_space"])
-        self.assertRegex(first.cli("status", "--check").stdout, "WARNING.*on web2: the disk of the state directory")
+        self.assertRegex(
+            first.cli("status", "--check").stdout,
+            "WARNING.*on web2: the disk of the state directory",
+        )
         self.assertTrue(second.ready())
         leave_free(12)
         until_told([])
@@ -307,8 +423,11 @@ class Health(e2e_case.ClusterTest):
         second.stop()
         os.rename(second.home, before)
         second.home.mkdir(mode=0o700)
-        self.run_in_namespace(second, f"mount -t tmpfs -o size=16m,mode=700 tmpfs {second.home} && "
-                                      f"cp -a {before}/. {second.home}")
+        self.run_in_namespace(
+            second,
+            f"mount -t tmpfs -o size=16m,mode=700 tmpfs {second.home} && "
+            f"cp -a {before}/. {second.home}",
+        )
         second.wait_ready(self.deadline(30))
         ballast = pathlib.Path(f"/proc/{second.process.pid}/root{second.home}/ballast")
 
@@ -328,14 +447,27 @@ class Health(e2e_case.ClusterTest):
         for path in reserve.glob("reserve-*"):
             path.unlink()
         fill_and_upload("upload")
-        e2e_case.wait_until(lambda: self.unhealthy(second, "no space left for the index"),
-                            lambda: f"it says so: {second.http('/healthz')}", self.deadline(30))
+        e2e_case.wait_until(
+            lambda: self.unhealthy(second, "no space left for the index"),
+            lambda: f"it says so: {second.http('/healthz')}",
+            self.deadline(30),
+        )
         used, begun = cpu_seconds(second.process.pid), time.monotonic()
-        e2e_case.wait_until(lambda: not any(peer["linked"] for peer in first.status()["peers"]), "the other node misses it", self.deadline(30))
-        self.assertLess(cpu_seconds(second.process.pid) - used, (time.monotonic() - begun) / 2, "it waits for space")
+        e2e_case.wait_until(
+            lambda: not any(peer["linked"] for peer in first.status()["peers"]),
+            "the other node misses it",
+            self.deadline(30),
+        )
+        self.assertLess(
+            cpu_seconds(second.process.pid) - used,
+            (time.monotonic() - begun) / 2,
+            "it waits for space",
+        )
         ballast.unlink()
         self.wait_equal(30)
-        e2e_case.wait_until(lambda: second.http("/healthz")[0] == 200, "there is space again", self.deadline(30))
+        e2e_case.wait_until(
+            lambda: second.http("/healthz")[0] == 200, "there is space again", self.deadline(30)
+        )
 
     def test_an_index_that_cannot_be_written(self):
         first = self.farm.nodes[0]
@@ -347,9 +479,13 @@ class Health(e2e_case.ClusterTest):
             (first.folder / "upload").write_bytes(os.urandom(100))
             return self.unhealthy(first, "No such file")
 
-        e2e_case.wait_until(says_why, lambda: f"it says why: {first.http('/healthz')}", self.deadline(30))
+        e2e_case.wait_until(
+            says_why, lambda: f"it says why: {first.http('/healthz')}", self.deadline(30)
+        )
         os.rename(aside, index)
-        e2e_case.wait_until(lambda: first.http("/healthz")[0] == 200, "it goes on", self.deadline(30))
+        e2e_case.wait_until(
+            lambda: first.http("/healthz")[0] == 200, "it goes on", self.deadline(30)
+        )
 
     def test_a_folder_beyond_the_limit_of_watches(self):
         self.serves_without_watching("max_inotify_watches", 4, "cannot be watched")
@@ -373,9 +509,23 @@ class Health(e2e_case.ClusterTest):
             (second.folder / f"directory-{i}" / "last").write_text("found by the drain")
         second.command("drain")
         self.assertEqual(10, len(list(first.folder.glob("*/last"))))
-        subprocess.run(["nsenter", "--target", str(second.process.pid), "--user", "--mount", "--preserve-credentials", "sh", "-c", f"echo 99 > {limit}"],
-                       check=True)
-        e2e_case.wait_until(lambda: not second.status()["problems"], "the new limit is noticed", self.deadline(30))
+        subprocess.run(
+            [
+                "nsenter",
+                "--target",
+                str(second.process.pid),
+                "--user",
+                "--mount",
+                "--preserve-credentials",
+                "sh",
+                "-c",
+                f"echo 99 > {limit}",
+            ],
+            check=True,
+        )
+        e2e_case.wait_until(
+            lambda: not second.status()["problems"], "the new limit is noticed", self.deadline(30)
+        )
         (second.folder / "upload").write_text("noticed")
         e2e_case.wait_until((first.folder / "upload").exists, "it is noticed", self.deadline(10))
 

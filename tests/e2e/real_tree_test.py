@@ -19,7 +19,9 @@ def cmake_files():
     """Returns the directory of CMake's modules and manual, about 3,000 files."""
     with tempfile.NamedTemporaryFile("w", suffix=".cmake") as script:
         print('message("${CMAKE_ROOT}")', file=script, flush=True)
-        done = subprocess.run(["cmake", "-P", script.name], check=True, capture_output=True, text=True)
+        done = subprocess.run(
+            ["cmake", "-P", script.name], check=True, capture_output=True, text=True
+        )
     return pathlib.Path(done.stderr.strip())
 
 
@@ -49,17 +51,33 @@ class RealTree(e2e_case.ClusterTest):
 
     def packages(self, major):
         python = pathlib.Path(sysconfig.get_path("stdlib"))
-        return [pack(self.downloads, "python-library", major, python, "*.py"),
-                pack(self.downloads, "cmake-files", major, cmake_files(), "*")]
+        return [
+            pack(self.downloads, "python-library", major, python, "*.py"),
+            pack(self.downloads, "cmake-files", major, cmake_files(), "*"),
+        ]
 
     def npm(self, node, *arguments):
         """Runs npm in the node's folder; returns what it left there, to be compared with what the
         node makes of it.
         """
         done = subprocess.run(
-            ["npm", *arguments, "--ignore-scripts", "--no-audit", "--no-fund", "--offline",
-             "--no-update-notifier", "--loglevel=error", "--cache", self.downloads / "cache"],
-            cwd=node.folder, capture_output=True, text=True, timeout=150)
+            [
+                "npm",
+                *arguments,
+                "--ignore-scripts",
+                "--no-audit",
+                "--no-fund",
+                "--offline",
+                "--no-update-notifier",
+                "--loglevel=error",
+                "--cache",
+                self.downloads / "cache",
+            ],
+            cwd=node.folder,
+            capture_output=True,
+            text=True,
+            timeout=150,
+        )
         self.assertEqual(0, done.returncode, f"npm {' '.join(arguments)} failed: {done.stderr}")
         return tree.contents(node.folder)
 
@@ -72,7 +90,9 @@ class RealTree(e2e_case.ClusterTest):
 
     def test_install_upgrade_remove(self):
         first, second, third = self.farm.nodes
-        (first.folder / "package.json").write_text('{"name": "site", "version": "1.0.0", "private": true}\n')
+        (first.folder / "package.json").write_text(
+            '{"name": "site", "version": "1.0.0", "private": true}\n'
+        )
         installed = self.npm(first, "install", *self.packages(1))
         self.assertGreater(len(installed), 3000)
         self.settle("install", installed)

@@ -62,8 +62,12 @@ class BadDay(e2e_case.ClusterTest):
             command = command.replace(shown, real)
         if joins := command.startswith("syncline join"):
             command = " ".join([command, *node._addresses()])
-        done = node.host.run(["bash", "-c", command], self.deadline(60), input="", env={
-            "PATH": f"{self.farm.binaries}:{os.environ['PATH']}", "SYNCLINE_HOME": node.home})
+        done = node.host.run(
+            ["bash", "-c", command],
+            self.deadline(60),
+            input="",
+            env={"PATH": f"{self.farm.binaries}:{os.environ['PATH']}", "SYNCLINE_HOME": node.home},
+        )
         if not command.startswith(LOOKS):
             self.assertEqual(0, done.returncode, f"{command}: {done.stdout}{done.stderr}")
         if token := manual.REAL_TOKEN.search(done.stdout):
@@ -85,9 +89,11 @@ class BadDay(e2e_case.ClusterTest):
         for name, command, lines in page_steps:
             (node,) = (node for node in self.farm.nodes if node.name == name)
             if command.startswith(LOOKS):
-                e2e_case.wait_until(lambda: manual.shows(self.type(node, command), lines),
-                                    lambda: f"{lines} in {self.type(node, command)}",
-                                    self.deadline(30))
+                e2e_case.wait_until(
+                    lambda: manual.shows(self.type(node, command), lines),
+                    lambda: f"{lines} in {self.type(node, command)}",
+                    self.deadline(30),
+                )
             else:
                 output = self.type(node, command)
                 self.assertTrue(manual.shows(output, lines), f"{command}: {output}")
@@ -96,9 +102,11 @@ class BadDay(e2e_case.ClusterTest):
         self.farm.wait_linked(self.deadline(60))
         first = self.farm.nodes[0]
         self.wait_equal(also=lambda: tree.contents(first.folder) == self.expected)
-        e2e_case.wait_until(lambda: {c["path"] for c in first.conflicts()} == set(conflicts),
-                            lambda: f"conflicts at {conflicts}: {first.conflicts()}",
-                            self.deadline(20))
+        e2e_case.wait_until(
+            lambda: {c["path"] for c in first.conflicts()} == set(conflicts),
+            lambda: f"conflicts at {conflicts}: {first.conflicts()}",
+            self.deadline(20),
+        )
 
 
 class Mistakes(BadDay):
@@ -146,21 +154,28 @@ class Disks(BadDay):
     def test_dead_disk(self):
         web1, _, web3 = self.begin()
         self.write(web3, "its-own.jpg", self.random.randbytes(1 << 20))
-        self.type(web1, "chmod 775 /srv/uploads; chown www-data /srv/uploads /srv/uploads/* || true")
+        self.type(
+            web1, "chmod 775 /srv/uploads; chown www-data /srv/uploads /srv/uploads/* || true"
+        )
         self.wait_equal()
         rights = "stat -c '%U %a' /srv/uploads /srv/uploads/1 /srv/uploads/prices.txt"
         before = self.type(web1, rights)
         self.type(web3, "mv /srv/uploads /srv/uploads.dead && mkdir -m 755 /srv/uploads")
         self.write(web1, "meanwhile.jpg", b"new")
-        e2e_case.wait_until(lambda: not web3.ready(), "web3 notices the empty mount point", self.deadline(20))
+        e2e_case.wait_until(
+            lambda: not web3.ready(), "web3 notices the empty mount point", self.deadline(20)
+        )
         self.assert_refused(web3.cli("folder", "resume"), 1, "--restored")
         self.follow(steps("A disk has died"))
         web3.wait_ready(self.deadline(30))
         self.assert_contents(self.expected, web3)
         self.assert_all_is_well()
         for node in self.farm.nodes:
-            e2e_case.wait_until(lambda: self.type(node, rights) == before,
-                                lambda: f"{node.name}: {self.type(node, rights)}", self.deadline(20))
+            e2e_case.wait_until(
+                lambda: self.type(node, rights) == before,
+                lambda: f"{node.name}: {self.type(node, rights)}",
+                self.deadline(20),
+            )
 
     def restore_old_backup(self, tar_options):
         web1, _, web3 = self.begin()
@@ -172,7 +187,9 @@ class Disks(BadDay):
         self.write(web3, "today.jpg", b"new")
         self.wait_equal()
         web3.stop()
-        self.type(web3, f"cd {web3.home.parent} && rm -r $({tar} -t | cut -d/ -f1 | uniq) && {tar} -x")
+        self.type(
+            web3, f"cd {web3.home.parent} && rm -r $({tar} -t | cut -d/ -f1 | uniq) && {tar} -x"
+        )
         return web3
 
     def test_restored_folder(self):
@@ -190,7 +207,9 @@ class Disks(BadDay):
         web3.start()
         web3.wait_ready(self.deadline(30))
         # The old file is listed if the catch-up was faster than the scan: see tests/sim/KNOWN.md.
-        self.assert_all_is_well({conflict["path"] for conflict in web3.conflicts()} & {"prices.txt"})
+        self.assert_all_is_well(
+            {conflict["path"] for conflict in web3.conflicts()} & {"prices.txt"}
+        )
 
     def test_restored_backup_without_the_marker(self):
         web3 = self.restore_old_backup("--exclude=.syncline uploads")
@@ -203,8 +222,10 @@ class Disks(BadDay):
         needs.user_namespaces()
         web1, _, web3 = self.begin()
         web3.stop()
-        script = (f"cd {web3.folder} && mount -t tmpfs -o size=1m none {web3.folder} && "
-                  f"cp -a . {web3.folder} && exec {self.farm.binaries}/syncline run --home {web3.home}")
+        script = (
+            f"cd {web3.folder} && mount -t tmpfs -o size=1m none {web3.folder} && "
+            f"cp -a . {web3.folder} && exec {self.farm.binaries}/syncline run --home {web3.home}"
+        )
         with open(web3.log, "ab") as log:
             web3.process = web3.host.popen([*needs.NAMESPACES, "sh", "-c", script], stdout=log)
         web3.wait_ready(self.deadline(30))
@@ -212,12 +233,16 @@ class Disks(BadDay):
         self.follow(steps("A disk is full"))
         inside = ["nsenter", "-t", str(web3.process.pid), "-U", "-m", "--preserve-credentials"]
         subprocess.run([*inside, "test", "!", "-e", web3.folder / "film.mp4"], check=True)
-        subprocess.run([*inside, "mount", "--options-mode=ignore", "-o", "remount,size=99m",
-                        web3.folder], check=True)
+        subprocess.run(
+            [*inside, "mount", "--options-mode=ignore", "-o", "remount,size=99m", web3.folder],
+            check=True,
+        )
         compare = [*inside, "diff", "-r", "-x", ".syncline", web1.folder, web3.folder]
         e2e_case.wait_until(
             lambda: web3.ready() and subprocess.run(compare, capture_output=True).returncode == 0,
-            "web3 has caught up", self.deadline(60))
+            "web3 has caught up",
+            self.deadline(60),
+        )
         self.assert_contents(self.expected, web1)
 
     def test_files_can_be_removed_from_a_disk_without_a_free_block(self):
@@ -228,34 +253,51 @@ class Disks(BadDay):
         web2.stop()
         image = self.farm.directory / "disk"
         site = web2.folder.stat()
-        script = (f"PATH=$PATH:/usr/sbin:/sbin; mkfs.ext4 -E root_owner={site.st_uid}:{site.st_gid}"
-                  f" -q -b 4096 -N 2000 -d {web2.folder} {image} 16m"
-                  f" && mount -o loop {image} {web2.folder} && rmdir {web2.folder}/lost+found && "
-                  f"exec {self.farm.binaries}/syncline run --home {web2.home}")
+        script = (
+            f"PATH=$PATH:/usr/sbin:/sbin; mkfs.ext4 -E root_owner={site.st_uid}:{site.st_gid}"
+            f" -q -b 4096 -N 2000 -d {web2.folder} {image} 16m"
+            f" && mount -o loop {image} {web2.folder} && rmdir {web2.folder}/lost+found && "
+            f"exec {self.farm.binaries}/syncline run --home {web2.home}"
+        )
         with open(web2.log, "ab") as log:
-            web2.process = web2.host.popen(["unshare", "--mount", "sh", "-c", script], stdout=log,
-                                           stderr=log)
+            web2.process = web2.host.popen(
+                ["unshare", "--mount", "sh", "-c", script], stdout=log, stderr=log
+            )
         self.farm.wait_linked(self.deadline(30))
         disk = pathlib.Path(f"/proc/{web2.process.pid}/root{web2.folder}")
         (web1.folder / ".synclineignore").write_text("ballast\n")
-        e2e_case.wait_until((disk / ".synclineignore").exists, "web2 has the rule", self.deadline(30))
+        e2e_case.wait_until(
+            (disk / ".synclineignore").exists, "web2 has the rule", self.deadline(30)
+        )
         copies = [f"copy{number}" for number in range(200)]
         for name in copies:
             (web1.folder / name).write_bytes(b"x" * 4096)
-        e2e_case.wait_until(lambda: all((disk / name).exists() for name in copies),
-                            "web2 has the copies", self.deadline(60))
+        e2e_case.wait_until(
+            lambda: all((disk / name).exists() for name in copies),
+            "web2 has the copies",
+            self.deadline(60),
+        )
         # A new rule starts a scan, and a scan that misses most files stops the folder (KNOWN.md).
-        e2e_case.wait_until(lambda: all(folder["rules"] == 1 and folder["state"] == "ok"
-                                        for node in (web1, web2) for folder in node.status()["folders"]),
-                            "the scans for the rule have ended", self.deadline(30))
+        e2e_case.wait_until(
+            lambda: all(
+                folder["rules"] == 1 and folder["state"] == "ok"
+                for node in (web1, web2)
+                for folder in node.status()["folders"]
+            ),
+            "the scans for the rule have ended",
+            self.deadline(30),
+        )
         with open(disk / "ballast", "wb", buffering=0) as ballast:
             with self.assertRaises(OSError):
                 while True:
                     os.posix_fallocate(ballast.fileno(), ballast.seek(0, os.SEEK_END), 4096)
         for name in copies:
             (web1.folder / name).unlink()
-        e2e_case.wait_until(lambda: not any((disk / name).exists() for name in copies),
-                            lambda: f"the copies are gone: {web2.command('status')}", self.deadline(60))
+        e2e_case.wait_until(
+            lambda: not any((disk / name).exists() for name in copies),
+            lambda: f"the copies are gone: {web2.command('status')}",
+            self.deadline(60),
+        )
 
     def test_damaged_index(self):
         web3 = self.begin()[2]
@@ -271,9 +313,16 @@ class Time(BadDay):
 
     def begin_with_clocks(self):
         """Every node finds the offset of its clock in a file that is named after its process."""
-        self.enterContext(unittest.mock.patch.dict(os.environ, {
-            "LD_PRELOAD": str(self.farm.binaries / "shifted-clock.so"),
-            "SHIFTED_CLOCKS": str(self.farm.directory), "ASAN_OPTIONS": "verify_asan_link_order=0"}))
+        self.enterContext(
+            unittest.mock.patch.dict(
+                os.environ,
+                {
+                    "LD_PRELOAD": str(self.farm.binaries / "shifted-clock.so"),
+                    "SHIFTED_CLOCKS": str(self.farm.directory),
+                    "ASAN_OPTIONS": "verify_asan_link_order=0",
+                },
+            )
+        )
         return self.begin()
 
     def set_clock(self, node, seconds_ahead):
@@ -307,9 +356,11 @@ class Time(BadDay):
         self.set_clock(web3, 0)
         self.assert_all_is_well()
         for node in self.farm.nodes:
-            e2e_case.wait_until(lambda: not node.status()["problems"],
-                                lambda: f"no problem stays: {node.status()['problems']}",
-                                self.deadline(20))
+            e2e_case.wait_until(
+                lambda: not node.status()["problems"],
+                lambda: f"no problem stays: {node.status()['problems']}",
+                self.deadline(20),
+            )
 
 
 if __name__ == "__main__":

@@ -47,14 +47,16 @@ class Checks:
         """Returns how many bytes web2 has written to its disk for this version."""
         before = self.written_bytes()
         (self.writer.folder / "video").write_bytes(data)
-        self.writer.command("wait", "video", "--durable", "--strict", "--timeout", int(self.deadline(60)))
+        self.writer.command(
+            "wait", "video", "--durable", "--strict", "--timeout", int(self.deadline(60))
+        )
         self.assertTrue((self.node.folder / "video").read_bytes() == data)
         self.versions.append(data)
         return self.written_bytes() - before
 
     def replace(self, offset, data):
         old = self.versions[-1]
-        return self.upload(old[:offset] + data + old[offset + len(data):])
+        return self.upload(old[:offset] + data + old[offset + len(data) :])
 
     def test_edits_write_little_and_leave_the_older_versions_intact(self):
         free = shutil.disk_usage(self.node.folder).free
@@ -62,7 +64,7 @@ class Checks:
             "an append": lambda: self.replace(SIZE, self.random.randbytes(5000)),
             "an edit across two blocks": lambda: self.replace(MIB - 3, b"edited"),
             "a range of zeros": lambda: self.replace(5 * MIB + 100, bytes(MIB)),
-            "a truncation": lambda: self.upload(self.versions[-1][:SIZE - MIB - 7]),
+            "a truncation": lambda: self.upload(self.versions[-1][: SIZE - MIB - 7]),
         }
         for name, edit in edits.items():
             self.assertLess(edit(), SIZE // 4, name)
@@ -73,14 +75,17 @@ class Checks:
         usage = shutil.disk_usage(self.node.folder)
         quota = (usage.used + usage.free) // 10
         self.assertGreater(sum(map(len, self.versions[:-1])), quota)
-        e2e_case.wait_until(lambda: quota - SIZE - MIB < self.history_bytes() <= quota,
-                            "the history is trimmed to its quota", self.deadline(30))
+        e2e_case.wait_until(
+            lambda: quota - SIZE - MIB < self.history_bytes() <= quota,
+            "the history is trimmed to its quota",
+            self.deadline(30),
+        )
         for path in self.history_files():
             self.assertTrue(path.read_bytes() in self.versions[:-1])
 
     def test_a_small_rest_of_a_file_shares_no_blocks(self):
         """On Btrfs they would keep the whole extent allocated, unknown to the history's quota."""
-        self.assertGreaterEqual(self.upload(self.versions[-1][:SIZE // 4]), SIZE // 4)
+        self.assertGreaterEqual(self.upload(self.versions[-1][: SIZE // 4]), SIZE // 4)
 
     def history_files(self):
         return list((self.node.store() / "history").glob("*/*"))
@@ -104,7 +109,10 @@ class Btrfs(Checks, e2e_case.ClusterTest):
 
 if __name__ == "__main__":
     # The mounts must end with this process, even if it is killed.
-    if INSIDE not in os.environ and subprocess.run(["unshare", "--mount", "true"], capture_output=True).returncode == 0:
+    if (
+        INSIDE not in os.environ
+        and subprocess.run(["unshare", "--mount", "true"], capture_output=True).returncode == 0
+    ):
         os.environ[INSIDE] = "1"
         os.execvp("unshare", ["unshare", "--mount", sys.executable, "-B", *sys.argv])
     e2e_case.main()

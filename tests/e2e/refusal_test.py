@@ -25,11 +25,19 @@ class Refusal(e2e_case.ClusterTest):
     def stopped(self, node):
         code, text = node.http("/v1/status")
         folder = json.loads(text)["folders"][0] if code == 200 else {"state": "starting"}
-        return folder["state"] == "stopped" and folder["reason"] and not node.ready() and node.http("/healthz")[0] == 503
+        return (
+            folder["state"] == "stopped"
+            and folder["reason"]
+            and not node.ready()
+            and node.http("/healthz")[0] == 503
+        )
 
     def wait_stopped(self, node):
-        e2e_case.wait_until(lambda: self.stopped(node), lambda: f"the folder is stopped: {node.status()['folders']}",
-                            self.deadline(30))
+        e2e_case.wait_until(
+            lambda: self.stopped(node),
+            lambda: f"the folder is stopped: {node.status()['folders']}",
+            self.deadline(30),
+        )
 
     def nothing_is_deleted_and_sync_goes_on(self, cure):
         first, second = self.farm.nodes
@@ -73,12 +81,16 @@ class Refusal(e2e_case.ClusterTest):
         self.wait_stopped(first)
         copy = shutil.copytree(aside, first.folder.with_name("copy"))
         e2e_case.cluster.give_to_site(copy)
-        os.utime(copy / ".syncline/folder", (9, 9))  # else it depends on when the node has last stamped it
+        os.utime(
+            copy / ".syncline/folder", (9, 9)
+        )  # else it depends on when the node has last stamped it
         copy.rename(first.folder)
         self.answer_who_is_right(first, "the cluster")
         first.wait_ready(self.deadline(60))
         (first.folder / "after").write_text("noticed")
-        e2e_case.wait_until((second.folder / "after").exists, "a file written after that arrives", self.deadline(30))
+        e2e_case.wait_until(
+            (second.folder / "after").exists, "a file written after that arrives", self.deadline(30)
+        )
         self.expected["after"] = tree.digest(b"noticed")
         self.wait_equal(30)
         self.assertEqual(self.expected, tree.contents(second.folder))
@@ -116,10 +128,21 @@ class Refusal(e2e_case.ClusterTest):
         covered = f"mount -t tmpfs tmpfs {second.folder}/disk && touch {second.folder}/disk/theirs"
         with open(second.log, "ab") as log:
             second.process = second.host.popen(
-                [*needs.NAMESPACES, "sh", "-c", f"{covered} && exec {self.farm.binaries / 'syncline'} run --home {second.home}"], stdout=log, stderr=log)
+                [
+                    *needs.NAMESPACES,
+                    "sh",
+                    "-c",
+                    f"{covered} && exec {self.farm.binaries / 'syncline'} run --home {second.home}",
+                ],
+                stdout=log,
+                stderr=log,
+            )
         second.wait_ready(self.deadline(30))
-        e2e_case.wait_until(lambda: ["disk"] == [problem["path"] for problem in second.status()["problems"]],
-                            lambda: f"status names it: {second.status()['problems']}", self.deadline(20))
+        e2e_case.wait_until(
+            lambda: ["disk"] == [problem["path"] for problem in second.status()["problems"]],
+            lambda: f"status names it: {second.status()['problems']}",
+            self.deadline(20),
+        )
         (first.folder / "disk" / "1").write_text("second")
         (first.folder / "disk" / "2").unlink()
         (first.folder / "after").write_text("x")
@@ -127,12 +150,27 @@ class Refusal(e2e_case.ClusterTest):
         (second.folder / "disk" / "3").unlink()  # below the mount, where the node does not see it
         (second.folder / "from second").write_text("x")
         self.assertEqual(0, second.cli("wait", "from second").returncode)
-        self.assertEqual(before.keys() - {"disk/2"} | {"after", "from second"}, tree.contents(first.folder).keys())
+        self.assertEqual(
+            before.keys() - {"disk/2"} | {"after", "from second"},
+            tree.contents(first.folder).keys(),
+        )
 
-        unmount = ["nsenter", "--target", str(second.process.pid), "--user", "--mount", "--preserve-credentials", "umount", f"{second.folder}/disk"]
+        unmount = [
+            "nsenter",
+            "--target",
+            str(second.process.pid),
+            "--user",
+            "--mount",
+            "--preserve-credentials",
+            "umount",
+            f"{second.folder}/disk",
+        ]
         self.assertEqual(0, subprocess.run(unmount).returncode)
         self.wait_equal(40)
-        self.assertEqual(before.keys() - {"disk/2"} | {"after", "from second"}, tree.contents(second.folder).keys())
+        self.assertEqual(
+            before.keys() - {"disk/2"} | {"after", "from second"},
+            tree.contents(second.folder).keys(),
+        )
         self.assertEqual("second", (second.folder / "disk" / "1").read_text())
         self.assertEqual([], second.status()["problems"])
 
@@ -145,7 +183,9 @@ class Refusal(e2e_case.ClusterTest):
         first.start()
         self.wait_stopped(first)
         self.assert_refused(first.cli("folder", "resume"), 1, "--restored", "--accept-changes")
-        self.nothing_is_deleted_and_sync_goes_on(lambda: self.answer_who_is_right(first, "the cluster"))
+        self.nothing_is_deleted_and_sync_goes_on(
+            lambda: self.answer_who_is_right(first, "the cluster")
+        )
 
     def test_everything_removed_with_the_marker(self):
         first = self.farm.nodes[0]
@@ -170,7 +210,9 @@ class Refusal(e2e_case.ClusterTest):
         first, second = self.farm.nodes
         for page in range(1000):
             (first.folder / f"cache/{page}").mkdir(parents=True)
-            (first.folder / f"cache/{page}/index.html").symlink_to("page")  # files would be a mass deletion
+            (first.folder / f"cache/{page}/index.html").symlink_to(
+                "page"
+            )  # files would be a mass deletion
         self.wait_equal(30)
         for name in (tree.OWN_DIRECTORY, *(f"cache/{page}" for page in range(1000))):
             shutil.rmtree(first.folder / name)
@@ -193,7 +235,11 @@ class Refusal(e2e_case.ClusterTest):
             (first.folder / name).unlink()
         (second.folder / "picture-1").chmod(0o600)
         (second.folder / "picture-0").write_text("new")
-        e2e_case.wait_until(lambda: read_while_a_job_deletes("picture-0") == b"new", "the write arrives", self.deadline(20))
+        e2e_case.wait_until(
+            lambda: read_while_a_job_deletes("picture-0") == b"new",
+            "the write arrives",
+            self.deadline(20),
+        )
         self.assertFalse((first.folder / "picture-1").exists(), "a chmod brings no file back")
         self.wait_equal(20)
         self.expected["picture-0"] = tree.digest(b"new")

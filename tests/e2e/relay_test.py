@@ -57,8 +57,11 @@ class Relay(e2e_case.ClusterTest):
         port, socket = free_port(), socket_of(machine or self.machine)
         relay = subprocess.Popen(
             [e2e_case.BINARIES / "synclined", "relay", socket, f"--port={port}", *options],
-            stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True,
-            preexec_fn=die_with_parent)
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.PIPE,
+            text=True,
+            preexec_fn=die_with_parent,
+        )
         self.addCleanup(relay.communicate)
         self.addCleanup(relay.kill)
         self.until(lambda: ask(port, "GET", "/healthz")[0], "the relay listens")
@@ -69,9 +72,15 @@ class Relay(e2e_case.ClusterTest):
         self.addCleanup(application.stop)
         self.site = free_port()
         printed = self.machine.json(
-            "lb", "nginx", "--barrier", "--fetch-on-miss", "--serve-files",
+            "lb",
+            "nginx",
+            "--barrier",
+            "--fetch-on-miss",
+            "--serve-files",
             f"--app-backend=127.0.0.1:{application.port}",
-            f"--http-port={self.port}", f"--server={self.machine.name}=127.0.0.1:{self.site}")
+            f"--http-port={self.port}",
+            f"--server={self.machine.name}=127.0.0.1:{self.site}",
+        )
         parts = parts_of(printed, self.machine.name)
         nginx = WebServer("nginx", self.farm.directory / "nginx", parts)
         nginx.start()
@@ -163,8 +172,13 @@ class Relay(e2e_case.ClusterTest):
             status, said = ask(ports[machine.name], *request, **headers)
             self.assertEqual(wanted, status, (machine.name, request, said))
 
-        expect(204, writer, "GET", "/v1/barrier?long=1",
-               **{"Syncline-Method": "PUT", "Syncline-Type": "image/png"})
+        expect(
+            204,
+            writer,
+            "GET",
+            "/v1/barrier?long=1",
+            **{"Syncline-Method": "PUT", "Syncline-Type": "image/png"},
+        )
         (writer.folder / name).write_text(name)
         expect(200, writer, "POST", "/v1/wait", json.dumps({"path": name, "timeout_ms": 50_000}))
         if not (reader.folder / name).exists():

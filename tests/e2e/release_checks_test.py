@@ -15,7 +15,10 @@ class ReleaseChecks(unittest.TestCase):
 
         def run(files):
             ran.write_text("")
-            return release.run_checks(checks, checks, release.Record(directory, files)), ran.read_text()
+            return (
+                release.run_checks(checks, checks, release.Record(directory, files)),
+                ran.read_text(),
+            )
 
         self.assertEqual((False, "ab"), run("first"))
         fix.touch()
@@ -29,9 +32,11 @@ class ReleaseChecks(unittest.TestCase):
         def after(name):
             return f"timeout 30 sh -c 'until test -e {directory}/{name}; do sleep .01; done'"
 
-        checks = {"sanitizer-builds": f"{after('soak.json')} && seq 3000000 | cksum",
-                  "soak": after("sanitizer-builds.log"),
-                  "sanitizers": f"test -e {directory}/sanitizer-builds.json"}
+        checks = {
+            "sanitizer-builds": f"{after('soak.json')} && seq 3000000 | cksum",
+            "soak": after("sanitizer-builds.log"),
+            "sanitizers": f"test -e {directory}/sanitizer-builds.json",
+        }
         self.assertTrue(release.run_checks(checks, checks, release.Record(directory, "files")))
         failing = {"tidy": "false"}
         self.assertFalse(release.run_checks(failing, failing, release.Record(directory, "files")))

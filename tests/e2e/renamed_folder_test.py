@@ -21,7 +21,9 @@ class Uploader(threading.Thread):
     def run(self):
         number = 0
         while not self.stopping.wait(self.pause):
-            for site in [entry.name for entry in os.scandir(self.folder) if entry.name.startswith("site")]:
+            for site in [
+                entry.name for entry in os.scandir(self.folder) if entry.name.startswith("site")
+            ]:
                 number += 1
                 content = f"{self.name} {number} {'x' * (number % 3000)}".encode()
                 try:
@@ -50,7 +52,7 @@ class RenamedFolder(e2e_case.ClusterTest):
         self.wait_equal()
         whole = 0
         for i in range(ROUNDS):
-            origin, other, _ = self.farm.nodes[i % 3:] + self.farm.nodes[:i % 3]
+            origin, other, _ = self.farm.nodes[i % 3 :] + self.farm.nodes[: i % 3]
             before, after = (other.folder / f"site-{i + k}" for k in (0, 1))
             inode, files = before.stat().st_ino, set(tree.contents(before).items())
             os.rename(origin.folder / before.name, origin.folder / after.name)
@@ -62,18 +64,28 @@ class RenamedFolder(e2e_case.ClusterTest):
             whole += moved
             self.wait_equal()
         self.say(f"{whole} of {ROUNDS} times")
-        self.assertGreaterEqual(whole, ROUNDS // 2, "a machine under load may take too long now and then")
+        self.assertGreaterEqual(
+            whole, ROUNDS // 2, "a machine under load may take too long now and then"
+        )
         self.assertFalse(self.farm.nodes[0].conflicts())
 
     def test_its_old_name_is_used_again_at_once(self):
         origin, other, _ = self.farm.nodes
         self.fill(origin.folder / "site-0")
         self.wait_equal()
-        for i, reuse in enumerate((os.mkdir, lambda old: os.makedirs(old / "below"), lambda old: os.symlink("site-3", old))):
+        for i, reuse in enumerate(
+            (
+                os.mkdir,
+                lambda old: os.makedirs(old / "below"),
+                lambda old: os.symlink("site-3", old),
+            )
+        ):
             os.rename(origin.folder / f"site-{i}", origin.folder / f"site-{i + 1}")
             reuse(origin.folder / f"site-{i}")
             self.wait_equal()
-            self.assertEqual([], other.status()["folders"][0]["alarms"], f"round {i} looked like a mass deletion")
+            self.assertEqual(
+                [], other.status()["folders"][0]["alarms"], f"round {i} looked like a mass deletion"
+            )
 
     def test_uploads_into_it_stay(self):
         self.fill(self.farm.nodes[0].folder / "site-0")
@@ -85,12 +97,22 @@ class RenamedFolder(e2e_case.ClusterTest):
         try:
             for i in range(ROUNDS):
                 node = self.random.choice(self.farm.nodes[:2])
-                name = self.random.choice(sorted(entry.name for entry in os.scandir(node.folder) if entry.name.startswith("site")))
+                name = self.random.choice(
+                    sorted(
+                        entry.name
+                        for entry in os.scandir(node.folder)
+                        if entry.name.startswith("site")
+                    )
+                )
                 os.rename(node.folder / name, node.folder / f"site-{i + 1}")
                 goal = sum(len(u.written) for u in uploaders) + self.random.randrange(20, 200)
                 if i == ROUNDS // 2:
                     self.farm.nodes[2].kill9()
-                e2e_case.wait_until(lambda: sum(len(u.written) for u in uploaders) >= goal, "uploads go on", self.deadline(30))
+                e2e_case.wait_until(
+                    lambda: sum(len(u.written) for u in uploaders) >= goal,
+                    "uploads go on",
+                    self.deadline(30),
+                )
         finally:
             for uploader in uploaders:
                 uploader.stopping.set()
@@ -99,7 +121,9 @@ class RenamedFolder(e2e_case.ClusterTest):
         self.farm.nodes[2].start()
         # Ignores directory times: a directory that survives only for a late file may have no
         # version.
-        e2e_case.wait_until(self.contents_agree, "the same files everywhere", self.deadline(60), interval=0.1)
+        e2e_case.wait_until(
+            self.contents_agree, "the same files everywhere", self.deadline(60), interval=0.1
+        )
         written = stock.union(*(u.written for u in uploaders))
         found = set(tree.contents(self.farm.nodes[0].folder).values())
         self.say(f"{len(written)} files, {len(self.farm.nodes[0].conflicts())} conflicts")

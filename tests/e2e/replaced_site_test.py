@@ -33,7 +33,9 @@ class ReplacedSite(e2e_case.ClusterTest):
         subprocess.run(["sh", "-ec", script], cwd=self.top, check=True)
 
     def wait_stopped(self):
-        e2e_case.wait_until(lambda: "has stopped" in self.two.log.read_text(), "web2 notices", self.deadline(8))
+        e2e_case.wait_until(
+            lambda: "has stopped" in self.two.log.read_text(), "web2 notices", self.deadline(8)
+        )
 
     def assert_syncs_the_new_directory(self):
         for node in self.farm.nodes:
@@ -42,15 +44,20 @@ class ReplacedSite(e2e_case.ClusterTest):
         self.assertEqual({"photo", "web1", "web2"}, tree.contents(self.one.folder).keys())
         self.two.wait_ready(self.deadline(30))
         self.assertEqual([], self.two.status()["problems"])
-        self.assertEqual([["web2"]], [v["kept_on"] for v in self.two.json("history", "deleted")["versions"] if v["kept_on"]])
+        self.assertEqual(
+            [["web2"]],
+            [v["kept_on"] for v in self.two.json("history", "deleted")["versions"] if v["kept_on"]],
+        )
 
     def test_uploads_that_are_moved_into_the_new_site_stay_in_service(self):
         self.begin("mv releases/1 site")
         (self.one.folder / "session").write_text("ends during the deploy")
         self.wait_equal()
         # The pause lets the node see the deletion while its folder is away.
-        self.deploy("mv site old; rm old/uploads/session; sleep 0.1; mv releases/2 site; "
-                    "mv old/uploads site")
+        self.deploy(
+            "mv site old; rm old/uploads/session; sleep 0.1; mv releases/2 site; "
+            "mv old/uploads site"
+        )
         self.assert_syncs_the_new_directory()
         self.assertNotIn("has stopped", self.two.log.read_text())
 
@@ -58,7 +65,10 @@ class ReplacedSite(e2e_case.ClusterTest):
         """With the home on another mount, the history is found by the folder's path."""
         needs.root()
         needs.mounts()
-        self.begin("ln -s releases/1 site", ["unshare", "-m", "sh", "-ec", 'mount --bind "$4" "$4"; exec "$@"', "-"])
+        self.begin(
+            "ln -s releases/1 site",
+            ["unshare", "-m", "sh", "-ec", 'mount --bind "$4" "$4"; exec "$@"', "-"],
+        )
         self.deploy("mv releases/1/uploads releases/2; ln -s releases/2 next; mv -T next site")
         self.assert_syncs_the_new_directory()
         self.two.command("history", str(self.top / "releases/2/uploads/deleted"))
@@ -79,22 +89,35 @@ class ReleaseDirectories(e2e_case.ClusterTest):
     def setUp(self):
         super().setUp()
         self.node = self.farm.new_node()
-        self.shell("mkdir -p releases/1/uploads releases/2/uploads shared/uploads; "
-                   "ln -s releases/1 current")
+        self.shell(
+            "mkdir -p releases/1/uploads releases/2/uploads shared/uploads; "
+            "ln -s releases/1 current"
+        )
 
     def shell(self, script):
         define = f'syncline() {{ {self.farm.binaries}/syncline "$@" --home {self.node.home}; }}; '
-        return subprocess.run(["sh", "-ec", define + script], cwd=self.node.folder, capture_output=True, text=True)
+        return subprocess.run(
+            ["sh", "-ec", define + script], cwd=self.node.folder, capture_output=True, text=True
+        )
 
     def test_init_and_doctor_warn_of_one_release(self):
-        self.assertRegex(self.shell("syncline init $PWD/releases/1/uploads").stderr, "inside one release.*shared/uploads")
+        self.assertRegex(
+            self.shell("syncline init $PWD/releases/1/uploads").stderr,
+            "inside one release.*shared/uploads",
+        )
         self.assertRegex(self.shell("syncline doctor").stdout, "note +deploys")
-        self.assertRegex(self.shell("ln -sfn releases/2 current; syncline doctor").stdout, "bad +deploys .* old release")
+        self.assertRegex(
+            self.shell("ln -sfn releases/2 current; syncline doctor").stdout,
+            "bad +deploys .* old release",
+        )
         self.assertNotIn("deploys", self.shell("syncline doctor $PWD/shared/uploads").stdout)
 
     def test_a_deploy_users_symlink_leads_to_a_shared_directory(self):
         needs.root()
-        for init in ("syncline init $PWD/current/uploads", "cd current; syncline init $PWD/uploads"):
+        for init in (
+            "syncline init $PWD/current/uploads",
+            "cd current; syncline init $PWD/uploads",
+        ):
             self.assert_refused(self.shell(f"chown -h 4321 current; {init}"), 1, "shared/uploads")
 
 

@@ -27,8 +27,11 @@ class RestoredFolder(e2e_case.ClusterTest):
 
     def assert_no_conflicts(self):
         """Old bytes that a server knows are none."""
-        e2e_case.wait_until(lambda: not any(node.conflicts() for node in self.farm.nodes),
-                            lambda: f"no conflicts: {self.farm.nodes[0].conflicts()}", self.deadline(20))
+        e2e_case.wait_until(
+            lambda: not any(node.conflicts() for node in self.farm.nodes),
+            lambda: f"no conflicts: {self.farm.nodes[0].conflicts()}",
+            self.deadline(20),
+        )
 
     def test_from_a_backup(self):
         first, second = self.farm.nodes
@@ -62,14 +65,21 @@ class RestoredFolder(e2e_case.ClusterTest):
         marker = next(path for path in (second.folder / ".syncline").iterdir() if path.is_file())
         (first.folder / "old").write_text("x")
         self.wait_equal()
-        e2e_case.wait_until(lambda: 2 < abs(time.time() - marker.stat().st_mtime) and
-                            marker.stat().st_mtime < time.time(), "a quiet time", self.deadline(30))
+        e2e_case.wait_until(
+            lambda: 2 < abs(time.time() - marker.stat().st_mtime)
+            and marker.stat().st_mtime < time.time(),
+            "a quiet time",
+            self.deadline(30),
+        )
         backup = second.folder.with_name("backup")
         subprocess.run(["rsync", "-a", f"{second.folder}/", backup], check=True)
         uploaded = int(time.time())
         (first.folder / "new").write_text("x")
-        e2e_case.wait_until(lambda: marker.stat().st_mtime >= uploaded, "the marker has that time",
-                            self.deadline(10))
+        e2e_case.wait_until(
+            lambda: marker.stat().st_mtime >= uploaded,
+            "the marker has that time",
+            self.deadline(10),
+        )
         self.wait_equal()
         second.stop()
         self.restore_by_rsync(backup)
@@ -104,12 +114,16 @@ class RestoredFolder(e2e_case.ClusterTest):
         """Or rsync would skip the marker of a backup from earlier in that second, after a kill."""
         first, second = self.farm.nodes
         marker = second.folder / ".syncline" / "folder"
-        e2e_case.wait_until(lambda: marker.stat().st_mtime < time.time() and time.time() % 1 < 0.3,
-                            "a second begins", self.deadline(30))
+        e2e_case.wait_until(
+            lambda: marker.stat().st_mtime < time.time() and time.time() % 1 < 0.3,
+            "a second begins",
+            self.deadline(30),
+        )
         uploaded = int(time.time())
         (first.folder / "new").write_text("x")
-        e2e_case.wait_until(lambda: marker.stat().st_mtime >= uploaded + 1, "the marker moves on",
-                            self.deadline(10))
+        e2e_case.wait_until(
+            lambda: marker.stat().st_mtime >= uploaded + 1, "the marker moves on", self.deadline(10)
+        )
 
     def test_from_snapshots_after_a_kill(self):
         """The marker keeps its inode, as on a disk that goes back to a snapshot."""

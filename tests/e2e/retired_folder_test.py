@@ -34,19 +34,29 @@ class RetiredFolder(e2e_case.ClusterTest):
     def remove_everywhere(self, name):
         for node in (self.two, self.one):
             node.command("folder", "remove", name, "--force")
-        self.until(lambda: not any(node.status()["elsewhere"] for node in (self.one, self.two)), "nobody offers it")
+        self.until(
+            lambda: not any(node.status()["elsewhere"] for node in (self.one, self.two)),
+            "nobody offers it",
+        )
 
     def assert_all_is_well(self):
-        self.until(lambda: all(node.cli("status", "--check").returncode == 0 for node in self.farm.nodes),
-                   lambda: self.one.command("status"))
+        self.until(
+            lambda: all(node.cli("status", "--check").returncode == 0 for node in self.farm.nodes),
+            lambda: self.one.command("status"),
+        )
 
     def test_status_names_the_way_out_and_new_servers_get_the_remaining_folder(self):
         self.two.command("folder", "pause", "uploads")
         self.assertNotIn("folder remove", self.two.command("status"))
         for node in (self.one, self.two):
             shutil.rmtree(node.folder)
-            self.until(lambda: any("`syncline folder remove uploads --force`" in problem["problem"]
-                                   for problem in node.status()["problems"]), f"{node.name} names the way out")
+            self.until(
+                lambda: any(
+                    "`syncline folder remove uploads --force`" in problem["problem"]
+                    for problem in node.status()["problems"]
+                ),
+                f"{node.name} names the way out",
+            )
         self.remove_everywhere("uploads")
         self.restart(self.one)
         self.assert_all_is_well()
@@ -80,13 +90,21 @@ class RetiredFolder(e2e_case.ClusterTest):
                 (new[0] / "deleted").write_text("of the new site")
                 os.utime(new[0] / "deleted", (1e9, 1e9))
                 self.assertTrue(self.one.json("folder", "add", new[0], "--name", name)["founded"])
-                self.until(lambda: self.two.status()["elsewhere"] == [name], "web2 knows the folder")
+                self.until(
+                    lambda: self.two.status()["elsewhere"] == [name], "web2 knows the folder"
+                )
                 self.assertFalse(self.two.json("folder", "add", new[1], "--name", name)["founded"])
                 self.restart(self.two)
                 self.sync(new[0])
                 for directory in new:
-                    self.assertEqual({"deleted": "of the new site"},
-                                     {file.name: file.read_text() for file in directory.iterdir() if file.is_file()})
+                    self.assertEqual(
+                        {"deleted": "of the new site"},
+                        {
+                            file.name: file.read_text()
+                            for file in directory.iterdir()
+                            if file.is_file()
+                        },
+                    )
                 self.assertEqual([], self.one.json("deleted", "--folder", name))
                 self.assertEqual("7\n", self.one.command("config", "get", "days", "--folder", name))
 
@@ -101,7 +119,10 @@ class RetiredFolder(e2e_case.ClusterTest):
         media(three).mkdir()
         three.variables["SYNCLINE_MORE_FOLDERS"] = str(media(three))
         three.start()
-        self.until(lambda: "`syncline folder remove media --force`" in three.cli("ready").stdout, "web3 says what to type")
+        self.until(
+            lambda: "`syncline folder remove media --force`" in three.cli("ready").stdout,
+            "web3 says what to type",
+        )
         self.assertEqual((503, 200), (three.http("/readyz")[0], self.one.http("/readyz")[0]))
         three.command("folder", "remove", "media", "--force")
         three.command("folder", "add", media(three))
@@ -112,16 +133,23 @@ class RetiredFolder(e2e_case.ClusterTest):
         self.two.command("folder", "remove", "uploads")
         (self.one.folder / "meanwhile").write_text("x")
         self.say("a server that has declined the folder is not waited for")
-        self.until(lambda: self.one.status()["peers"][0]["declined"] == ["uploads"], "web1 knows that")
+        self.until(
+            lambda: self.one.status()["peers"][0]["declined"] == ["uploads"], "web1 knows that"
+        )
         for path in (self.one.folder, self.one.folder / "meanwhile"):
-            self.assertEqual("confirmed by: web1\n", self.one.command("wait", path, "--strict", "--timeout", "50s"))
+            self.assertEqual(
+                "confirmed by: web1\n",
+                self.one.command("wait", path, "--strict", "--timeout", "50s"),
+            )
 
         self.say("a server that is down may still sync it")
         self.one.stop()
         self.two.stop()
         self.two.start()
         self.until(lambda: self.two.cli("status").returncode == 0, "web2 runs")
-        self.assert_refused(self.two.cli("folder", "add", self.two.folder), 1, "cannot tell whether web1")
+        self.assert_refused(
+            self.two.cli("folder", "add", self.two.folder), 1, "cannot tell whether web1"
+        )
         self.one.start()
         self.until(lambda: self.two.status()["peers"][0]["version"], "web1 has reported")
         self.assertFalse(self.two.json("folder", "add", self.two.folder)["founded"])

@@ -24,7 +24,11 @@ class Routine(e2e_case.ClusterTest):
     many_files = True
 
     def until(self, condition, what):
-        e2e_case.wait_until(condition, lambda: f"{what}: {self.farm.nodes[0].cli('status').stdout}", self.deadline(40))
+        e2e_case.wait_until(
+            condition,
+            lambda: f"{what}: {self.farm.nodes[0].cli('status').stdout}",
+            self.deadline(40),
+        )
 
     def fill(self, directory, count, prefix=""):
         directory.mkdir(exist_ok=True)
@@ -59,8 +63,12 @@ class Caches(Routine):
         self.wait_equal()
         (first.folder / "css").rename(self.farm.directory / "trash")
         # The deletions are published in reverse order, so that of css/0 is still far off.
-        e2e_case.wait_until(lambda: not (second.folder / "css/999").exists(), "the flush has begun",
-                            self.deadline(30), interval=0.001)
+        e2e_case.wait_until(
+            lambda: not (second.folder / "css/999").exists(),
+            "the flush has begun",
+            self.deadline(30),
+            interval=0.001,
+        )
         self.until(lambda: regenerate(second.folder / "css/0"), "the site writes the file")
         self.wait_equal()
         self.assertEqual(["0"], os.listdir(first.folder / "css"))
@@ -79,7 +87,9 @@ class Moves(Routine):
         (first.folder / "photos").rename(first.folder / "archive/2026/photos")
         first.process.send_signal(signal.SIGCONT)
         self.wait_equal()
-        self.assertEqual(os.fstat(before).st_ino, (second.folder / "archive/2026/photos").stat().st_ino)
+        self.assertEqual(
+            os.fstat(before).st_ino, (second.folder / "archive/2026/photos").stat().st_ino
+        )
 
 
 class Sessions(Routine):
@@ -91,21 +101,33 @@ class Sessions(Routine):
             e2e_case.cluster.give_to_site(folder)
             node.command("folder", "add", folder)
         self.farm.nodes[0].command("config", "set", "disposable", "true", "--folder", "sessions")
-        self.until(lambda: all(folder["disposable"] for node in self.farm.nodes
-                               for folder in node.status()["folders"] if folder["name"] == "sessions"), "the setting")
+        self.until(
+            lambda: all(
+                folder["disposable"]
+                for node in self.farm.nodes
+                for folder in node.status()["folders"]
+                if folder["name"] == "sessions"
+            ),
+            "the setting",
+        )
         self.fill(self.sessions[0], 150, "sess_")
         self.wait_for_sessions(150)
 
     def wait_for_sessions(self, count):
-        self.until(lambda: all(len(list(folder.glob("sess_*"))) == count for folder in self.sessions),
-                   f"both servers have {count} sessions")
+        self.until(
+            lambda: all(len(list(folder.glob("sess_*"))) == count for folder in self.sessions),
+            f"both servers have {count} sessions",
+        )
 
     def test_a_cleaner_takes_the_marker_and_the_last_sessions(self):
         for folder in self.sessions:
             (folder / ".syncline/folder").unlink()
             for session in folder.glob("sess_*"):
                 session.unlink(missing_ok=True)
-        self.until(lambda: all((folder / ".syncline/folder").exists() for folder in self.sessions), "new markers")
+        self.until(
+            lambda: all((folder / ".syncline/folder").exists() for folder in self.sessions),
+            "new markers",
+        )
         (self.sessions[0] / "sess_next").write_text("x")
         self.wait_for_sessions(1)
         self.assert_nobody_has_stopped()
@@ -151,22 +173,31 @@ class RestoreBesideARunningNode(Routine):
         (first.folder / "2026/2").unlink()
         self.wait_equal()
         worked = (first.folder / "2026").stat().st_mtime
-        self.until(lambda: marker.stat().st_mtime > int(worked) + 1 or time.time() > worked + 3,
-                   "the marker is in a later second")
+        self.until(
+            lambda: marker.stat().st_mtime > int(worked) + 1 or time.time() > worked + 3,
+            "the marker is in a later second",
+        )
         expected = tree.contents(first.folder)
         subprocess.run([*tool, f"{backup}/.", f"{second.folder}/"], check=True)
-        self.until(lambda: "an older marker" in first.cli("status").stdout, "the restore is reported")
+        self.until(
+            lambda: "an older marker" in first.cli("status").stdout, "the restore is reported"
+        )
         self.wait_equal()
         return expected, first.cli("status").stdout
 
     def assert_report_ends(self):
-        self.until(lambda: "an older marker" not in self.farm.nodes[0].cli("status").stdout, "the report ends")
+        self.until(
+            lambda: "an older marker" not in self.farm.nodes[0].cli("status").stdout,
+            "the report ends",
+        )
         self.assert_nobody_has_stopped()
 
     def test_the_advised_rewind_undoes_it(self):
         expected, status = self.restore(["rsync", "-a", "--delete"])
         self.assertNotEqual(expected, tree.contents(self.farm.nodes[0].folder))
-        self.farm.nodes[0].command(*re.search(r"`syncline (rewind .*?)`", status)[1].split(), "--yes")
+        self.farm.nodes[0].command(
+            *re.search(r"`syncline (rewind .*?)`", status)[1].split(), "--yes"
+        )
         self.wait_equal()
         self.assert_contents(expected, self.farm.nodes[1])
         self.assert_report_ends()

@@ -40,16 +40,30 @@ class Sessions(e2e_case.ClusterTest):
         # Else no file would be old enough for an alarm.
         self.farm.nodes[0].command("config", "set", "protect_after_seconds", "0")
         self.type(self.farm.nodes[0], once)
-        self.until(lambda: self.farm.nodes[1].command(
-            "config", "get", "disposable", "--folder", "sessions").strip() == "true", "the settings")
-        self.visitor = self.php(self.farm.nodes[0], "session_id('chosen'); session_start(); echo session_id();")
+        self.until(
+            lambda: self.farm.nodes[1]
+            .command("config", "get", "disposable", "--folder", "sessions")
+            .strip()
+            == "true",
+            "the settings",
+        )
+        self.visitor = self.php(
+            self.farm.nodes[0], "session_id('chosen'); session_start(); echo session_id();"
+        )
         self.assertNotEqual("chosen", self.visitor, "PHP takes no id that a stranger has made up")
 
     def php(self, node, code):
         ini = self.ini.replace("/srv/sessions", str(self.sessions(node))).splitlines()[1:]
         options = [word for line in ini for word in ("-d", line.replace(" ", ""))]
-        done = subprocess.run(["php", "-n", *options, "-r", code], user=USER, group=USER, cwd="/",
-                              capture_output=True, text=True, check=True)
+        done = subprocess.run(
+            ["php", "-n", *options, "-r", code],
+            user=USER,
+            group=USER,
+            cwd="/",
+            capture_output=True,
+            text=True,
+            check=True,
+        )
         return done.stdout
 
     def request(self, node, code):
@@ -68,6 +82,7 @@ class Sessions(e2e_case.ClusterTest):
         def same():
             first, second = map(self.files, self.farm.nodes)
             return first == second and len(first) == count
+
         self.until(same, f"both servers have the same {count} sessions")
 
     def leave_expired_sessions(self, node):
@@ -94,7 +109,14 @@ class Sessions(e2e_case.ClusterTest):
                 node.http("/v1/barrier")
             self.until(lambda: "(hidden)" in first.cli("status").stdout, "status has the problem")
             for node in (first, second):
-                commands = ("status", "doctor", "deleted", "conflicts", "events --since 0", f"explain {self.sessions(node)}")
+                commands = (
+                    "status",
+                    "doctor",
+                    "deleted",
+                    "conflicts",
+                    "events --since 0",
+                    f"explain {self.sessions(node)}",
+                )
                 said = [node.cli(*command.split()).stdout for command in commands]
                 for text in (*said, node.http("/v1/status")[1], node.log.read_text()):
                     self.assertNotIn(self.visitor, str(text))
@@ -108,7 +130,9 @@ class Sessions(e2e_case.ClusterTest):
 
         self.say("requests alternate; the last only reads, and so only sets the time")
         for step, node in enumerate((first, second, first), 1):
-            self.assertEqual(str(step), self.request(node, "echo $_SESSION['n'] = ($_SESSION['n'] ?? 0) + 1;"))
+            self.assertEqual(
+                str(step), self.request(node, "echo $_SESSION['n'] = ($_SESSION['n'] ?? 0) + 1;")
+            )
             self.wait_same(1)
         before = self.files(first)
         self.assertEqual("3", self.request(second, "echo $_SESSION['n'];"))
@@ -126,10 +150,15 @@ class Sessions(e2e_case.ClusterTest):
         self.leave_expired_sessions(first)
         second.stop()
         # Else one session_start() in 100 collects, and leaves nothing for session_gc() to count.
-        collect = (f"session_id('{self.visitor}'); session_start(['gc_probability' => 0]); "
-                   "echo session_gc();")
+        collect = (
+            f"session_id('{self.visitor}'); session_start(['gc_probability' => 0]); "
+            "echo session_gc();"
+        )
         self.assertEqual(str(EXPIRED), self.php(first, collect))
-        subprocess.run(["find", self.sessions(second), "-name", "sess_*", "-mmin", "+24", "-delete"], check=True)
+        subprocess.run(
+            ["find", self.sessions(second), "-name", "sess_*", "-mmin", "+24", "-delete"],
+            check=True,
+        )
         second.start()
         self.farm.wait_linked(self.deadline(60))
         self.request(second, "$_SESSION['n'] = 4;")
@@ -139,7 +168,7 @@ class Sessions(e2e_case.ClusterTest):
         for node in self.farm.nodes:
             self.until(lambda: node.cli("status").returncode == 0, f"all is well on {node.name}")
             self.assertEqual([], node.conflicts())
-            folder, = (f for f in node.status()["folders"] if f["name"] == "sessions")
+            (folder,) = (f for f in node.status()["folders"] if f["name"] == "sessions")
             self.assertEqual(0, folder["history"]["versions"])
 
 

@@ -40,7 +40,9 @@ class Settings(e2e_case.ClusterTest):
         self.set("days", "14")
         self.replace_a_file("b")
         self.until(lambda: versions() > 0, "the history is kept again")
-        self.until(lambda: "web1 has set days to 14" in second.log.read_text(), "the change is logged")
+        self.until(
+            lambda: "web1 has set days to 14" in second.log.read_text(), "the change is logged"
+        )
 
         self.say("config.toml does not count for a moment at the start")
         second.stop()
@@ -48,16 +50,30 @@ class Settings(e2e_case.ClusterTest):
         config.write_text(config.read_text().replace("\ndays = 7\n", "\ndays = 0\n"))
         second.start()
         self.farm.wait_linked(self.deadline(60))
-        second.command("restore", "b", "--version", second.json("history", "b")["versions"][1]["id"], "--as", "restored")
+        second.command(
+            "restore",
+            "b",
+            "--version",
+            second.json("history", "b")["versions"][1]["id"],
+            "--as",
+            "restored",
+        )
         self.until(lambda: (second.folder / "restored").exists(), "the old file is back")
         self.assertEqual("bold", (second.folder / "restored").read_text())
 
         self.set("safe_links", "true")
         self.set("upload", "20 MiB/s")
-        self.until(lambda: "at most 20971520 bytes/s" in second.log.read_text(), "the rate is limited")
-        self.until(lambda: "new attributes" in second.log.read_text(), "the attributes are in force")
+        self.until(
+            lambda: "at most 20971520 bytes/s" in second.log.read_text(), "the rate is limited"
+        )
+        self.until(
+            lambda: "new attributes" in second.log.read_text(), "the attributes are in force"
+        )
         (second.folder / "out").symlink_to("/etc/passwd")
-        self.until(lambda: "points outside the folder" in second.cli("status").stdout, "the link is refused")
+        self.until(
+            lambda: "points outside the folder" in second.cli("status").stdout,
+            "the link is refused",
+        )
         self.assertFalse((first.folder / "out").is_symlink())
         first.command("config", "unset", "safe_links")
         self.until((first.folder / "out").is_symlink, "the link is synced after all")
@@ -80,7 +96,9 @@ class Settings(e2e_case.ClusterTest):
         (second.folder / "after its record").write_text("x")
         self.wait_equal()
         second.stop()
-        self.assert_refused(first.cli("config", "set", "days", "14"), 1, "web2 would immediately delete", "--yes")
+        self.assert_refused(
+            first.cli("config", "set", "days", "14"), 1, "web2 would immediately delete", "--yes"
+        )
         first.command("config", "set", "days", "100")
 
     def test_the_log_level_changes_and_a_blocked_reader_stops_nothing(self):
@@ -110,36 +128,48 @@ class Settings(e2e_case.ClusterTest):
         first, second = self.farm.nodes
         self.set("mass_change", "hold")
         second.stop()
-        self.until(lambda: first.json("config", "set", "days", "30")["absent"] == ["web2"], "the reply names web2")
+        self.until(
+            lambda: first.json("config", "set", "days", "30")["absent"] == ["web2"],
+            "the reply names web2",
+        )
         third = self.farm.new_node()
         third.join(first.invite())
         for node in (second, third):
             node.start()
-            self.until(lambda: (self.value(node, "mass_change"), self.value(node, "days")) == ("hold", "30"), f"{node.name} has both")
+            self.until(
+                lambda: (self.value(node, "mass_change"), self.value(node, "days"))
+                == ("hold", "30"),
+                f"{node.name} has both",
+            )
 
         media = first.folder.with_name("media")
         media.mkdir()
         first.command("folder", "add", media)
         first.command("config", "set", "days", "40", "--folder", "media")
         entries = first.json("config", "get", "days")["settings"]
-        self.assertEqual([("uploads", "30", "cluster"), ("media", "40", "folder")], [(e["folder"], e["value"], e["source"]) for e in entries])
+        self.assertEqual(
+            [("uploads", "30", "cluster"), ("media", "40", "folder")],
+            [(e["folder"], e["value"], e["source"]) for e in entries],
+        )
         self.assertEqual("hold", self.value(first, "mass_change", "--folder", "media"))
         self.assert_refused(first.cli("config", "unset", "days"), 1, "over 7 days", "--yes")
 
     def test_bad_input_gets_one_line_and_changes_nothing(self):
         first = self.farm.nodes[0]
         before = first.json("config", "list")
-        for words, said in ((["dais", "3"], "did you mean `days`"),
-                            (["history.days", "3"], "did you mean `days`"),
-                            (["links", "true"], "did you mean `safe_links`"),
-                            (["mass_change", "stop"], '"off", "alarm", "hold"'),
-                            (["days", "soon"], "a number from 0 to"),
-                            (["upload", "fast"], "20 MiB/s"),
-                            (["upload", "1 MiB/s", "--folder", "uploads"], "leave out --folder"),
-                            (["days", "9", "--folder", "nothing"], "no folder named"),
-                            (["path", "/etc"], "is a setting of a single server"),
-                            (["listen", "[::]:1"], "is a setting of a single server"),
-                            (["hook.command", "/bin/sh"], "is a setting of a single server")):
+        for words, said in (
+            (["dais", "3"], "did you mean `days`"),
+            (["history.days", "3"], "did you mean `days`"),
+            (["links", "true"], "did you mean `safe_links`"),
+            (["mass_change", "stop"], '"off", "alarm", "hold"'),
+            (["days", "soon"], "a number from 0 to"),
+            (["upload", "fast"], "20 MiB/s"),
+            (["upload", "1 MiB/s", "--folder", "uploads"], "leave out --folder"),
+            (["days", "9", "--folder", "nothing"], "no folder named"),
+            (["path", "/etc"], "is a setting of a single server"),
+            (["listen", "[::]:1"], "is a setting of a single server"),
+            (["hook.command", "/bin/sh"], "is a setting of a single server"),
+        ):
             done = first.cli("config", "set", *words)
             self.assertNotEqual(0, done.returncode)
             self.assert_refused(done, done.returncode, said)

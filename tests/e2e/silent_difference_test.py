@@ -60,12 +60,15 @@ class SilentDifference(e2e_case.ClusterTest):
     def until_problems(self, node, wanted):
         def problems():
             return [(each["kind"], each["path"]) for each in node.status()["problems"]]
-        e2e_case.wait_until(lambda: problems() == wanted, lambda: f"{node.name}: {problems()}",
-                            self.deadline(150))
+
+        e2e_case.wait_until(
+            lambda: problems() == wanted, lambda: f"{node.name}: {problems()}", self.deadline(150)
+        )
 
     def until_metric(self, node, line):
-        e2e_case.wait_until(lambda: line in node.http("/metrics")[1].splitlines(), line,
-                            self.deadline(30))
+        e2e_case.wait_until(
+            lambda: line in node.http("/metrics")[1].splitlines(), line, self.deadline(30)
+        )
 
     def scan_often(self, node):
         node.cli("config", "set", "rescan_seconds", "10").check_returncode()
@@ -111,22 +114,37 @@ class SilentDifference(e2e_case.ClusterTest):
         one, two = self.farm.nodes
         two.stop()
         with open(two.log, "ab") as log:
-            command = [*needs.NAMESPACES, self.farm.binaries / "syncline", "run", "--home", two.home]
+            command = [
+                *needs.NAMESPACES,
+                self.farm.binaries / "syncline",
+                "run",
+                "--home",
+                two.home,
+            ]
             two.process = two.host.popen(command, stdout=log, stderr=log)
         two.wait_ready(self.deadline(30))
         (one.folder / "old photos").mkdir()
         (one.folder / "old photos/a.jpg").write_text("photo")
         self.wait_equal()
-        inside = ["nsenter", "--target", str(two.process.pid), "--user", "--mount",
-                  "--preserve-credentials"]
-        subprocess.run([*inside, "mount", "-t", "tmpfs", "none", two.folder / "old photos"],
-                       check=True)
+        inside = [
+            "nsenter",
+            "--target",
+            str(two.process.pid),
+            "--user",
+            "--mount",
+            "--preserve-credentials",
+        ]
+        subprocess.run(
+            [*inside, "mount", "-t", "tmpfs", "none", two.folder / "old photos"], check=True
+        )
         self.until_problems(two, [("other_mount", "old photos")])
         self.assertTrue((one.folder / "old photos/a.jpg").exists())
         self.say("a file that cannot arrive there is not confirmed")
         (one.folder / "old photos/b.jpg").write_text("photo")
         for path in ("old photos", one.folder):
-            self.assert_refused(one.cli("wait", path, "--strict", "--timeout", "50s"), 1, "not confirmed by web2")
+            self.assert_refused(
+                one.cli("wait", path, "--strict", "--timeout", "50s"), 1, "not confirmed by web2"
+            )
         self.assertEqual(3, one.cli("drain", "--timeout", "5s").returncode)
         self.say("an ignore rule ends the message, for as long as the rule exists")
         (one.folder / ".synclineignore").write_text("/old photos/\n")

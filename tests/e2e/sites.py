@@ -32,7 +32,9 @@ class SiteTest(e2e_case.ClusterTest):
 
     def begin(self, layout=WORDPRESS, path=UPLOADS, fill="true"):
         self.lay_out(layout, path)
-        self.site(f"mkdir 2026; for i in 1 2 3; do echo $i >2026/$i.jpg; done; {fill}", self.one.folder)
+        self.site(
+            f"mkdir 2026; for i in 1 2 3; do echo $i >2026/$i.jpg; done; {fill}", self.one.folder
+        )
         self.one.found()
         self.one.start()
         self.one.wait_ready(self.deadline(30))
@@ -42,8 +44,14 @@ class SiteTest(e2e_case.ClusterTest):
         self.wait_equal()
 
     def root(self, script, directory=None, prefix=()):
-        return subprocess.run([*prefix, "sh", "-ec", script], cwd=directory or self.top, check=True, text=True,
-                              stdout=subprocess.PIPE, env=os.environ | {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}).stdout
+        return subprocess.run(
+            [*prefix, "sh", "-ec", script],
+            cwd=directory or self.top,
+            check=True,
+            text=True,
+            stdout=subprocess.PIPE,
+            env=os.environ | {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"},
+        ).stdout
 
     def site(self, script, directory=None):
         return self.root(script, directory, AS_SITE)
@@ -56,10 +64,14 @@ class SiteTest(e2e_case.ClusterTest):
 
     def wait_for_status(self, *words, node=None):
         """Returns the output of `status` once it has all these words, however it is wrapped."""
+
         def said():
             return " ".join((node or self.two).cli("status").stdout.split())
-        return self.until(lambda: all(word in (text := said()) for word in words) and said(),
-                          lambda: f"status says {words}: {said()}")
+
+        return self.until(
+            lambda: all(word in (text := said()) for word in words) and said(),
+            lambda: f"status says {words}: {said()}",
+        )
 
     def restart(self, meanwhile="true"):
         self.two.stop()
@@ -79,6 +91,11 @@ class SiteTest(e2e_case.ClusterTest):
         self.two.wait_ready(self.deadline(40))
         for node in (self.one, self.two):
             (writer or self.site)(f"echo new >{node.name}-{name}", node.folder)
-        self.until(lambda: tree.contents(self.one.folder) == tree.contents(self.two.folder), "the files are equal")
-        self.assertLessEqual({f"web1-{name}", f"web2-{name}", "2026/1.jpg"}, tree.contents(self.two.folder).keys())
+        self.until(
+            lambda: tree.contents(self.one.folder) == tree.contents(self.two.folder),
+            "the files are equal",
+        )
+        self.assertLessEqual(
+            {f"web1-{name}", f"web2-{name}", "2026/1.jpg"}, tree.contents(self.two.folder).keys()
+        )
         self.until(lambda: not self.two.status()["problems"], lambda: self.two.status()["problems"])

@@ -17,22 +17,47 @@ class Soak(unittest.TestCase):
         needs.machines()
         # The reboots last far longer than this month, and the visitors fill the history meanwhile.
         # So the disks are as large as those of a longer month.
-        command = [sys.executable, "-B", SOAK, "--binaries", e2e_case.BINARIES, "--minutes", "0.2",
-                   "--patience", str(60 * e2e_case.SLOWER), "--folder-percent", "2",
-                   "--directory", e2e_case.directory(True) or tempfile.gettempdir()]
+        command = [
+            sys.executable,
+            "-B",
+            SOAK,
+            "--binaries",
+            e2e_case.BINARIES,
+            "--minutes",
+            "0.2",
+            "--patience",
+            str(60 * e2e_case.SLOWER),
+            "--folder-percent",
+            "2",
+            "--directory",
+            e2e_case.directory(True) or tempfile.gettempdir(),
+        ]
 
         def play(name, *options):
             logs = e2e_case.ROOT / "build" / "soak" / name
-            return subprocess.Popen([*command, "--output", logs, *options], text=True, stdout=subprocess.PIPE,
-                                    stderr=subprocess.STDOUT, preexec_fn=die_with_parent)
+            return subprocess.Popen(
+                [*command, "--output", logs, *options],
+                text=True,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.STDOUT,
+                preexec_fn=die_with_parent,
+            )
 
         # Both months run side by side, because each mostly waits for reboots.
-        months = {"default": play("default"), "optional steps": play("optional-steps", "--optional-steps")}
+        months = {
+            "default": play("default"),
+            "optional steps": play("optional-steps", "--optional-steps"),
+        }
         with concurrent.futures.ThreadPoolExecutor() as pool:
-            for name, (output, _) in zip(months, pool.map(subprocess.Popen.communicate, months.values())):
+            for name, (output, _) in zip(
+                months, pool.map(subprocess.Popen.communicate, months.values())
+            ):
                 print(f"--- {name}\n{output}", flush=True)
-        self.assertEqual([], [name for name, month in months.items() if month.returncode != 0],
-                         "see the lines with FAILED")
+        self.assertEqual(
+            [],
+            [name for name, month in months.items() if month.returncode != 0],
+            "see the lines with FAILED",
+        )
 
 
 if __name__ == "__main__":

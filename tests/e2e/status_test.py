@@ -17,29 +17,41 @@ class Status(WatchingTest):
 
     def test_json_is_the_nodes_reply(self):
         """The other tests read that reply without the command."""
+
         def without_digits(status):  # times and counters change from one moment to the next
             return re.sub(r"\d+", "0", json.dumps(status))
 
         first, second = self.farm.nodes
         self.upload(first, "a.jpg")
         second.command("folder", "pause")
-        self.until(lambda: without_digits(second.json("status")) == without_digits(second.ask("status")),
-                   lambda: f"{second.json('status')} is like {second.ask('status')}")
+        self.until(
+            lambda: without_digits(second.json("status")) == without_digits(second.ask("status")),
+            lambda: f"{second.json('status')} is like {second.ask('status')}",
+        )
 
     def test_what_a_peer_lacks_and_why(self):
         first, second = self.farm.nodes
-        self.says(second, r"\A2 of 2 servers ready, nothing behind, no conflicts\n\n"
-                          r"server  state  backlog  since  address\n"
-                          r"web1    ready        0  \d+s +127.0.0.1\n"
-                          r"web2    ready        0  \d+s +127.0.0.1  \(this server\)\n\n"
-                          r"folder   state  files  size  path\n"
-                          r"uploads  ok         0   0 B  \S+\n\Z")
+        self.says(
+            second,
+            r"\A2 of 2 servers ready, nothing behind, no conflicts\n\n"
+            r"server  state  backlog  since  address\n"
+            r"web1    ready        0  \d+s +127.0.0.1\n"
+            r"web2    ready        0  \d+s +127.0.0.1  \(this server\)\n\n"
+            r"folder   state  files  size  path\n"
+            r"uploads  ok         0   0 B  \S+\n\Z",
+        )
         second.command("folder", "pause")
-        self.says(first, r"(?s)\A1 of 2 servers ready.*! on web2: paused: [^\n]*syncline folder resume")
+        self.says(
+            first, r"(?s)\A1 of 2 servers ready.*! on web2: paused: [^\n]*syncline folder resume"
+        )
         for node in (first, second):
-            self.assertEqual(1, node.command("status").count("by an administrator"), "it is printed once")
+            self.assertEqual(
+                1, node.command("status").count("by an administrator"), "it is printed once"
+            )
         self.upload(first, "known-but-not-shown", nodes=1)
-        self.until(lambda: first.status()["peers"][0]["pending"], "web2 tells what it does not show")
+        self.until(
+            lambda: first.status()["peers"][0]["pending"], "web2 tells what it does not show"
+        )
         second.command("folder", "resume")
         self.says(first, r"\A2 of 2 servers ready, nothing behind")
 
@@ -62,6 +74,7 @@ class Status(WatchingTest):
             def outcome():
                 done = node.cli("status", "--check", *options)
                 return f"{done.returncode} {done.stdout}"
+
             self.until_match(rf"\A{status} SYNCLINE {pattern}[^\n]*\n\Z", outcome)
 
         until_check(first, 0, "OK - 2 of 2 servers ready")
@@ -80,7 +93,9 @@ class Status(WatchingTest):
             self.until_match(pattern, lambda: first.cli("status", "--check", *options).stdout)
 
         def keeps_causing_conflicts():
-            return [problem["kind"] for problem in first.status()["problems"]] == ["repeated_conflicts"]
+            return [problem["kind"] for problem in first.status()["problems"]] == [
+                "repeated_conflicts"
+            ]
 
         for n in range(4):
             second.stop()
@@ -90,7 +105,10 @@ class Status(WatchingTest):
             self.upload(first, "log", f"winner {n}".encode(), nodes=1)
             known = {conflict["id"] for conflict in first.conflicts()}
             second.start()
-            self.until(lambda: {conflict["id"] for conflict in first.conflicts()} - known, "there is a new conflict")
+            self.until(
+                lambda: {conflict["id"] for conflict in first.conflicts()} - known,
+                "there is a new conflict",
+            )
             self.wait_equal(30)
         self.until(keeps_causing_conflicts, "status names the log")
 
@@ -103,8 +121,12 @@ class Status(WatchingTest):
             until_check("OK - 2 of 2 servers ready, nothing behind, 3 conflicts\n", *options)
         self.assertRegex(first.http("/metrics")[1], r"syncline_folder_recent_conflicts\{.*\} 0\n")
         self.assertRegex(first.http("/metrics")[1], r"syncline_folder_conflicts\{.*\} 3\n")
-        self.assertRegex(first.cli("doctor").stdout, r"ok +conflicts +3 open, none from the last week")
-        first.command("conflicts", "restore", first.conflicts()[0]["id"], "--as", first.folder / "kept")
+        self.assertRegex(
+            first.cli("doctor").stdout, r"ok +conflicts +3 open, none from the last week"
+        )
+        first.command(
+            "conflicts", "restore", first.conflicts()[0]["id"], "--as", first.folder / "kept"
+        )
         self.assertRegex((first.folder / "kept").read_text(), "loser")
 
     def test_a_server_that_is_gone_for_good(self):
@@ -114,8 +136,11 @@ class Status(WatchingTest):
         self.restart_days_ahead(29, [first])
         self.assertNotIn("evict", self.says(first, r"(?s).*web2 +down +\? +29d.*")[0])
         self.restart_days_ahead(31, [first])
-        self.says(first, r"(?s)web2 +down +\? +31d.*no connection to it for 31 days.* "
-                         r"syncline cluster evict web2\n")
+        self.says(
+            first,
+            r"(?s)web2 +down +\? +31d.*no connection to it for 31 days.* "
+            r"syncline cluster evict web2\n",
+        )
 
         self.restart_days_ahead(31, [second])
         self.farm.wait_linked(self.deadline(30))
@@ -143,9 +168,13 @@ class Status(WatchingTest):
         self.says(first, r"(?s)media +ok +1 .*uploads: pipe")
         self.assertNotRegex(first.command("status", "--folder", "media"), "uploads|pipe")
         self.assertIn("pipe", first.command("status", "--folder", "uploads"))
-        self.assertEqual(["media"], [f["name"] for f in first.json("status", "--folder", "media")["folders"]])
+        self.assertEqual(
+            ["media"], [f["name"] for f in first.json("status", "--folder", "media")["folders"]]
+        )
         for options, files in (([], 3), (["--folder", "media"], 1), (["--folder", "uploads"], 2)):
-            self.assertEqual(files, json.loads(first.cli("verify", "--json", *options).stdout)["files"])
+            self.assertEqual(
+                files, json.loads(first.cli("verify", "--json", *options).stdout)["files"]
+            )
         for command in ("status", "verify"):
             self.assert_refused(first.cli(command, "--folder", "typo"), 1, "no folder named typo")
 
@@ -165,8 +194,14 @@ class Status(WatchingTest):
         self.upload(first, "a")
         (first.folder / "a").unlink()
         self.until_match("deleted .* a", lambda: output("deleted"))
-        for command in ("deleted", "history a", "events", "rewind uploads --to now --dry-run",
-                        "rewind uploads --to 2100-01-01", "rewind uploads --to 1d"):
+        for command in (
+            "deleted",
+            "history a",
+            "events",
+            "rewind uploads --to now --dry-run",
+            "rewind uploads --to 2100-01-01",
+            "rewind uploads --to 1d",
+        ):
             text = output(*command.split())
             self.assertRegex(text, r"\.\d{3}\+09:00", command)
             self.assertNotRegex(text, r"\.\d{3}Z", command)
@@ -187,7 +222,9 @@ class Status(WatchingTest):
         (self.farm.directory / "media").mkdir()
         first.command("folder", "add", self.farm.directory / "media")
         for command in (["drain"], ["cluster", "leave"]):
-            self.assert_refused(first.cli(*command), 1, "web2 does not sync the folder media", "folder pause")
+            self.assert_refused(
+                first.cli(*command), 1, "web2 does not sync the folder media", "folder pause"
+            )
             self.says(first, r"web1 +ready")
         first.command("folder", "pause", "media")
         self.assertIn("drained", first.command("drain"))
@@ -214,8 +251,10 @@ class Status(WatchingTest):
         self.says(second, r"\] +[1-9]\d? % +50 MiB +\d+[sm].* film.mp4 from web1, .*B/s")
         self.until(lambda: second.status()["totals"]["pending"] == 1, "only the film is left")
         before = second.status()["progress"]["bytes_left"]
-        self.until(lambda: 0 < first.status()["peers"][0]["progress"]["bytes_left"] < before,
-                   "the sender sees the film advance")
+        self.until(
+            lambda: 0 < first.status()["peers"][0]["progress"]["bytes_left"] < before,
+            "the sender sees the film advance",
+        )
 
     def test_every_alert_and_panel_names_series_that_a_node_exports(self):
         node = self.farm.nodes[0]
@@ -229,24 +268,35 @@ class Status(WatchingTest):
             for name, selector in named:
                 labels = re.findall(r'\w+="[^"]*"', selector.replace('\\"', '"'))
                 found = [has for each, has in samples if each == name]
-                self.assertTrue(any(all(label in has for label in labels) for has in found),
-                                f"{file}: no sample of {name} has {labels}")
+                self.assertTrue(
+                    any(all(label in has for label in labels) for has in found),
+                    f"{file}: no sample of {name} has {labels}",
+                )
 
     def test_metrics_and_the_files_for_prometheus(self):
         needs.program("promtool")
         first, second = self.farm.nodes
         self.says(first, r"\A2 of 2")
         self.upload(first, "a")
-        self.until_match(r"syncline_upload_everywhere_seconds_count 1\n", lambda: first.http("/metrics")[1])
+        self.until_match(
+            r"syncline_upload_everywhere_seconds_count 1\n", lambda: first.http("/metrics")[1]
+        )
         metrics = first.http("/metrics")[1]
         self.assertIn('syncline_upload_everywhere_seconds_bucket{le="60"} 1\n', metrics)
         self.assertIn("syncline_uploads_total 1\n", metrics)
         self.assertIn("syncline_upload_arrival_seconds_count 1\n", second.http("/metrics")[1])
-        self.until(lambda: any(m["median_us"] for m in second.status()["minutes"]), "web2 hears how long it took")
+        self.until(
+            lambda: any(m["median_us"] for m in second.status()["minutes"]),
+            "web2 hears how long it took",
+        )
 
         self.restart(second, http=f"0.0.0.0:{second.http_port}")
-        self.until_match("credentials_file: syncline-web2.token", lambda: first.command("monitoring", "scrape"))
-        files = {name: first.command("monitoring", name) for name in ("scrape", "alerts", "dashboard")}
+        self.until_match(
+            "credentials_file: syncline-web2.token", lambda: first.command("monitoring", "scrape")
+        )
+        files = {
+            name: first.command("monitoring", name) for name in ("scrape", "alerts", "dashboard")
+        }
         for node in self.farm.nodes:
             self.assertIn(f'["127.0.0.1:{node.http_port}"]', files["scrape"])
         for name in re.findall(r"syncline_\w+", files["alerts"] + files["dashboard"]):
@@ -256,13 +306,24 @@ class Status(WatchingTest):
             self.assertIn(name, files["dashboard"])
         summaries = re.findall(r"summary: .*", files["alerts"])
         self.assertCountEqual(set(summaries), summaries, "no alert fires twice")
-        queries = [{"record": f"panel{panel['id']}{t['refId']}", "expr": t["expr"].replace("$__rate_interval", "1m")}
-                   for panel in json.loads(files["dashboard"])["panels"] for t in panel["targets"]]
+        queries = [
+            {
+                "record": f"panel{panel['id']}{t['refId']}",
+                "expr": t["expr"].replace("$__rate_interval", "1m"),
+            }
+            for panel in json.loads(files["dashboard"])["panels"]
+            for t in panel["targets"]
+        ]
         files["queries"] = json.dumps({"groups": [{"name": "dashboard", "rules": queries}]})
         for name, text in {**files, "syncline-web2.token": "secret"}.items():
             (self.farm.directory / name).write_text(text)
         for check in (["metrics"], ["config", "scrape"], ["rules", "alerts", "queries"]):
-            subprocess.run(["promtool", "check", *check], cwd=self.farm.directory, input=metrics.encode(), check=True)
+            subprocess.run(
+                ["promtool", "check", *check],
+                cwd=self.farm.directory,
+                input=metrics.encode(),
+                check=True,
+            )
 
 
 if __name__ == "__main__":

@@ -14,8 +14,10 @@ class StorePlace(SiteTest):
     def mount_new_disk(self, file_system, name):
         needs.machines()
         needs.program(f"mkfs.{file_system}")
-        self.root(f"mkdir {name}; truncate -s 320M {name}.img; mkfs.{file_system} -q {name}.img; "
-                  f"mount -o loop {name}.img {name}")
+        self.root(
+            f"mkdir {name}; truncate -s 320M {name}.img; mkfs.{file_system} -q {name}.img; "
+            f"mount -o loop {name}.img {name}"
+        )
         self.addCleanup(subprocess.run, ["umount", "--lazy", self.top / name], check=True)
 
     def begin_on(self, file_system, prepare="true"):
@@ -30,8 +32,11 @@ class StorePlace(SiteTest):
     def assert_history_works_in(self, store):
         self.assert_syncs()
         name, replaced = self.random.random(), (self.one.folder / "2026/1.jpg").read_text()
-        self.site(f"echo {name} >2026/1.jpg; mkdir {name}; ln -s a {name}/link; "
-                  f"head -c 1M /dev/urandom >{name}/large", self.one.folder)
+        self.site(
+            f"echo {name} >2026/1.jpg; mkdir {name}; ln -s a {name}/link; "
+            f"head -c 1M /dev/urandom >{name}/large",
+            self.one.folder,
+        )
         self.wait_equal()
         self.assertEqual(self.top / store, self.two.store())
         self.until(lambda: replaced in self.kept(store), "the history has the replaced file")
@@ -59,8 +64,12 @@ class StorePlace(SiteTest):
         self.root(layout)
         self.begin(layout, "disk/a/b-c")
         self.two.command("folder", "pause")
-        self.assert_refused(self.two.cli("folder", "add", self.top / "disk/a-b/c"), 1,
-                            "disk/.syncline/work2-a-b-c", "another name")
+        self.assert_refused(
+            self.two.cli("folder", "add", self.top / "disk/a-b/c"),
+            1,
+            "disk/.syncline/work2-a-b-c",
+            "another name",
+        )
         self.root("mv disk/a-b/c disk/a-b/e")
         for path in ("disk/a-b/e", "disk/a/b-d", "disk/a-b-c"):
             self.two.command("folder", "add", self.top / path)
@@ -73,7 +82,9 @@ class StorePlace(SiteTest):
         self.begin_on("btrfs")
         self.assert_history_works_in("disk/.syncline/work2-site-uploads")
         store = self.two.store()
-        self.restart(f"cd {SITE}; mv uploads old; btrfs subvolume create uploads; cp -a old/. uploads")
+        self.restart(
+            f"cd {SITE}; mv uploads old; btrfs subvolume create uploads; cp -a old/. uploads"
+        )
         self.wait_for_status("Btrfs subvolume", "--history-from")
         former = store.rename(store.with_name("former"))
         self.two.wait_ready(self.deadline(40))
@@ -82,9 +93,11 @@ class StorePlace(SiteTest):
 
     def test_a_history_directory_that_the_site_has_prepared_in_a_subvolume(self):
         self.begin_on("btrfs")
-        self.restart(f"chown www-data disk; mv {SITE} old; btrfs subvolume create {SITE}; "
-                     f"cp -a old/. {SITE}; "
-                     f"install -d -o www-data {SITE}/.syncline {SITE}/.syncline/work1-uploads")
+        self.restart(
+            f"chown www-data disk; mv {SITE} old; btrfs subvolume create {SITE}; "
+            f"cp -a old/. {SITE}; "
+            f"install -d -o www-data {SITE}/.syncline {SITE}/.syncline/work1-uploads"
+        )
         self.wait_for_status("Btrfs subvolume")
 
     def test_root_moves_the_folder_to_the_top_of_a_new_disk(self):
@@ -98,7 +111,9 @@ class StorePlace(SiteTest):
         self.two.start()
         self.assert_history_works_in("new/.syncline")
         for version in self.two.store().glob("history/*.d/*"):
-            subprocess.run([*AS_SITE, "rm", "-f", version.name], cwd=version.parent, capture_output=True)
+            subprocess.run(
+                [*AS_SITE, "rm", "-f", version.name], cwd=version.parent, capture_output=True
+            )
             self.assertTrue(version.exists())
 
 

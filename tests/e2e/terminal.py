@@ -18,14 +18,22 @@ class Terminal:
         self._keyboard, theirs = pty.openpty()
         test.addCleanup(os.close, self._keyboard)
         tty.setraw(theirs)
-        self._process = subprocess.Popen([e2e_case.BINARIES / "syncline", *words, "--home", node.home], stdin=theirs,
-                                         stdout=theirs, stderr=subprocess.PIPE, text=True, **options)
+        self._process = subprocess.Popen(
+            [e2e_case.BINARIES / "syncline", *words, "--home", node.home],
+            stdin=theirs,
+            stdout=theirs,
+            stderr=subprocess.PIPE,
+            text=True,
+            **options,
+        )
         test.addCleanup(self._process.kill)
         os.close(theirs)
 
     def _read(self):
         """Returns False once the program has ended."""
-        assert select.select([self._keyboard], [], [], 60 * e2e_case.SLOWER)[0], f"it hangs: {self.screen}"
+        assert select.select([self._keyboard], [], [], 60 * e2e_case.SLOWER)[
+            0
+        ], f"it hangs: {self.screen}"
         try:
             self.screen += os.read(self._keyboard, 4096).decode()
         except OSError:
@@ -45,7 +53,9 @@ class Terminal:
         while self._read():
             pass
         errors = self._process.communicate()[1]
-        return subprocess.CompletedProcess(self._process.args, self._process.returncode, self.screen, errors)
+        return subprocess.CompletedProcess(
+            self._process.args, self._process.returncode, self.screen, errors
+        )
 
 
 def confirmed(test, node, *words, **options):

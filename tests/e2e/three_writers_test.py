@@ -56,12 +56,16 @@ class ThreeWriters(e2e_case.ClusterTest):
         self.bodies = {node.number: os.urandom(20000) for node in self.farm.nodes}
         for node in self.farm.nodes:
             self.farm.isolate(node)
-        written = self.write_everywhere(lambda node: [f"cut{i % 7}/{i}" for i in range(SHARED_WHILE_CUT)])
+        written = self.write_everywhere(
+            lambda node: [f"cut{i % 7}/{i}" for i in range(SHARED_WHILE_CUT)]
+        )
         self.assertEqual(3 * SHARED_WHILE_CUT, len(written))
         for node in self.farm.nodes:
             self.farm.reunite(node)
         written |= self.write_everywhere(
-            lambda node: [f"shared{i % 5}/{i}" for i in range(SHARED)] + [f"own{node.number}/{i}" for i in range(OWN)])
+            lambda node: [f"shared{i % 5}/{i}" for i in range(SHARED)]
+            + [f"own{node.number}/{i}" for i in range(OWN)]
+        )
         self.say(f"{len(written)} versions were written")
 
         self.wait_equal(90, also=self.conflicts_agree)
@@ -88,7 +92,9 @@ class ThreeWriters(e2e_case.ClusterTest):
         """
 
         def work(node):
-            ids = [conflict["id"] for conflict in conflicts[node.number - 1 :: len(self.farm.nodes)]]
+            ids = [
+                conflict["id"] for conflict in conflicts[node.number - 1 :: len(self.farm.nodes)]
+            ]
             for each in ids[:COMMANDS]:
                 node.command("conflicts", "restore", each, "--as", f"restored/{each}")
             for each in ids[COMMANDS:]:

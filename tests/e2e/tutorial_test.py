@@ -73,7 +73,9 @@ class Tutorial(e2e_case.ClusterTest):
             e2e_case.wait_until(
                 lambda: comparable(server.attempt(command).stdout) == comparable(expected),
                 lambda: f"{command} prints\n{expected}and not\n{server.attempt(command).stdout}",
-                self.deadline(30), interval=0.2)
+                self.deadline(30),
+                interval=0.2,
+            )
             return
         output = server.run(command.replace(manual.TOKEN, self.token))
         self.assertEqual(comparable(expected), comparable(output), f"{name}# {command}\n{output}")
@@ -119,8 +121,10 @@ class Tutorial(e2e_case.ClusterTest):
             self.farm.report = lambda: logs
         self.assertNotRegex(logs, "Sanitizer|runtime error")
         self.assert_the_page_shows_the_generated_lines("/download.php")
-        listings = {self.servers[name].run("cd /srv/uploads; sha256sum *.*; stat -c '%U %a' *")
-                    for name in WEB_SERVERS}
+        listings = {
+            self.servers[name].run("cd /srv/uploads; sha256sum *.*; stat -c '%U %a' *")
+            for name in WEB_SERVERS
+        }
         self.assertEqual(1, len(listings), listings)
         for name in WEB_SERVERS:
             self.assertEqual(f"{name}\n", self.servers[name].run("cat /srv/uploads/cache/*"))
@@ -129,6 +133,7 @@ class Tutorial(e2e_case.ClusterTest):
         def functions(page):
             plugin = re.search(r"(?s)function syncline_unique_name.*?```", page.read_text())
             return plugin[0].split()
+
         self.assertEqual(functions(PAGE.with_name("wordpress.md")), functions(PAGE))
 
 

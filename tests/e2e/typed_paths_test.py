@@ -25,7 +25,11 @@ class TypedPaths(e2e_case.ClusterTest):
         self.wait_equal()
 
     def those_with(self, text):
-        return {name for name in tree.contents(self.folder) if (self.folder / name).read_text().startswith(text)}
+        return {
+            name
+            for name in tree.contents(self.folder)
+            if (self.folder / name).read_text().startswith(text)
+        }
 
     def remove(self, *names):
         for name in names:
@@ -50,10 +54,16 @@ class TypedPaths(e2e_case.ClusterTest):
         self.node.command("restore", ".", "--at", before, **here)
         self.assertEqual({name for name in FILES if name.startswith("a/")}, self.those_with("old"))
         for command in ("explain", "history"):
-            self.assertIn('"b/logo.png"', self.node.command(command, "../b/logo.png", "--json", **here))
+            self.assertIn(
+                '"b/logo.png"', self.node.command(command, "../b/logo.png", "--json", **here)
+            )
         self.node.command("wait", "shell.php", **here)
         self.node.command("history", "purge", "logo.png", "--yes", **here)
-        e2e_case.wait_until(lambda: len(self.node.json("history", "a/logo.png")["versions"]) == 1, "the purge", self.deadline(30))
+        e2e_case.wait_until(
+            lambda: len(self.node.json("history", "a/logo.png")["versions"]) == 1,
+            "the purge",
+            self.deadline(30),
+        )
         self.assertLess(1, len(self.node.json("history", "logo.png")["versions"]))
 
     def test_a_directory_returns_as_it_went(self):

@@ -59,14 +59,29 @@ class Verify(e2e_case.ClusterTest):
         first = self.farm.nodes[0]
         files = self.set_up_files(first)
         found = first.json("verify")
-        self.assertEqual((True, 0, 0, 0), (found["done"], found["damaged_count"], found["unreadable_count"], found["pending"]))
-        self.assertEqual((len(files), sum(map(len, files.values()))), (found["files"], found["bytes"]))
+        self.assertEqual(
+            (True, 0, 0, 0),
+            (found["done"], found["damaged_count"], found["unreadable_count"], found["pending"]),
+        )
+        self.assertEqual(
+            (len(files), sum(map(len, files.values()))), (found["files"], found["bytes"])
+        )
         # What they have is told a moment after it is there.
-        e2e_case.wait_until(lambda: sorted(first.json("verify")["agree"]) == ["web2", "web3"], "both agree", self.deadline(20))
+        e2e_case.wait_until(
+            lambda: sorted(first.json("verify")["agree"]) == ["web2", "web3"],
+            "both agree",
+            self.deadline(20),
+        )
         self.assertIn("20 files", first.command("verify", "--repair"))
         self.farm.nodes[2].stop()
-        e2e_case.wait_until(lambda: "not connected" in first.cli("verify").stdout, "web3 is missed", self.deadline(20))
-        self.assert_refused_with_output(first.cli("verify"), "not connected: web3", "could not be compared")
+        e2e_case.wait_until(
+            lambda: "not connected" in first.cli("verify").stdout,
+            "web3 is missed",
+            self.deadline(20),
+        )
+        self.assert_refused_with_output(
+            first.cli("verify"), "not connected: web3", "could not be compared"
+        )
 
     def test_a_farm_that_is_never_at_rest_passes(self):
         stop = threading.Event()
@@ -95,8 +110,18 @@ class Verify(e2e_case.ClusterTest):
         for attempt in range(20):
             for node in (first, third):
                 (node.folder / f"both-{attempt}").write_text(f"{node.name} {attempt}" * 50)
-            e2e_case.wait_until(lambda: len({(n.folder / f"both-{attempt}").read_text() for n in self.farm.nodes
-                                             if (n.folder / f"both-{attempt}").exists()}) == 1, "one wins", self.deadline(20))
+            e2e_case.wait_until(
+                lambda: len(
+                    {
+                        (n.folder / f"both-{attempt}").read_text()
+                        for n in self.farm.nodes
+                        if (n.folder / f"both-{attempt}").exists()
+                    }
+                )
+                == 1,
+                "one wins",
+                self.deadline(20),
+            )
             if first.conflicts():
                 break
         self.assertTrue(first.conflicts(), "no conflict came of 20 attempts")
@@ -105,6 +130,7 @@ class Verify(e2e_case.ClusterTest):
 
         def kept():
             return second.json("conflicts", "show", identity)["loser_file"]
+
         e2e_case.wait_until(kept, "the loser's bytes are here", self.deadline(20))
         path = kept()
         before = read(path)
@@ -116,7 +142,9 @@ class Verify(e2e_case.ClusterTest):
         self.assertEqual(0, done.returncode, done.stderr)
         self.assertEqual(1, json.loads(done.stdout)["repaired"])
         self.assertEqual(before, read(path))
-        self.assertEqual([rotten], [read(copy) for copy in os.scandir(json.loads(done.stdout)["directories"][0])])
+        self.assertEqual(
+            [rotten], [read(copy) for copy in os.scandir(json.loads(done.stdout)["directories"][0])]
+        )
 
     def test_a_change_that_the_watcher_cannot_see_is_replicated(self):
         """The kernel reports a write only to the directory of the name that was opened."""

@@ -20,7 +20,9 @@ class Wait(e2e_case.ClusterTest):
             self.assertEqual(0, done.returncode, done.stderr)
             self.assertEqual({"web1", "web2", "web3"}, set(self.answer(done)["have"]))
             for node in self.farm.nodes[1:]:  # no polling: it is there when wait has returned
-                self.assertEqual((first.folder / f"p{i}").read_bytes(), (node.folder / f"p{i}").read_bytes())
+                self.assertEqual(
+                    (first.folder / f"p{i}").read_bytes(), (node.folder / f"p{i}").read_bytes()
+                )
         absolute = first.cli("wait", first.folder / "p3", "--nodes", "majority", "--durable")
         self.assertEqual(0, absolute.returncode, absolute.stderr)
 
@@ -50,8 +52,18 @@ class Wait(e2e_case.ClusterTest):
             self.assertEqual(1500, len(list(node.folder.glob("bin/*/*.dll"))))
         for file in first.folder.glob("bin/7/*"):
             file.chmod(0o600)
-        self.assertEqual(200, first.http("/v1/wait", {"path": "bin/7", "durable": True, "timeout_ms": 50_000}, 60)[0])
-        self.assertEqual({0o600}, {file.stat().st_mode & 0o777 for node in self.farm.nodes for file in node.folder.glob("bin/7/*")})
+        self.assertEqual(
+            200,
+            first.http("/v1/wait", {"path": "bin/7", "durable": True, "timeout_ms": 50_000}, 60)[0],
+        )
+        self.assertEqual(
+            {0o600},
+            {
+                file.stat().st_mode & 0o777
+                for node in self.farm.nodes
+                for file in node.folder.glob("bin/7/*")
+            },
+        )
 
     def test_files_are_waited_for_whose_rule_has_just_been_removed(self):
         first = self.farm.nodes[0]
@@ -95,10 +107,14 @@ class Wait(e2e_case.ClusterTest):
         with concurrent.futures.ThreadPoolExecutor(8) as pool:
             with open(first.folder / "page", "wb", buffering=0) as file:
                 file.write(b"new")
-                patient = [pool.submit(first.http, "/v1/wait", {"path": "page", "timeout_ms": 9000})
-                           for _ in range(8)]
+                patient = [
+                    pool.submit(first.http, "/v1/wait", {"path": "page", "timeout_ms": 9000})
+                    for _ in range(8)
+                ]
                 status, text = first.http("/v1/wait", {"path": "page", "timeout_ms": 200})
-                self.assertEqual((504, {"web2", "web3"}), (status, set(json.loads(text)["lacking"])))
+                self.assertEqual(
+                    (504, {"web2", "web3"}), (status, set(json.loads(text)["lacking"]))
+                )
             self.assertEqual(8 * [200], [each.result()[0] for each in patient])
         self.assertEqual("new", (second.folder / "page").read_text())
 
@@ -145,8 +161,13 @@ class Wait(e2e_case.ClusterTest):
         def all_but_the_absent():
             return first.cli("wait", "y", "--timeout", "200ms").returncode == 0
 
-        e2e_case.wait_until(all_but_the_absent, "`all` does not count the one cut off", self.deadline(30))
-        self.assertRegex(first.command("wait", "y"), r"^confirmed by: web[12], web[12]\nNOT confirmed .*: web3\n$")
+        e2e_case.wait_until(
+            all_but_the_absent, "`all` does not count the one cut off", self.deadline(30)
+        )
+        self.assertRegex(
+            first.command("wait", "y"),
+            r"^confirmed by: web[12], web[12]\nNOT confirmed .*: web3\n$",
+        )
         self.assert_refused(first.cli("wait", "y", "--strict"), 1, "not confirmed by web3")
         self.farm.reunite(third)
         self.farm.wait_linked(self.deadline(30))
@@ -156,22 +177,37 @@ class Wait(e2e_case.ClusterTest):
     def test_no_server_is_said_to_confirm_a_file_that_it_lacks(self):
         first = self.farm.nodes[0]
         (first.folder / "release").mkdir()
-        for link, target in (("current", "release"), ("alias", "current"), ("away", "/etc"), ("loop", "loop")):
+        for link, target in (
+            ("current", "release"),
+            ("alias", "current"),
+            ("away", "/etc"),
+            ("loop", "loop"),
+        ):
             (first.folder / link).symlink_to(target)
         (first.folder / "release/small").write_text("x")
         self.assertIn("web3", first.command("wait", "alias/", "--strict", "--timeout", "50s"))
         self.assertTrue(all((node.folder / "alias/small").exists() for node in self.farm.nodes))
-        self.assert_refused(first.cli("wait", "away/", "--timeout", "50s"), 1, "/etc, which is not synced")
+        self.assert_refused(
+            first.cli("wait", "away/", "--timeout", "50s"), 1, "/etc, which is not synced"
+        )
         self.assert_refused(first.cli("wait", "loop/", "--timeout", "50s"), 1, "too many levels")
 
         first.command("config", "set", "upload", "16 KiB/s")
         (first.folder / "release/large").write_bytes(os.urandom(8 << 20))
-        self.assert_refused(first.cli("wait", first.folder / "release", "--timeout", "1s"), 3, "web2")
-        self.assert_refused(first.cli("wait", f"{first.folder}/current/", "--timeout", "3s"), 3, "web2")
+        self.assert_refused(
+            first.cli("wait", first.folder / "release", "--timeout", "1s"), 3, "web2"
+        )
+        self.assert_refused(
+            first.cli("wait", f"{first.folder}/current/", "--timeout", "3s"), 3, "web2"
+        )
         self.assertEqual(504, first.http("/v1/wait", {"path": "current/", "timeout_ms": 1000})[0])
-        self.assertRegex(first.command("wait", "--folder", "uploads", "--timeout", "50s"),
-                         "^this server has the files written on: web")
-        self.assert_refused(first.cli("wait", "--folder", "uploads", "--nodes", "2"), 2, "need a PATH")
+        self.assertRegex(
+            first.command("wait", "--folder", "uploads", "--timeout", "50s"),
+            "^this server has the files written on: web",
+        )
+        self.assert_refused(
+            first.cli("wait", "--folder", "uploads", "--nodes", "2"), 2, "need a PATH"
+        )
 
     def test_http(self):
         first = self.farm.nodes[0]

@@ -57,13 +57,28 @@ class WatchingTest(e2e_case.ClusterTest):
             if node.running():
                 node.stop()
         for node in nodes:
-            node.variables = {"LD_PRELOAD": str(self.farm.binaries / "shifted-clock.so"),
-                              "SHIFTED_CLOCKS": str(self.farm.directory), "ASAN_OPTIONS": "verify_asan_link_order=0"}
+            node.variables = {
+                "LD_PRELOAD": str(self.farm.binaries / "shifted-clock.so"),
+                "SHIFTED_CLOCKS": str(self.farm.directory),
+                "ASAN_OPTIONS": "verify_asan_link_order=0",
+            }
             shift = f'truncate -s {days * 86400} "$SHIFTED_CLOCKS/$$" && exec "$@"'
             with open(node.log, "ab") as log:
                 node.process = node.host.popen(
-                    ["sh", "-c", shift, "sh", self.farm.binaries / "syncline", "run", "--home", node.home],
-                    stdout=log, stderr=log, env=os.environ | node.variables)
+                    [
+                        "sh",
+                        "-c",
+                        shift,
+                        "sh",
+                        self.farm.binaries / "syncline",
+                        "run",
+                        "--home",
+                        node.home,
+                    ],
+                    stdout=log,
+                    stderr=log,
+                    env=os.environ | node.variables,
+                )
 
     def upload(self, node, path, content=b"x", nodes="all"):
         draft = self.farm.directory / "draft"

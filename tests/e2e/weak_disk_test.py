@@ -12,16 +12,23 @@ class WeakDisk(e2e_case.ClusterTest):
 
     def without(self, what):
         """Returns a context in which new processes see such a disk."""
-        return unittest.mock.patch.dict(os.environ, {
-            "LD_PRELOAD": str(self.farm.binaries / "weak-disk.so"), "WEAK_DISK": what,
-            "ASAN_OPTIONS": "verify_asan_link_order=0"})
+        return unittest.mock.patch.dict(
+            os.environ,
+            {
+                "LD_PRELOAD": str(self.farm.binaries / "weak-disk.so"),
+                "WEAK_DISK": what,
+                "ASAN_OPTIONS": "verify_asan_link_order=0",
+            },
+        )
 
     def test_rounded_times_do_not_spread(self):
         first, second = self.farm.nodes[0], self.farm.new_node()
         second.join(first.invite())
         with self.without("nanoseconds"):
-            self.assertIn("kept to 1000000000 ns",
-                          second.command("doctor", second.folder, "--user", second.folder.owner()))
+            self.assertIn(
+                "kept to 1000000000 ns",
+                second.command("doctor", second.folder, "--user", second.folder.owner()),
+            )
             second.start()
         self.farm.wait_linked()
         (first.folder / "a").write_text("a")
@@ -56,8 +63,11 @@ class WeakDisk(e2e_case.ClusterTest):
         node.stop()
         with self.without("modes"):
             node.start()
-        e2e_case.wait_until(lambda: "does not store file modes" in node.cli("status").stdout,
-                            "status names the disk", self.deadline(30))
+        e2e_case.wait_until(
+            lambda: "does not store file modes" in node.cli("status").stdout,
+            "status names the disk",
+            self.deadline(30),
+        )
 
 
 if __name__ == "__main__":

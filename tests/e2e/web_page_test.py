@@ -18,12 +18,21 @@ ATTACK = "console.log('attack')"
 
 def picture(blue):
     """Returns a PNG of 240 by 120 pixels."""
-    def chunk(kind, data):
-        return struct.pack(">I", len(data)) + kind + data + struct.pack(">I", zlib.crc32(kind + data))
 
-    rows = b"".join(b"\0" + b"".join(bytes((x, 80 + y, blue)) for x in range(240)) for y in range(120))
-    return (b"\x89PNG\r\n\x1a\n" + chunk(b"IHDR", struct.pack(">IIBBBBB", 240, 120, 8, 2, 0, 0, 0))
-            + chunk(b"IDAT", zlib.compress(rows)) + chunk(b"IEND", b""))
+    def chunk(kind, data):
+        return (
+            struct.pack(">I", len(data)) + kind + data + struct.pack(">I", zlib.crc32(kind + data))
+        )
+
+    rows = b"".join(
+        b"\0" + b"".join(bytes((x, 80 + y, blue)) for x in range(240)) for y in range(120)
+    )
+    return (
+        b"\x89PNG\r\n\x1a\n"
+        + chunk(b"IHDR", struct.pack(">IIBBBBB", 240, 120, 8, 2, 0, 0, 0))
+        + chunk(b"IDAT", zlib.compress(rows))
+        + chunk(b"IEND", b"")
+    )
 
 
 class Access(WatchingTest):
@@ -36,14 +45,22 @@ class Access(WatchingTest):
         for wrong in (None, "0" * len(token), http_token(node)):
             for path in (side, side.replace("/ui/", "/%75i/")):
                 self.assertEqual(401, request(node, path, wrong)[0])
-            self.assertEqual(401, request(node, "/ui/ask", wrong, {"request": "drop", "id": conflict})[0])
+            self.assertEqual(
+                401, request(node, "/ui/ask", wrong, {"request": "drop", "id": conflict})[0]
+            )
         self.assertEqual((200, "loser"), request(node, side, token))
-        for more in ({"request": "invite"}, {"request": "ui"}, {"request": "folder_add", "path": "/nowhere"},
-                     {"request": "restore", "id": conflict, "as": "x.php"},
-                     {"request": "rewind", "path": "uploads", "remove_new": True}):
+        for more in (
+            {"request": "invite"},
+            {"request": "ui"},
+            {"request": "folder_add", "path": "/nowhere"},
+            {"request": "restore", "id": conflict, "as": "x.php"},
+            {"request": "rewind", "path": "uploads", "remove_new": True},
+        ):
             self.assertIn("use the command line", request(node, "/ui/ask", token, more)[1])
         for path in ("/", side, "/v1/status", "/metrics"):
-            self.assertEqual(403, request(node, path, token, Host="127.0.0.1.evil.example")[0], path)
+            self.assertEqual(
+                403, request(node, path, token, Host="127.0.0.1.evil.example")[0], path
+            )
             self.assertEqual(200, request(node, path, token, Host="localhost:8000")[0], path)
         self.assertEqual(200, request(node, "/metrics", http_token(node), Host="web1.example")[0])
         self.restart(node)
@@ -51,11 +68,20 @@ class Access(WatchingTest):
 
     def test_keep_both_changes_no_extension_and_makes_no_name_too_long(self):
         node = self.farm.nodes[0]
-        names = {"a.php.jpg": "a-{}.php.jpg", ".profile": ".profile-{}", "ä" * 125 + ".jpeg": "ä" * 118 + "-{}.jpeg"}
+        names = {
+            "a.php.jpg": "a-{}.php.jpg",
+            ".profile": ".profile-{}",
+            "ä" * 125 + ".jpeg": "ä" * 118 + "-{}.jpeg",
+        }
         self.make_conflicts({name: (b"loser", b"winner") for name in names})
         token = node.command("ui").strip().partition("#token=")[2]
         for conflict in node.conflicts():
-            status, reply = request(node, "/ui/ask", token, {"request": "restore", "id": conflict["id"], "keep_both": True})
+            status, reply = request(
+                node,
+                "/ui/ask",
+                token,
+                {"request": "restore", "id": conflict["id"], "keep_both": True},
+            )
             self.assertEqual(200, status, reply)
             self.until((node.folder / names[conflict["path"]].format(conflict["id"])).exists, reply)
 
@@ -83,11 +109,16 @@ class Page(WatchingTest):
         self.until_match(pattern, lambda: self.browser.text(selector))
 
     def until_pictures(self, count):
-        self.until(lambda: self.browser.value("[...document.images].filter(i => i.naturalWidth).length") == count,
-                   "the pictures are shown")
+        self.until(
+            lambda: self.browser.value("[...document.images].filter(i => i.naturalWidth).length")
+            == count,
+            "the pictures are shown",
+        )
 
     def box(self, element, measure):
-        return self.browser.value(f"document.getElementById('{element}').getBoundingClientRect().{measure}")
+        return self.browser.value(
+            f"document.getElementById('{element}').getBoundingClientRect().{measure}"
+        )
 
     def confirm(self, label):
         self.browser.choose(label)
@@ -96,7 +127,10 @@ class Page(WatchingTest):
 
     def until_everywhere(self, path, content):
         files = [node.folder / path for node in self.farm.nodes if node.running()]
-        self.until(lambda: all(f.exists() and f.read_bytes() == content for f in files), f"{path} is restored")
+        self.until(
+            lambda: all(f.exists() and f.read_bytes() == content for f in files),
+            f"{path} is restored",
+        )
 
     def assert_no_errors(self):
         for method in ("Runtime.exceptionThrown", "Runtime.consoleAPICalled", "Log.entryAdded"):
@@ -105,8 +139,12 @@ class Page(WatchingTest):
     def test_overview_and_restoring_a_conflict(self):
         first, second, third = self.farm.nodes
         kept = b"item,price\ntea,3.20\ncoffee,3.50\ncake,4.00\nsoup,6.50\n"
-        self.make_conflicts({"prices.csv": (kept, b"item,price\ntea,2.90\ncoffee,3.50\nsoup,6.50\n"),
-                             "banner.png": (picture(60), picture(230))})
+        self.make_conflicts(
+            {
+                "prices.csv": (kept, b"item,price\ntea,2.90\ncoffee,3.50\nsoup,6.50\n"),
+                "banner.png": (picture(60), picture(230)),
+            }
+        )
         self.restart(second, upload="2 MiB/s")
         self.upload(third, "2026/05/team.jpg")
         self.until(lambda: any(m["median_us"] for m in first.status()["minutes"]), "a measurement")
@@ -131,7 +169,9 @@ class Page(WatchingTest):
         self.shows("del", r"\Atea,2.90\Z")
         self.shows("ins", r"\Atea,3.20\ncake,4.00\Z")
         for width, scheme in ((360, "light"), (768, "dark"), (1280, "light")):
-            self.assertEqual(width, self.browser.screenshot(SCREENSHOTS / f"{width}.png", width, scheme))
+            self.assertEqual(
+                width, self.browser.screenshot(SCREENSHOTS / f"{width}.png", width, scheme)
+            )
 
         self.assertLess(self.box("conflicts", "top"), self.box("charts", "top"))
         self.confirm("Restore losing version")
@@ -139,7 +179,9 @@ class Page(WatchingTest):
         self.shows("#verdict", "1 conflict")
         self.assert_no_errors()
         for sent in self.browser.reported("Network.requestWillBeSent"):
-            self.assertRegex(sent["request"]["url"], rf"^(data:|http://127.0.0.1:{first.http_port}/)")
+            self.assertRegex(
+                sent["request"]["url"], rf"^(data:|http://127.0.0.1:{first.http_port}/)"
+            )
         first.kill9()
         self.shows("#verdict", "does not answer")
 
@@ -211,13 +253,20 @@ class Page(WatchingTest):
         self.until_everywhere("2026/b.jpg", b"2026/b.jpg")
         self.shows("#deleted", r"\A2026/a.jpg[^/]*\Z")
 
-        self.browser.value("document.getElementById('rewind-time').value = "
-                           f"'{time.strftime('%FT%T', time.localtime(then))}'")
+        self.browser.value(
+            "document.getElementById('rewind-time').value = "
+            f"'{time.strftime('%FT%T', time.localtime(then))}'"
+        )
         self.browser.choose("Preview")
-        self.shows("#preview", r"(?s)To restore\n1.*To revert\n1.*stay\n1.*a.jpg\sback.*terms.txt\sreverted")
+        self.shows(
+            "#preview",
+            r"(?s)To restore\n1.*To revert\n1.*stay\n1.*a.jpg\sback.*terms.txt\sreverted",
+        )
         self.assertFalse((first.folder / "2026/a.jpg").exists())
         for width in (360, 1280):
-            self.assertEqual(width, self.browser.screenshot(SCREENSHOTS / f"rewind-{width}.png", width))
+            self.assertEqual(
+                width, self.browser.screenshot(SCREENSHOTS / f"rewind-{width}.png", width)
+            )
         self.confirm("Rewind now")
         for name in ("2026/a.jpg", "terms.txt"):
             self.until_everywhere(name, name.encode())
@@ -228,18 +277,27 @@ class Page(WatchingTest):
         first = self.farm.nodes[0]
         name = f'"><img src=x onerror={ATTACK}>.html'
         html = f"<p>hello</p><script>{ATTACK}</script>".encode()
-        svg = (f'<svg xmlns="http://www.w3.org/2000/svg" width="9" height="9" onload="{ATTACK}">'
-               f"<script>{ATTACK}</script></svg>").encode()
+        svg = (
+            f'<svg xmlns="http://www.w3.org/2000/svg" width="9" height="9" onload="{ATTACK}">'
+            f"<script>{ATTACK}</script></svg>"
+        ).encode()
         self.make_conflicts({name: (html, b"other"), "a.svg": (svg, svg + b"\n")})
         self.open(first.command("ui"))
         self.browser.choose(f"uploads/{name}")
         self.shows("ins", "<script>")
         self.browser.choose("uploads/a.svg")
         self.until_pictures(2)
-        self.assertEqual([2, 1], self.browser.value("[document.images.length, document.scripts.length]"))
+        self.assertEqual(
+            [2, 1], self.browser.value("[document.images.length, document.scripts.length]")
+        )
         self.assert_no_errors()
         # Even a slip in the page's own code could not load another script.
-        self.assertEqual("refused", self.browser.value("import('data:text/javascript,').then(() => 'run', () => 'refused')"))
+        self.assertEqual(
+            "refused",
+            self.browser.value(
+                "import('data:text/javascript,').then(() => 'run', () => 'refused')"
+            ),
+        )
         self.assertEqual([], self.browser.reported("Runtime.consoleAPICalled"))
 
 

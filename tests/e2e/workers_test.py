@@ -37,12 +37,28 @@ class Workers(e2e_case.ClusterTest):
     nodes = 2
 
     def test_a_job_on_another_server_finds_small_and_large_uploads(self):
-        has_modules = subprocess.run([PYTHON, "-c", "import celery, django"], capture_output=True).returncode == 0
+        has_modules = (
+            subprocess.run([PYTHON, "-c", "import celery, django"], capture_output=True).returncode
+            == 0
+        )
         needs.that(has_modules, "python3-celery and python3-django")
         web, worker = self.farm.nodes
-        recipe = "".join(manual.blocks("cli/manual/workers.md", "Celery")).replace(":7441", f":{worker.http_port}")
-        done = subprocess.run([PYTHON, "-c", SETTINGS + recipe + UPLOADS, web.folder, worker.folder, self.farm.directory],
-                              capture_output=True, text=True, timeout=self.deadline(90))
+        recipe = "".join(manual.blocks("cli/manual/workers.md", "Celery")).replace(
+            ":7441", f":{worker.http_port}"
+        )
+        done = subprocess.run(
+            [
+                PYTHON,
+                "-c",
+                SETTINGS + recipe + UPLOADS,
+                web.folder,
+                worker.folder,
+                self.farm.directory,
+            ],
+            capture_output=True,
+            text=True,
+            timeout=self.deadline(90),
+        )
         self.assertEqual(["1000", "4000000"], done.stdout.split(), done.stderr)
 
 

@@ -84,8 +84,10 @@ class Writers(e2e_case.ClusterTest):
         self.upload(b"old")
         with open(self.here, "ab") as late:
             self.there.write_bytes(b"from the other server")
-            self.until(lambda: "cannot be replaced yet" in self.first.cli("status").stdout,
-                       "the node tries to replace the file")
+            self.until(
+                lambda: "cannot be replaced yet" in self.first.cli("status").stdout,
+                "the node tries to replace the file",
+            )
             late.write(b" and late")
         self.until(lambda: self.there.read_bytes() == b"old and late", "the late write wins")
         self.wait_equal()
@@ -116,8 +118,10 @@ class Writers(e2e_case.ClusterTest):
         for _ in range(100):
             write_like_vsftpd(self.here, [os.urandom(MB)], os.O_APPEND)
             time.sleep(0.04)  # The pace of the browser.
-        self.until(lambda: self.there.exists() and self.there.stat().st_size == 100 * MB,
-                   "the last chunk arrives without a wait")
+        self.until(
+            lambda: self.there.exists() and self.there.stat().st_size == 100 * MB,
+            "the last chunk arrives without a wait",
+        )
         read = bytes_read(self.first) - before
         self.say(f"read {read // MB} MB")
         self.assertLess(read, 1000 * MB)

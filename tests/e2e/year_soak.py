@@ -89,8 +89,10 @@ class Year(leaping_farm.LeapingFarmTest):
         for node in nodes:
             self.start(node)
         self.assert_healthy_after_return()
-        self.say(f"day {self.day}: {' and '.join(node.name for node in nodes)} back after {days} days "
-                 f"and {hours} hours")
+        self.say(
+            f"day {self.day}: {' and '.join(node.name for node in nodes)} back after {days} days "
+            f"and {hours} hours"
+        )
 
     def replace(self, old):
         new = self.farm.new_node()
@@ -107,7 +109,10 @@ class Year(leaping_farm.LeapingFarmTest):
     def assert_has_forgotten(self, path):
         """Otherwise the year would show nothing about records that are missing."""
         for node in self.running():
-            self.until(lambda: self.leap(1) or self.has_forgotten(node, path), f"{node.name} has forgotten {path}")
+            self.until(
+                lambda: self.leap(1) or self.has_forgotten(node, path),
+                f"{node.name} has forgotten {path}",
+            )
 
     def test_no_safeguard_acts(self):
         web1, web2, web3 = self.farm.nodes

@@ -21,6 +21,10 @@ def violations(file):
 
 
 if __name__ == "__main__":
-    files = [path for top in ("protocol", "storage", "node", "cli", "tests/sim")
-             for path in sorted((ROOT / top).rglob("*")) if path.suffix in (".h", ".cpp")]
+    files = [
+        path
+        for top in ("protocol", "storage", "node", "cli", "tests/sim")
+        for path in sorted((ROOT / top).rglob("*"))
+        if path.suffix in (".h", ".cpp")
+    ]
     sys.exit("\n".join(line for file in files for line in violations(file)) or 0)

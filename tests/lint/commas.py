@@ -10,18 +10,27 @@ import re
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-NOT_CODE = re.compile(r"""//.*|/\*(?s:.*?)\*/|^\#(?:.*\\\n)*.*|R"(\w*)\((?s:.*?)\)\1"|"""
-                      r""""(?:\\.|[^"\\\n])*"|\bL'.+?'|(?<!\w)'(?:\\.|[^'\\\n])+'""", re.M)
+NOT_CODE = re.compile(
+    r"""//.*|/\*(?s:.*?)\*/|^\#(?:.*\\\n)*.*|R"(\w*)\((?s:.*?)\)\1"|"""
+    r""""(?:\\.|[^"\\\n])*"|\bL'.+?'|(?<!\w)'(?:\\.|[^'\\\n])+'""",
+    re.M,
+)
 # A comparison has spaces around it, and the arguments of a template have none before them.
 BRACKET = re.compile(r"->|<<|<=>|[<>]=(?= )|(?<=\w)<|(?<=template )<|(?<!\s)>|[][(){}]")
 CONTROL = r"\b(?:if|if constexpr|for|while|switch) \(_*\)"
 # What can stand before a statement. A block's `}` ends its line, and no operator follows it.
-BOUNDARY = re.compile(rf";|{CONTROL}|\belse\b|\bdo\b|\bcase .*?[^:]:(?!:)|\bdefault:|"
-                      r"\b(?:public|protected|private):|\}(?= *\n\s*(?:[\w(*~\[{]|\+\+|--|::))")
-DECLARATION = re.compile(r"(?!return\b|delete\b|throw\b)(?:\[_*\]\s*)?"
-                         r"(?:template\b|(?:[\w:]|<_*>)+[*&]*\s+[*&]*[\w\[])")
-FIELD = re.compile(r"\bio(?:\.\w+)?\(|\b[wr]\.\w+[(<]|\((?:[wr]|in|out)[,)]|"
-                   r"\.(?:u8|u16|u32|u64|varint|bytes|id|raw)[(<][^)]|\bin\.\w+\(")
+BOUNDARY = re.compile(
+    rf";|{CONTROL}|\belse\b|\bdo\b|\bcase .*?[^:]:(?!:)|\bdefault:|"
+    r"\b(?:public|protected|private):|\}(?= *\n\s*(?:[\w(*~\[{]|\+\+|--|::))"
+)
+DECLARATION = re.compile(
+    r"(?!return\b|delete\b|throw\b)(?:\[_*\]\s*)?"
+    r"(?:template\b|(?:[\w:]|<_*>)+[*&]*\s+[*&]*[\w\[])"
+)
+FIELD = re.compile(
+    r"\bio(?:\.\w+)?\(|\b[wr]\.\w+[(<]|\((?:[wr]|in|out)[,)]|"
+    r"\.(?:u8|u16|u32|u64|varint|bytes|id|raw)[(<][^)]|\bin\.\w+\("
+)
 
 
 @dataclasses.dataclass
@@ -47,7 +56,7 @@ def groups(code):
             for first, end in inner:
                 flat += code[done:first] + "_" * (end - first)
                 done = end
-            yield code[start], Span(start + 1, flat + code[done:token.start()])
+            yield code[start], Span(start + 1, flat + code[done : token.start()])
             stack[-1][1].append((start + 1, token.start()))
 
 
@@ -55,7 +64,7 @@ def statements(block):
     """Yields the statements of a block that are not declarations, without their semicolons."""
     start = 0
     for boundary in BOUNDARY.finditer(block.flat):
-        text = block.flat[start:boundary.start()].lstrip()
+        text = block.flat[start : boundary.start()].lstrip()
         if boundary[0] == ";" and not DECLARATION.match(text):
             yield Span(block.start + boundary.start() - len(text), text)
         start = boundary.end()
@@ -63,8 +72,9 @@ def statements(block):
 
 def is_field_list(code, statement):
     parts = re.finditer(r"[^,]+", statement.flat)
-    return all(FIELD.search(code, statement.start + p.start(), statement.start + p.end())
-               for p in parts)
+    return all(
+        FIELD.search(code, statement.start + p.start(), statement.start + p.end()) for p in parts
+    )
 
 
 def is_choice(statement):
@@ -73,7 +83,7 @@ def is_choice(statement):
 
 
 def is_comma_in_parentheses(code, group):
-    before = code[max(0, group.start - 40):group.start - 1]
+    before = code[max(0, group.start - 40) : group.start - 1]
     is_call = re.search(r"(?:[\w\])}>]|operator\S+)$|\bfor $", before)
     last = group.flat.rpartition(";")[2].strip()  # `if (int a, b; ...)` declares
     return not is_call and "," in last and "..." not in last and not DECLARATION.match(last)
@@ -93,11 +103,25 @@ def findings(source):
 
 
 def check_the_check():
-    for bad in ("a = 1, b = 2;", "if (a) f(), ++b;", "return f(), false;", "a ? f() : g();",
-                "f([&] { g(), h(); });", "x = (f(), 1);", "if (a) {\n}\nf(), g();"):
+    for bad in (
+        "a = 1, b = 2;",
+        "if (a) f(), ++b;",
+        "return f(), false;",
+        "a ? f() : g();",
+        "f([&] { g(), h(); });",
+        "x = (f(), 1);",
+        "if (a) {\n}\nf(), g();",
+    ):
         assert list(findings(f"void f() {{ {bad} }}")), bad
-    for good in ("int a = 1, b;", "std::map<a, b> c, d;", "f<a, b>(c, d);", "a = b ? c : d;",
-                 "w.u8(a), w.u8(b);", "for (;; ++a, ++b) f();", 'f("a"); // b, c;'):
+    for good in (
+        "int a = 1, b;",
+        "std::map<a, b> c, d;",
+        "f<a, b>(c, d);",
+        "a = b ? c : d;",
+        "w.u8(a), w.u8(b);",
+        "for (;; ++a, ++b) f();",
+        'f("a"); // b, c;',
+    ):
         assert not list(findings(f"void f() {{ {good} }}")), good
 
 

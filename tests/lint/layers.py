@@ -28,18 +28,48 @@ MAY_INCLUDE = {
     "node/server": [*STORAGE, "node/loop"],
     "node/relay": ["node/loop", "node/server"],
     "node/home": ["storage/disk", "storage/folder", "node/link", "node/replica", "node/membership"],
-    "node/daemon": [*STORAGE, "node/loop", "node/link", "node/replica", "node/folder",
-                    "node/membership", "node/server", "node/home"],
+    "node/daemon": [
+        *STORAGE,
+        "node/loop",
+        "node/link",
+        "node/replica",
+        "node/folder",
+        "node/membership",
+        "node/server",
+        "node/home",
+    ],
     "node/check": ["storage/disk", "storage/watch", "node/loop"],
-    "node/main.cpp": ["node/check", "node/loop", "node/link", "node/home", "node/daemon",
-                      "node/relay"],
+    "node/main.cpp": [
+        "node/check",
+        "node/loop",
+        "node/link",
+        "node/home",
+        "node/daemon",
+        "node/relay",
+    ],
     "cli": [],
 }
 
 # The parts of node/replica, lowest first. A part may include only the parts before it.
-REPLICA_PARTS = ["api", "base", "ledger", "peers", "contents", "observer", "applier", "tree",
-                 "retention", "archive", "mass_change", "history", "health", "barrier", "queries",
-                 "dispatcher.h", "replica.h"]
+REPLICA_PARTS = [
+    "api",
+    "base",
+    "ledger",
+    "peers",
+    "contents",
+    "observer",
+    "applier",
+    "tree",
+    "retention",
+    "archive",
+    "mass_change",
+    "history",
+    "health",
+    "barrier",
+    "queries",
+    "dispatcher.h",
+    "replica.h",
+]
 # The same for node/daemon.
 DAEMON_PARTS = ["drivers", "cluster", "folders", "monitoring", "commands", "traffic"]
 PARTS = {("node", "replica"): REPLICA_PARTS, ("node", "daemon"): DAEMON_PARTS}
@@ -49,7 +79,7 @@ def points_up(file, included):
     parts = PARTS.get(file.parts[:2])
     if not parts or file.parts[:2] != included.parts[:2] or len(file.parts) == 3:
         return False
-    return included.parts[2] in parts[parts.index(file.parts[2]) + 1:]
+    return included.parts[2] in parts[parts.index(file.parts[2]) + 1 :]
 
 
 def layer_of(file):
@@ -67,12 +97,22 @@ def violations(file):
         if not found:
             continue
         included = pathlib.Path(found[1])
-        allowed = layer_of(included) in (layer, "protocol", "storage/posix", "storage/win32", *MAY_INCLUDE[layer])
+        allowed = layer_of(included) in (
+            layer,
+            "protocol",
+            "storage/posix",
+            "storage/win32",
+            *MAY_INCLUDE[layer],
+        )
         if not allowed or points_up(file, included):
             yield f"{file}:{number}: {file.parent} may not include {included}"
 
 
 if __name__ == "__main__":
-    files = [path.relative_to(ROOT) for top in ("protocol", "storage", "node", "cli")
-             for path in sorted((ROOT / top).rglob("*")) if path.suffix in (".h", ".cpp")]
+    files = [
+        path.relative_to(ROOT)
+        for top in ("protocol", "storage", "node", "cli")
+        for path in sorted((ROOT / top).rglob("*"))
+        if path.suffix in (".h", ".cpp")
+    ]
     sys.exit("\n".join(line for file in files for line in violations(file)) or 0)

@@ -38,8 +38,9 @@ def is_whole(message, known):
             for start, end in found.regs[1:]:
                 rest[start:end] = "\n" * (end - start)
     values = "".join(rest).split("\n")
-    return len(values) > 1 and all(len(re.findall(r"\S*\w\S*", value)) <= MOST_WORDS_OF_A_VALUE
-                                   for value in values)
+    return len(values) > 1 and all(
+        len(re.findall(r"\S*\w\S*", value)) <= MOST_WORDS_OF_A_VALUE for value in values
+    )
 
 
 def complaints():

@@ -8,9 +8,18 @@ import re
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-FILES = sorted([*ROOT.glob("*.md"), ROOT / "CMakeLists.txt",
-                *(path for top in ("protocol", "storage", "node", "cli", "scripts", "tests")
-                  for path in (ROOT / top).rglob("*") if path.is_file() and path.suffix != ".pyc")])
+FILES = sorted(
+    [
+        *ROOT.glob("*.md"),
+        ROOT / "CMakeLists.txt",
+        *(
+            path
+            for top in ("protocol", "storage", "node", "cli", "scripts", "tests")
+            for path in (ROOT / top).rglob("*")
+            if path.is_file() and path.suffix != ".pyc"
+        ),
+    ]
+)
 # A file may be named by any tail of its path.
 KNOWN = {"/".join(file.parts[start:]) for file in FILES for start in range(len(file.parts))}
 NAME = re.compile(r"(?<![\w./*<>{}-])[A-Za-z][\w/-]*\.(?:cpp|h|py|md)(?![\w*])")
@@ -22,8 +31,10 @@ LINK_TO_HEADING = re.compile(r"\]\(([^):#]*)#([^)]+)\)")
 def anchors(page):
     """Returns the names that GitHub gives to the page's headings."""
     outside_code = "".join(page.read_text().split("```")[::2])
-    names = [re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-")
-             for heading in re.findall(r"(?m)^#+ (.+)", outside_code)]
+    names = [
+        re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-")
+        for heading in re.findall(r"(?m)^#+ (.+)", outside_code)
+    ]
     repeated = {f"{name}-{number}" for name in names for number in range(1, names.count(name))}
     return {*names, *repeated}
 

@@ -14,8 +14,11 @@ EXPECTATION = re.compile(r"^ *\d+ n\d+ (?:expect|shows|conflicts?) ", re.M)
 def marked_rules():
     """Returns how often each name is given to a rule."""
     return collections.Counter(
-        name for top in ("protocol", "storage", "node") for path in (ROOT / top).rglob("*.cpp")
-        for name in re.findall(r"\bRULE\(\s*(\w+),", path.read_text()))
+        name
+        for top in ("protocol", "storage", "node")
+        for path in (ROOT / top).rglob("*.cpp")
+        for name in re.findall(r"\bRULE\(\s*(\w+),", path.read_text())
+    )
 
 
 def violations():
@@ -23,7 +26,9 @@ def violations():
     yield from (f"two rules have the name {name}" for name, count in rules.items() if count > 1)
     guarded = set(re.findall(r"^(\w+) ", (ROOT / UNIT_TABLE).read_text(), re.M))
     yield from (f"{UNIT_TABLE}: there is no rule {name}" for name in guarded - set(rules))
-    for path in sorted([*ROOT.glob("tests/regress/*.txt"), *ROOT.glob("tests/sim/scenarios/*.txt")]):
+    for path in sorted(
+        [*ROOT.glob("tests/regress/*.txt"), *ROOT.glob("tests/sim/scenarios/*.txt")]
+    ):
         text, file = path.read_text(), path.relative_to(ROOT)
         claims = CLAIM.findall(text)
         if not claims and not EXPECTATION.search(text):

@@ -57,7 +57,7 @@ class Generator:
         """Cheaply returns different content for each number."""
         head = f"{number:016}".encode()
         at = number * 4099 % (_POOL_BYTES - self.size)
-        return head + self.pool[at:at + self.size - len(head)]
+        return head + self.pool[at : at + self.size - len(head)]
 
     async def _run(self):
         tasks = set()
@@ -81,7 +81,13 @@ class Generator:
         name = f"u{number:07}.bin"
         status, headers, body, seconds = await self._request("POST", name, self.body(number))
         if status not in (201, 202):
-            self.refused.append((round(time.monotonic() - self.started, 2), status, body[:80].decode(errors="replace")))
+            self.refused.append(
+                (
+                    round(time.monotonic() - self.started, 2),
+                    status,
+                    body[:80].decode(errors="replace"),
+                )
+            )
             return
         upload = Upload(number, name, headers.get("x-served-by", "?"), status == 201)
         self.uploads.append(upload)
@@ -96,9 +102,25 @@ class Generator:
         self.read_seconds.append(seconds)
         if status == 200 and body == self.body(upload.number):
             return
-        what = "404" if status == 404 else "wrong" if status == 200 else "5xx" if 500 <= status < 600 else "other"
-        detail = f"{status}, {len(body)} bytes, {seconds:.2f} s: {body[:60].decode(errors='replace')}" if status != 200 else f"{len(body)} bytes"
-        self.failures.append(Failure(upload, what, detail, round(time.monotonic() - self.started, 2), self.apart(upload)))
+        what = (
+            "404"
+            if status == 404
+            else "wrong"
+            if status == 200
+            else "5xx"
+            if 500 <= status < 600
+            else "other"
+        )
+        detail = (
+            f"{status}, {len(body)} bytes, {seconds:.2f} s: {body[:60].decode(errors='replace')}"
+            if status != 200
+            else f"{len(body)} bytes"
+        )
+        self.failures.append(
+            Failure(
+                upload, what, detail, round(time.monotonic() - self.started, 2), self.apart(upload)
+            )
+        )
 
     async def _request(self, method, name, body=b""):
         """(status, headers, body, seconds); status 0 with the reason as the body where there was no
@@ -115,9 +137,11 @@ class Generator:
     async def _exchange(self, method, name, body):
         for again in (True, False):
             reader, writer, fresh = await self._connection(method)
-            head = (f"{method} /upload/{name} HTTP/1.1\r\nHost: site\r\n"
-                    f"User-Agent: visitor of {name}\r\n"
-                    f"Content-Length: {len(body)}\r\n\r\n")
+            head = (
+                f"{method} /upload/{name} HTTP/1.1\r\nHost: site\r\n"
+                f"User-Agent: visitor of {name}\r\n"
+                f"Content-Length: {len(body)}\r\n\r\n"
+            )
             writer.write(head.encode() + body)
             try:
                 await writer.drain()
@@ -129,7 +153,10 @@ class Generator:
                 if again and not fresh and not getattr(error, "partial", b""):
                     continue
                 raise
-            headers = {key.lower(): value.strip() for key, _, value in (line.partition(":") for line in lines[1:])}
+            headers = {
+                key.lower(): value.strip()
+                for key, _, value in (line.partition(":") for line in lines[1:])
+            }
             if "content-length" not in headers:
                 writer.close()
                 raise ValueError(f"no length in {lines}")

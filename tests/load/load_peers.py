@@ -8,7 +8,11 @@ import tempfile
 import threading
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "scripts" / "lib"), str(ROOT / "tests" / "e2e"), str(ROOT / "tests" / "bench")]
+sys.path[:0] = [
+    str(ROOT / "scripts" / "lib"),
+    str(ROOT / "tests" / "e2e"),
+    str(ROOT / "tests" / "bench"),
+]
 
 import network  # noqa: E402  (the path is set above)
 from contestant_rsync import Rsync  # noqa: E402
@@ -44,8 +48,16 @@ class PeerServer:
         self.name, self.node = f"web{number}", _Place(f"web{number}", folder)
         self.address, self.port = f"127.0.0.{number}", free_port()
         self.application = Application(self.node)
-        text = _WEB.format(address=self.address, port=self.port, limits=_LIMITS, folder=folder, application=self.application.port)
-        self.web = WebServer("nginx", directory / "sites" / self.name, [{"file": "site.conf", "text": text}])
+        text = _WEB.format(
+            address=self.address,
+            port=self.port,
+            limits=_LIMITS,
+            folder=folder,
+            application=self.application.port,
+        )
+        self.web = WebServer(
+            "nginx", directory / "sites" / self.name, [{"file": "site.conf", "text": text}]
+        )
         self.web.start()
 
     def has(self, name, size):
@@ -65,19 +77,35 @@ class PeerSite:
     def __init__(self, kind, count=3, parent=None):
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix="syncline-load-", dir=parent))
         self.network = network.Loopback(count)
-        self.sync = {"rsync": Rsync, "syncthing": Syncthing}[kind](self.network, self.directory / "sync")
+        self.sync = {"rsync": Rsync, "syncthing": Syncthing}[kind](
+            self.network, self.directory / "sync"
+        )
         self.stopping = threading.Event()
         self.cron = threading.Thread(target=self._run_cron)
         self.sync.start()
-        self.servers = [PeerServer(self.directory, n, folder) for n, folder in enumerate(self.sync.folders, 1)]
+        self.servers = [
+            PeerServer(self.directory, n, folder) for n, folder in enumerate(self.sync.folders, 1)
+        ]
         self.port = free_port()
         places = [f"server {server.address}:{server.port};" for server in self.servers]
-        text = _BALANCER.format(all=" ".join(places), one=places[0], post="one" if kind == "rsync" else "all", port=self.port, limits=_LIMITS)
-        self.balancer = WebServer("nginx", self.directory / "balancer", [{"file": "site.conf", "text": text}])
+        text = _BALANCER.format(
+            all=" ".join(places),
+            one=places[0],
+            post="one" if kind == "rsync" else "all",
+            port=self.port,
+            limits=_LIMITS,
+        )
+        self.balancer = WebServer(
+            "nginx", self.directory / "balancer", [{"file": "site.conf", "text": text}]
+        )
         self.balancer.start()
         wait_until(self.balancer.listening(self.port), "the balancer listens", 15)
         for server in self.servers:
-            wait_until(server.web.listening(server.application.port), f"{server.name}'s application listens", 15)
+            wait_until(
+                server.web.listening(server.application.port),
+                f"{server.name}'s application listens",
+                15,
+            )
         self.cron.start()
 
     def _run_cron(self):
@@ -86,8 +114,16 @@ class PeerSite:
 
     def wait_level(self, timeout):
         """All files are everywhere."""
+
         def level():
-            first, *others = [{entry.name for entry in server.node.folder.iterdir() if not entry.name.startswith(".")} for server in self.servers]
+            first, *others = [
+                {
+                    entry.name
+                    for entry in server.node.folder.iterdir()
+                    if not entry.name.startswith(".")
+                }
+                for server in self.servers
+            ]
             return all(first == other for other in others)
 
         try:

@@ -44,11 +44,27 @@ class Server:
         others = [other.place() for other in self.site.servers if other is not self]
         teller = next(server.node for server in self.site.servers if server.node.running())
         steps = ["--barrier"] if self.site.mode == "barrier" else ["--barrier", "--fetch-on-miss"]
-        printed = teller.json("lb", "nginx", "--uri", URI, "--app-backend", f"127.0.0.1:{self.application.port}",
-                              "--serve-files", "--folder", self.node.folder, "--http-port", self.node.http_port,
-                              *_CHECKS, *steps, self.place(), *others)
+        printed = teller.json(
+            "lb",
+            "nginx",
+            "--uri",
+            URI,
+            "--app-backend",
+            f"127.0.0.1:{self.application.port}",
+            "--serve-files",
+            "--folder",
+            self.node.folder,
+            "--http-port",
+            self.node.http_port,
+            *_CHECKS,
+            *steps,
+            self.place(),
+            *others,
+        )
         parts = parts_of(printed, self.name)
-        self.web = WebServer("nginx", self.site.farm.directory / "sites" / f"{self.name}-{self.times}", parts)
+        self.web = WebServer(
+            "nginx", self.site.farm.directory / "sites" / f"{self.name}-{self.times}", parts
+        )
         self.web.start()
 
     def kill(self):
@@ -83,7 +99,9 @@ class Site:
     def __init__(self, binaries, balancer, mode, count=3, links_can_be_cut=False, parent=None):
         """Links that can be cut pass through a relay, which takes its share of the processor."""
         self.kind, self.mode = balancer, mode
-        self.farm = Cluster(binaries, links_can_be_cut=links_can_be_cut, prefix="syncline-load-", parent=parent)
+        self.farm = Cluster(
+            binaries, links_can_be_cut=links_can_be_cut, prefix="syncline-load-", parent=parent
+        )
         self.port = free_port()
         self.servers = []
         self.balancer = None
@@ -99,7 +117,11 @@ class Site:
         wait_until(self.balancer.listening(self.port), "the balancer listens", 15)
         for server in self.servers:
             for port in (server.port, server.application.port):
-                wait_until(server.web.listening(port), f"{server.name}'s web server and application listen", 15)
+                wait_until(
+                    server.web.listening(port),
+                    f"{server.name}'s web server and application listen",
+                    15,
+                )
 
     def add_member(self):
         """A server that is a member, and does not run yet."""
@@ -113,9 +135,20 @@ class Site:
 
     def _parts(self):
         """The balancer retries no 404 in any mode, because that would hide what is measured."""
-        return parts_of(self.servers[0].node.json("lb", self.kind, "--uri", URI, "--listen", self.port,
-                                                  "--no-affinity", "--fetch-on-miss", *_CHECKS,
-                                                  *(server.place() for server in self.servers)))
+        return parts_of(
+            self.servers[0].node.json(
+                "lb",
+                self.kind,
+                "--uri",
+                URI,
+                "--listen",
+                self.port,
+                "--no-affinity",
+                "--fetch-on-miss",
+                *_CHECKS,
+                *(server.place() for server in self.servers),
+            )
+        )
 
     def reload_balancer(self):
         """With the members as they are now."""
@@ -125,21 +158,35 @@ class Site:
         """The times, in seconds since the epoch, at which the balancer's log has requests that went
         to this server.
         """
-        text = (self.balancer.directory / ("access.log" if self.kind == "nginx" else "output.log")).read_text(errors="replace")
+        text = (
+            self.balancer.directory / ("access.log" if self.kind == "nginx" else "output.log")
+        ).read_text(errors="replace")
         if self.kind == "nginx":
-            return [float(line.split()[0]) for line in text.splitlines() if f"{server.address}:{server.port}" in line]
+            return [
+                float(line.split()[0])
+                for line in text.splitlines()
+                if f"{server.address}:{server.port}" in line
+            ]
         times = re.findall(rf"\[([^\]]+)\] site \w+/{server.name} ", text)
         return [datetime.datetime.strptime(at, "%d/%b/%Y:%H:%M:%S.%f").timestamp() for at in times]
 
     def wait_level(self, timeout):
         """Every node that runs is ready and has nothing on its way."""
+
         def level():
             for server in self.servers:
-                if server.node.running() and (not server.node.ready() or server.node.status()["totals"]["pending"]):
+                if server.node.running() and (
+                    not server.node.ready() or server.node.status()["totals"]["pending"]
+                ):
                     return False
             return True
 
-        wait_until(level, lambda: "the nodes are level: " + str([s.node.http("/readyz") for s in self.servers]), timeout, 0.2)
+        wait_until(
+            level,
+            lambda: "the nodes are level: " + str([s.node.http("/readyz") for s in self.servers]),
+            timeout,
+            0.2,
+        )
 
     def close(self, keep=False):
         for each in (self.balancer, *self.servers):
@@ -240,16 +287,30 @@ class Join(Disturbance):
             asked.append(time.time())
             return self.server.node.ready()
 
-        wait_until(is_ready, lambda: f"the newcomer is ready: {self.server.node.http('/readyz')}", 600, interval=0.005)
+        wait_until(
+            is_ready,
+            lambda: f"the newcomer is ready: {self.server.node.http('/readyz')}",
+            600,
+            interval=0.005,
+        )
         self.ready = asked[-2]  # the earliest time at which it may have become ready
         if self.site.kind == "haproxy":
             self.site.reload_balancer()
 
     def report(self):
         requests = self.site.requests_to(self.server)
-        return {"newcomer_ready_after_s": round(self.ready - self.started, 2),
-                "newcomer_requests_before": sum(at < self.ready for at in requests),
-                "newcomer_requests_after": sum(at >= self.ready for at in requests)}
+        return {
+            "newcomer_ready_after_s": round(self.ready - self.started, 2),
+            "newcomer_requests_before": sum(at < self.ready for at in requests),
+            "newcomer_requests_after": sum(at >= self.ready for at in requests),
+        }
 
 
-DISTURBANCES = {"none": Disturbance, "kill": Kill, "kill-node": KillNode, "kill-empty": KillEmpty, "cut": Cut, "join": Join}
+DISTURBANCES = {
+    "none": Disturbance,
+    "kill": Kill,
+    "kill-node": KillNode,
+    "kill-empty": KillEmpty,
+    "cut": Cut,
+    "join": Join,
+}

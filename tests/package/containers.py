@@ -36,9 +36,11 @@ def enter_test_network():
     outside = os.open("/proc/self/ns/net", os.O_RDONLY)
     if ctypes.CDLL(None).unshare(_CLONE_NEWNS | _CLONE_NEWNET) != 0:
         raise PermissionError("these tests need root, with the right to make namespaces")
-    _sh("mount --make-rprivate /; mount -t tmpfs none /run; ip link set lo up; "
+    _sh(
+        "mount --make-rprivate /; mount -t tmpfs none /run; ip link set lo up; "
         "ip link add farm up address 02:00:00:00:00:01 type bridge; "
-        "ip address add 10.23.0.254/24 dev farm")
+        "ip address add 10.23.0.254/24 dev farm"
+    )
     if (CGROUPS / "unified").exists():  # Debian 13 does not boot with version 1
         _sh(f"mount --bind {CGROUPS}/unified {CGROUPS}")
     return f"/proc/{os.getpid()}/fd/{outside}"
@@ -55,10 +57,16 @@ class Server:
         self._nspawn = self._init = None
         own_cgroup = pathlib.Path("/proc/self/cgroup").read_text().split("0::/")[1].strip()
         self._cgroup = CGROUPS / own_cgroup / self._directory.name
-        _sh(f"cd {self._directory}; mkdir -m 755 disk upper work; "
-            f"mount -t overlay -o lowerdir='{image}',upperdir=upper,workdir=work none disk")
+        _sh(
+            f"cd {self._directory}; mkdir -m 755 disk upper work; "
+            f"mount -t overlay -o lowerdir='{image}',upperdir=upper,workdir=work none disk"
+        )
         self.write("/etc/hostname", name)
-        for package in [*PACKAGES.glob("*.deb"), *PACKAGES.glob("*.rpm"), *PACKAGES.glob("*.tar.gz")]:
+        for package in [
+            *PACKAGES.glob("*.deb"),
+            *PACKAGES.glob("*.rpm"),
+            *PACKAGES.glob("*.tar.gz"),
+        ]:
             shutil.copy(package, self.path(HOME))
 
     def path(self, inside):
@@ -72,14 +80,32 @@ class Server:
     def boot(self):
         self._cgroup.mkdir()
         console = self._directory / "console"
-        limits = [f"--rlimit={name}={hard}" for name in ("NOFILE", "MEMLOCK")
-                  if (hard := resource.getrlimit(getattr(resource, f"RLIMIT_{name}"))[1]) > 0]
+        limits = [
+            f"--rlimit={name}={hard}"
+            for name in ("NOFILE", "MEMLOCK")
+            if (hard := resource.getrlimit(getattr(resource, f"RLIMIT_{name}"))[1]) > 0
+        ]
         with open(console, "wb") as log:
             self._nspawn = subprocess.Popen(
-                ["systemd-nspawn", "--boot", "--keep-unit", "--register=no", "--link-journal=no",
-                 "--network-bridge=farm", *limits, "-M", self.name, "-D", self._disk],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True,
-                preexec_fn=lambda: (self._cgroup / "cgroup.procs").write_text("0"))
+                [
+                    "systemd-nspawn",
+                    "--boot",
+                    "--keep-unit",
+                    "--register=no",
+                    "--link-journal=no",
+                    "--network-bridge=farm",
+                    *limits,
+                    "-M",
+                    self.name,
+                    "-D",
+                    self._disk,
+                ],
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                start_new_session=True,
+                preexec_fn=lambda: (self._cgroup / "cgroup.procs").write_text("0"),
+            )
         children = pathlib.Path("/proc/{0}/task/{0}/children".format(self._nspawn.pid))
 
         def systemd_runs():
@@ -88,8 +114,10 @@ class Server:
 
         wait_until(systemd_runs, console.read_text, PATIENCE)
         self._init = children.read_text().split()[0]
-        _sh(f"nsenter -t {self._init} -n ip address add {self.address}/24 dev host0; "
-            f"nsenter -t {self._init} -n ip link set host0 up")
+        _sh(
+            f"nsenter -t {self._init} -n ip address add {self.address}/24 dev host0; "
+            f"nsenter -t {self._init} -n ip link set host0 up"
+        )
         self.wait_for("systemctl is-active multi-user.target")
 
     def halt(self, orderly):
@@ -104,8 +132,11 @@ class Server:
             (self._cgroup / "cgroup.kill").write_text("1")
         self._nspawn.wait(PATIENCE)
         self._nspawn = self._init = None
-        wait_until(lambda: "populated 0" in (self._cgroup / "cgroup.events").read_text(),
-                   "the container is empty", PATIENCE)
+        wait_until(
+            lambda: "populated 0" in (self._cgroup / "cgroup.events").read_text(),
+            "the container is empty",
+            PATIENCE,
+        )
         for directory, _, _ in os.walk(self._cgroup, topdown=False):
             os.rmdir(directory)
 
@@ -120,10 +151,33 @@ class Server:
     def attempt(self, script, network="--net"):
         """Runs a script in root's shell, says yes to a question, and returns the ended process."""
         return subprocess.run(
-            ["nsenter", "-t", self._init, "-m", "-u", "-i", "-p", "-C", network, "env", "-i",
-             "-C", HOME, f"HOME={HOME}", "LANG=C.UTF-8", "bash", "-lec", script],
-            input="y\n", stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-            errors="replace", timeout=5 * PATIENCE)
+            [
+                "nsenter",
+                "-t",
+                self._init,
+                "-m",
+                "-u",
+                "-i",
+                "-p",
+                "-C",
+                network,
+                "env",
+                "-i",
+                "-C",
+                HOME,
+                f"HOME={HOME}",
+                "LANG=C.UTF-8",
+                "bash",
+                "-lec",
+                script,
+            ],
+            input="y\n",
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            errors="replace",
+            timeout=5 * PATIENCE,
+        )
 
     def run(self, script, **options):
         """Returns the output of a script that must succeed."""
@@ -134,14 +188,19 @@ class Server:
         return done.stdout
 
     def wait_for(self, script):
-        wait_until(lambda: self.attempt(script).returncode == 0,
-                   lambda: f"{self.name}# {script}\n{self.attempt('syncline status').stdout}",
-                   PATIENCE, interval=0.1)
+        wait_until(
+            lambda: self.attempt(script).returncode == 0,
+            lambda: f"{self.name}# {script}\n{self.attempt('syncline status').stdout}",
+            PATIENCE,
+            interval=0.1,
+        )
 
     def install(self, command="apt install ./syncline_*.deb"):
         """Only the download sees this machine's network: the package would set its sysctls."""
-        self.run(f"{command} --download-only -o APT::Keep-Downloaded-Packages=true",
-                 network=f"--net={self._outside}")
+        self.run(
+            f"{command} --download-only -o APT::Keep-Downloaded-Packages=true",
+            network=f"--net={self._outside}",
+        )
         return self.run(command)
 
 

@@ -40,7 +40,9 @@ PARTS_OF_GLIBC = {"libc.so.6", "libm.so.6", "ld-linux-x86-64.so.2", "ld-linux-aa
 def needs_beyond_glibc(shown):
     """Yields what a system with only the oldest glibc would lack."""
     yield from set(re.findall(r"\(NEEDED\).*\[(.*)\]", shown)) - PARTS_OF_GLIBC
-    yield from (f"the directory {path}" for path in re.findall(r"\(R(?:UN)?PATH\).*\[(.*)\]", shown))
+    yield from (
+        f"the directory {path}" for path in re.findall(r"\(R(?:UN)?PATH\).*\[(.*)\]", shown)
+    )
     if "TEXTREL" in shown:
         yield "to write to its code, which the systemd unit forbids"
     for version in set(re.findall(r"Name: (\S+) +Flags", shown)):
@@ -63,7 +65,7 @@ def offset_of_main(code):
     """Works for a stripped x86-64 program, too: its entry point loads the address of main()."""
     entry = int.from_bytes(code[24:32], "little")  # GNU ld puts code at the offset of its address
     end = code.index(LEA_RDI, entry) + len(LEA_RDI) + 4
-    return end + int.from_bytes(code[end - 4:end], "little", signed=True)
+    return end + int.from_bytes(code[end - 4 : end], "little", signed=True)
 
 
 def missing_from_code(program, shown):
@@ -78,7 +80,9 @@ def missing_from_code(program, shown):
 def complaints(program, level):
     shown = subprocess.check_output(
         ["readelf", "--wide", "--segments", "--dynamic", "--dyn-syms", "--version-info", program],
-        text=True, env={"LC_ALL": "C"})
+        text=True,
+        env={"LC_ALL": "C"},
+    )
     measures = LINKER if level == "--debug" else LINKER | COMPILER
     yield from (f"lacks {name}" for name, sign in measures.items() if not re.search(sign, shown))
     if level != "--debug":
@@ -95,8 +99,14 @@ def main(arguments):
         print(*OLDEST_GLIBC, sep=".")
         return 0
     level = arguments.pop(0) if arguments[0] in ("--debug", "--shipped") else None
-    return "\n".join(f"{program} {complaint}" for program in arguments
-                     for complaint in complaints(program, level)) or 0
+    return (
+        "\n".join(
+            f"{program} {complaint}"
+            for program in arguments
+            for complaint in complaints(program, level)
+        )
+        or 0
+    )
 
 
 if __name__ == "__main__":

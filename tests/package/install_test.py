@@ -14,10 +14,13 @@ import images
 import pages
 
 FIRST_STEPS = pages.steps("README.md", "The first five minutes")
-FIRST_STEPS_WITHOUT_APT_ON_WEB2 = [step for step in FIRST_STEPS
-                                   if step[0] == "web1" or not step[1].startswith("apt")]
-FIFTY_FILES = ("mkdir /srv/uploads; for i in $(seq 50); do echo $i > /srv/uploads/$i.jpg; done; "
-               "chown -R www-data: /srv/uploads")
+FIRST_STEPS_WITHOUT_APT_ON_WEB2 = [
+    step for step in FIRST_STEPS if step[0] == "web1" or not step[1].startswith("apt")
+]
+FIFTY_FILES = (
+    "mkdir /srv/uploads; for i in $(seq 50); do echo $i > /srv/uploads/$i.jpg; done; "
+    "chown -R www-data: /srv/uploads"
+)
 NODE_PID = "systemctl show -p MainPID synclined"
 HOOK = """
 [hook]
@@ -29,8 +32,10 @@ UPLOADER = """i=0
 until [ -e stop ]; do i=$((i + 1)); echo $i > /srv/uploads/$(hostname)-$i; sleep .02; done
 echo $i > count"""
 SITE = "server {\n    root /srv;\n    include snippets/syncline.conf;\n}\n"
-HAS_FIREWALL_PROFILES = ("ls /etc/ufw/applications.d/syncline /usr/lib/firewalld/services/syncline.xml "
-                         "/usr/lib/firewalld/services/syncline-health.xml")
+HAS_FIREWALL_PROFILES = (
+    "ls /etc/ufw/applications.d/syncline /usr/lib/firewalld/services/syncline.xml "
+    "/usr/lib/firewalld/services/syncline-health.xml"
+)
 RPM = "rpm --nodeps"  # Debian's glibc is not in rpm's database
 
 
@@ -39,8 +44,17 @@ def rebuilt_packages():
     """Packs the same programs again. Returns a TemporaryDirectory that lasts for all tests."""
     directory = tempfile.TemporaryDirectory(prefix="syncline-rebuilt-")
     architecture = subprocess.check_output(["dpkg", "--print-architecture"], text=True).strip()
-    subprocess.run([containers.ROOT / "scripts/packaging/pack", os.environ["SYNCLINE_BUILD_DIR"],
-                    architecture, directory.name], check=True, stdout=subprocess.DEVNULL, umask=0o022)
+    subprocess.run(
+        [
+            containers.ROOT / "scripts/packaging/pack",
+            os.environ["SYNCLINE_BUILD_DIR"],
+            architecture,
+            directory.name,
+        ],
+        check=True,
+        stdout=subprocess.DEVNULL,
+        umask=0o022,
+    )
     return directory
 
 
@@ -76,15 +90,20 @@ class Install(containers.ServerTest):
     def test_the_first_five_minutes_take_less_than_one(self):
         web1, web2 = self.fresh("web1", "web2")
         web1.run(FIFTY_FILES)
-        web1.write("/etc/cron.d/uploads", "* * * * * root rsync -az --delete old::up /srv/uploads\n")
+        web1.write(
+            "/etc/cron.d/uploads", "* * * * * root rsync -az --delete old::up /srv/uploads\n"
+        )
         started = time.monotonic()
         output = pages.Reader([web1, web2]).follow(FIRST_STEPS)
         self.assertEqual("www-data\n7\n", web2.run("cd /srv/uploads; stat -c %U 7.jpg; cat 7.jpg"))
         seconds = time.monotonic() - started
         print(f"from `apt install` to 50 files on the second server: {seconds:.1f} s")
         self.assertLess(seconds, 60)
-        self.assertIn("replicated.\n! cron copies into this folder: /etc/cron.d/uploads:1: "
-                      "rsync -az --delete ...\n", output)
+        self.assertIn(
+            "replicated.\n! cron copies into this folder: /etc/cron.d/uploads:1: "
+            "rsync -az --delete ...\n",
+            output,
+        )
         web2.halt(orderly=True)
         web2.boot()
         self.assert_syncs(web2, web1)
@@ -114,18 +133,24 @@ class Install(containers.ServerTest):
         web2.run("apt remove syncline; ! systemctl is-active synclined")
         web2.install()
         self.assert_syncs(web1, web2)
-        web2.run("cp -r /etc/apt /var/lib/syncline/odd; syncline folder add /var/lib/syncline/odd; "
-                 "mkdir /data; syncline folder add /data; systemctl stop synclined")
+        web2.run(
+            "cp -r /etc/apt /var/lib/syncline/odd; syncline folder add /var/lib/syncline/odd; "
+            "mkdir /data; syncline folder add /data; systemctl stop synclined"
+        )
         web2.run("dpkg -i syncline_*.deb; ! systemctl is-active synclined")
-        web2.run("flock /var/lib/syncline/lock dpkg -P syncline; test -s /var/lib/syncline/identity; "
-                 "dpkg -i syncline_*.deb")
+        web2.run(
+            "flock /var/lib/syncline/lock dpkg -P syncline; test -s /var/lib/syncline/identity; "
+            "dpkg -i syncline_*.deb"
+        )
         listing = "find /srv/uploads /data /var/lib/syncline/odd -printf '%p %i %C@\\n' | sort"
         before = web2.run(listing)
         for server in (web1, web2):
             server.run("apt purge syncline; ! systemctl is-active synclined")
             self.assertEqual("", server.run("find /etc /usr -name '*syncline*'"))
         self.assertEqual(before, web2.run(listing))
-        self.assertEqual("odd\nwork\n", web2.run("ls -A /var/lib/syncline"), "the folder and its store")
+        self.assertEqual(
+            "odd\nwork\n", web2.run("ls -A /var/lib/syncline"), "the folder and its store"
+        )
         self.assertEqual("work\n", web1.run("ls -A /var/lib/syncline"), "the history")
         web1.run("test -s /srv/uploads/50.jpg")
 
@@ -141,8 +166,10 @@ class Install(containers.ServerTest):
                 self.assert_syncs(web1, web2, folder)
                 web2.run(f"syncline folder pause {name}")
                 web2.wait_for(f"umount {disk}")  # replaced by a larger one
-                web2.run(f"mv /var/{name}{{,.old}}; cp -a /var/{name}{{.old,}}; {mount}; "
-                         f"syncline folder resume {name}")
+                web2.run(
+                    f"mv /var/{name}{{,.old}}; cp -a /var/{name}{{.old,}}; {mount}; "
+                    f"syncline folder resume {name}"
+                )
                 self.assert_syncs(web1, web2, folder)
 
     def test_a_lost_folder_is_refilled(self):
@@ -157,18 +184,24 @@ class Install(containers.ServerTest):
     def test_hook_owners_and_history_work_in_the_sandbox(self):
         web1, web2 = self.pair()
         config = "/var/lib/syncline/config.toml"
-        web2.write(config, re.sub(r"(?ms)^\[hook\].*?(?=^\[|\Z)", "", web2.run(f"cat {config}")) + HOOK)
+        web2.write(
+            config, re.sub(r"(?ms)^\[hook\].*?(?=^\[|\Z)", "", web2.run(f"cat {config}")) + HOOK
+        )
         web2.run("install -d -o nobody /srv/hook; systemctl restart synclined")
         self.assert_syncs(web1, web2)
         web2.wait_for("syncline status | grep 'lacks CAP_SETUID.*syncline restart'")
         web2.run("syncline restart")
         web1.run("install -o mail -g adm -m 640 /etc/passwd /srv/uploads/a; rm /srv/uploads/7.jpg")
-        web2.wait_for("test $(stat -c %U /srv/hook/called) = nobody; test ! -e /srv/uploads/7.jpg; "
-                      "test $(stat -c %U:%G:%a /srv/uploads/a) = mail:adm:640")
+        web2.wait_for(
+            "test $(stat -c %U /srv/hook/called) = nobody; test ! -e /srv/uploads/7.jpg; "
+            "test $(stat -c %U:%G:%a /srv/uploads/a) = mail:adm:640"
+        )
         web1.run("syncline restore 7.jpg")
         web1.wait_for("grep 7 /srv/uploads/7.jpg")
         web2.run(f"sed -i '/^command/d' {config}; syncline restart")
-        self.assertNotIn("cap_setuid", web2.run("systemctl show -p CapabilityBoundingSet synclined"))
+        self.assertNotIn(
+            "cap_setuid", web2.run("systemctl show -p CapabilityBoundingSet synclined")
+        )
 
     def test_a_service_that_cannot_start_is_reported(self):
         (web1,) = self.fresh("web1")
@@ -203,8 +236,13 @@ class Install(containers.ServerTest):
     def remove_what_stays(self, server, advice):
         """Types the commands that a removal has printed. Only the site's own lines may remain."""
         server.run("\n".join(re.findall(r"(?m)^ +(rm -r .*?)\r?$", advice)))
-        self.assertEqual("", server.run("find /etc /srv /usr /var /home -name '*syncline*' "
-                                        "! -path '/var/log/*' ! -path '/var/cache/*'"))
+        self.assertEqual(
+            "",
+            server.run(
+                "find /etc /srv /usr /var /home -name '*syncline*' "
+                "! -path '/var/log/*' ! -path '/var/cache/*'"
+            ),
+        )
 
     def test_a_purge_says_what_stays_and_how_to_remove_it(self):
         web1, web2 = self.pair()
@@ -216,12 +254,14 @@ class Install(containers.ServerTest):
         web2.write("/etc/nginx/snippets/syncline.conf", "# syncline\n")
         web2.write("/etc/systemd/system/synclined.service.d/override.conf", "")
         advice = web2.run("apt purge syncline")
-        print(advice[advice.index("syncline: the following stays"):])
+        print(advice[advice.index("syncline: the following stays") :])
         self.assertIn("/etc/nginx/sites-available/shop:3: include snippets/syncline.conf;", advice)
         web2.run("grep -rx 7 /var/lib/syncline/work")
         self.remove_what_stays(web2, advice)
-        self.assertEqual(f"50\nmine\n{SITE}", web2.run(
-            f"ls /srv/uploads | wc -l; cat {odd}/a /etc/nginx/sites-available/shop"))
+        self.assertEqual(
+            f"50\nmine\n{SITE}",
+            web2.run(f"ls /srv/uploads | wc -l; cat {odd}/a /etc/nginx/sites-available/shop"),
+        )
 
     def test_the_life_of_the_rpm(self):
         web1, web2 = servers = self.fresh("web1", "web2")

@@ -44,8 +44,9 @@ class Newcomer(web_farm.WebFarmTest):
     def test_three_servers_and_a_balancer(self):
         self.web[0].run(install_test.FIFTY_FILES)
         self.reader.follow(install_test.FIRST_STEPS)
-        self.reader.follow(("web3", command, []) for name, command, _ in install_test.FIRST_STEPS
-                           if name == "web2")
+        self.reader.follow(
+            ("web3", command, []) for name, command, _ in install_test.FIRST_STEPS if name == "web2"
+        )
         self.reader.follow(web_farm.BALANCER_STEPS[:1])
         for server in self.web:
             server.write("/etc/nginx/sites-enabled/www", NGINX_SITE)
@@ -69,6 +70,9 @@ class Shells(containers.ServerTest):
         server.write(".zshrc", "autoload compinit; compinit\n")
         server.run("mkdir -p .local/share/fish/generated_completions; man -w syncline synclined")
         for shell in ("bash -l", "zsh", "fish"):
-            for typed, shown in (("fol\tpa\t", "use"), ("join --dr\t", "y-run"),
-                                 ("init /etc/ngi\t", "nx")):
+            for typed, shown in (
+                ("fol\tpa\t", "use"),
+                ("join --dr\t", "y-run"),
+                ("init /etc/ngi\t", "nx"),
+            ):
                 server.run(f"timeout 60 zsh typist '{shell}' 'syncline {typed}' {shown}")

@@ -37,7 +37,8 @@ SITES = {
         fastcgi_pass unix:/run/php/php-fpm.sock;
     }}
 }}
-"""}
+""",
+}
 UPLOAD = """<?php // Names each file itself, and tells the name and the server.
 $name = bin2hex(random_bytes(8)) . '.jpg';
 copy('php://input', "/srv/uploads/$name") or http_response_code(500);
@@ -79,7 +80,9 @@ class Visitors(threading.Thread):
 
     def _ask(self, host, path, body=None):
         self.requests += 1
-        connection = http.client.HTTPSConnection(self._address, timeout=containers.PATIENCE, context=self._tls)
+        connection = http.client.HTTPSConnection(
+            self._address, timeout=containers.PATIENCE, context=self._tls
+        )
         try:
             # The balancer would keep one visitor on one server.
             headers = {"Host": host, "User-Agent": f"browser {self.requests}"}
@@ -115,16 +118,37 @@ class Visitors(threading.Thread):
     def wait_for_uploads(self, count):
         """Returns the servers that take the next uploads."""
         first = len(self.takers) + 1  # one may be under way
-        containers.wait_until(lambda: len(self.takers) >= first + count, lambda: str(self.failures), containers.PATIENCE)
+        containers.wait_until(
+            lambda: len(self.takers) >= first + count,
+            lambda: str(self.failures),
+            containers.PATIENCE,
+        )
         return set(self.takers[first:])
 
 
 @functools.cache
 def key_and_certificate():
     return subprocess.run(
-        ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", "-",
-         "-subj", f"/CN={HOST}", "-addext", f"subjectAltName=DNS:{HOST},DNS:{SHOP}"],
-        capture_output=True, text=True, check=True).stdout
+        [
+            "openssl",
+            "req",
+            "-x509",
+            "-newkey",
+            "ec",
+            "-pkeyopt",
+            "ec_paramgen_curve:P-256",
+            "-nodes",
+            "-keyout",
+            "-",
+            "-subj",
+            f"/CN={HOST}",
+            "-addext",
+            f"subjectAltName=DNS:{HOST},DNS:{SHOP}",
+        ],
+        capture_output=True,
+        text=True,
+        check=True,
+    ).stdout
 
 
 def certificate():
@@ -188,7 +212,9 @@ class OlderFarm(containers.ServerTest):
         self.visitors.reads_back = True
         report = self.reader.follow(web_farm.BALANCER_STEPS[-1:])
         self.assertNotRegex(report, "unclear|problem")
-        report += self.web[1].run(f"syncline lb check https://{HOST}/uploads/ --upload-path /upload.php")
+        report += self.web[1].run(
+            f"syncline lb check https://{HOST}/uploads/ --upload-path /upload.php"
+        )
         self.assertNotRegex(report, "unclear|problem")
         self.assertEqual({"web1", "web2"}, self.visitors.wait_for_uploads(20))
         self.visitors.stop.set()
@@ -199,7 +225,13 @@ class OlderFarm(containers.ServerTest):
         files = self.visitors.uploads | {f"{n}.jpg": f"{n}\n".encode() for n in range(1, 51)}
         for server in self.web:
             server.wait_for(f"test $(ls /srv/uploads | wc -l) = {len(files)}")
-            self.assertTrue(files == {path.name: path.read_bytes() for path in server.path("/srv/uploads").glob("[!.]*")})
+            self.assertTrue(
+                files
+                == {
+                    path.name: path.read_bytes()
+                    for path in server.path("/srv/uploads").glob("[!.]*")
+                }
+            )
             for name, text in SITES.items():
                 self.assertEqual(text, server.path(f"/etc/nginx/sites-enabled/{name}").read_text())
             self.assertIn("no conflicts", server.run("syncline status"))

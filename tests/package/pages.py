@@ -17,8 +17,11 @@ class Reader:
 
     def follow(self, steps):
         """Returns all output."""
-        return "".join(self._type(server, command, expected)
-                       for name, command, expected in steps for server in self._named(name))
+        return "".join(
+            self._type(server, command, expected)
+            for name, command, expected in steps
+            for server in self._named(name)
+        )
 
     def _named(self, name):
         servers = [s for s in self.servers if s.name.startswith("web" if name == "each" else name)]

@@ -30,8 +30,9 @@ LARGE = 24 << 20  # bytes; up to 16 MiB, a new file that does not compress gets 
 
 
 def run(*command, **options):
-    done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                          **options)
+    done = subprocess.run(
+        command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, **options
+    )
     assert done.returncode == 0, f"{command}: exit status {done.returncode}\n{done.stdout}"
     return done.stdout
 
@@ -47,7 +48,9 @@ def old_system(processor):
 
 
 def files_below(top):
-    return {str(path.relative_to(top)): path.read_bytes() for path in top.rglob("*") if path.is_file()}
+    return {
+        str(path.relative_to(top)): path.read_bytes() for path in top.rglob("*") if path.is_file()
+    }
 
 
 class PackageTest(unittest.TestCase):
@@ -68,8 +71,10 @@ class Contents(PackageTest):
     def test_all_three_packages_hold_the_same_programs_and_notices(self):
         for processor, packages in PACKAGES.items():
             run("sha256sum", "--check", "--strict", "SHA256SUMS", cwd=packages)
-            tarball, deb, rpm = (self.unpack(processor), *(self.directory / f"{processor}.{kind}"
-                                                           for kind in ("deb", "rpm")))
+            tarball, deb, rpm = (
+                self.unpack(processor),
+                *(self.directory / f"{processor}.{kind}" for kind in ("deb", "rpm")),
+            )
             run("dpkg-deb", "--extract", package(processor, "*.deb"), deb)
             rpm.mkdir()
             run("sh", "-ec", 'rpm2archive - < "$0" | tar -xz', package(processor, "*.rpm"), cwd=rpm)
@@ -90,15 +95,18 @@ class Contents(PackageTest):
     def test_every_library_that_the_compiler_read_is_listed_with_its_licence(self):
         for processor, build in BUILDS.items():
             # This machine has each header too, and so knows its package.
-            read = {re.sub(r".*/prefix/include/", "/usr/include/", os.path.normpath(line.strip()))
-                    for line in run("ninja", "-C", build, "-t", "deps").splitlines()}
+            read = {
+                re.sub(r".*/prefix/include/", "/usr/include/", os.path.normpath(line.strip()))
+                for line in run("ninja", "-C", build, "-t", "deps").splitlines()
+            }
             headers = [path for path in read if path.startswith("/usr/") and os.path.exists(path)]
             owners = set(re.findall(r"(?m)^(\S+): /", run("dpkg-query", "--search", *headers)))
             sources = set(run("dpkg-query", "-W", "-f=${source:Package} ", *owners).split())
             sources -= {"glibc", "linux", "cross-toolchain-base"}  # the server has these
             self.assertGreater(len(sources), 15)
-            listed = dict(re.findall(r"(?m)^(\S+) +(\d\S*)$",
-                                     package(processor, "LIBRARIES.txt").read_text()))
+            listed = dict(
+                re.findall(r"(?m)^(\S+) +(\d\S*)$", package(processor, "LIBRARIES.txt").read_text())
+            )
             self.assertEqual(set(), sources - listed.keys())
             notices = package(processor, "NOTICES.txt").read_text()
             for name, version in listed.items():
@@ -130,8 +138,12 @@ class OldGlibc(PackageTest):
         self.assertEqual({str(libraries)}, set(re.findall(r" (/\S+)/\S+\.so\b", maps)))
         for name in END_TO_END:
             with self.subTest(name):
-                run(sys.executable, "-B", ROOT / f"tests/e2e/{name}_test.py",
-                    env=os.environ | {"SYNCLINE_BIN": str(programs)})
+                run(
+                    sys.executable,
+                    "-B",
+                    ROOT / f"tests/e2e/{name}_test.py",
+                    env=os.environ | {"SYNCLINE_BIN": str(programs)},
+                )
 
 
 class Certificates(PackageTest):
@@ -155,19 +167,44 @@ class Certificates(PackageTest):
 
     def test_lb_check_trusts_what_the_system_trusts(self):
         syncline, certificate = self.unpack("x86_64") / "bin/syncline", self.directory / "own.pem"
-        run("openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=test", "-addext",
-            "subjectAltName=IP:127.0.0.1", "-keyout", certificate, "-out", certificate)
+        run(
+            "openssl",
+            "req",
+            "-x509",
+            "-newkey",
+            "ed25519",
+            "-nodes",
+            "-subj",
+            "/CN=test",
+            "-addext",
+            "subjectAltName=IP:127.0.0.1",
+            "-keyout",
+            certificate,
+            "-out",
+            certificate,
+        )
         port, requests = self.serve_https(certificate)
-        for bundle, trusted in (("/etc/elsewhere.crt", False),
-                                ("/etc/pki/tls/certs/ca-bundle.crt", True),
-                                ("/etc/ssl/certs/ca-certificates.crt", True)):
+        for bundle, trusted in (
+            ("/etc/elsewhere.crt", False),
+            ("/etc/pki/tls/certs/ca-bundle.crt", True),
+            ("/etc/ssl/certs/ca-certificates.crt", True),
+        ):
             requests.clear()
             done = subprocess.run(
-                ["unshare", "--map-root-user", "--mount", "sh", "-ec",
-                 f"mount -t tmpfs none /etc; install -D {certificate} {bundle}; "
-                 f"env -i {syncline} lb check https://127.0.0.1:{port}/uploads/ "
-                 f"--home {self.directory}/none"],
-                capture_output=True, text=True, timeout=PATIENCE)
+                [
+                    "unshare",
+                    "--map-root-user",
+                    "--mount",
+                    "sh",
+                    "-ec",
+                    f"mount -t tmpfs none /etc; install -D {certificate} {bundle}; "
+                    f"env -i {syncline} lb check https://127.0.0.1:{port}/uploads/ "
+                    f"--home {self.directory}/none",
+                ],
+                capture_output=True,
+                text=True,
+                timeout=PATIENCE,
+            )
             self.assertEqual(trusted, bool(requests), f"{bundle}: {done.stdout}{done.stderr}")
 
 
@@ -180,13 +217,15 @@ class ArmNode(cluster.Node):
         farm.nodes.append(self)
 
     def cli(self, *arguments, input=""):
-        return self.host.run([self.syncline, *map(str, arguments), "--home", self.home], PATIENCE,
-                             input=input)
+        return self.host.run(
+            [self.syncline, *map(str, arguments), "--home", self.home], PATIENCE, input=input
+        )
 
     def start(self):
         with open(self.log, "ab") as log:
-            self.process = self.host.popen([self.syncline, "run", "--home", self.home],
-                                           stdout=log, stderr=log)
+            self.process = self.host.popen(
+                [self.syncline, "run", "--home", self.home], stdout=log, stderr=log
+            )
 
 
 class TwoProcessors(PackageTest):
@@ -214,8 +253,10 @@ class TwoProcessors(PackageTest):
                 arm.join(intel.invite())
                 arm.start()
                 farm.wait_linked(PATIENCE)
-                self.assertIn(str(old_system("aarch64").resolve() / "lib64/libc.so.6"),
-                              pathlib.Path(f"/proc/{arm.process.pid}/maps").read_text())
+                self.assertIn(
+                    str(old_system("aarch64").resolve() / "lib64/libc.so.6"),
+                    pathlib.Path(f"/proc/{arm.process.pid}/maps").read_text(),
+                )
                 for writer, reader in ((intel, arm), (arm, intel)):
                     self.exchange(farm, writer, reader)
                 self.assertEqual(0, arm.stop(PATIENCE))

@@ -39,7 +39,9 @@ class Reboot(containers.ServerTest):
         for server in both:
             server.run("dpkg -i syncline_*.deb; mkdir /srv/uploads")
         token = pages.REAL_TOKEN.search(self.web1.run("syncline init /srv/uploads"))[0]
-        self.web2.run(f"syncline join - /srv/uploads <<< {token}; syncline config set health_port open")
+        self.web2.run(
+            f"syncline join - /srv/uploads <<< {token}; syncline config set health_port open"
+        )
         self.wait_ready()
 
     def wait_ready(self):
@@ -55,16 +57,20 @@ class Reboot(containers.ServerTest):
             last_ready = time.time()
             time.sleep(0.05)
         web2.halt(orderly=True)
-        self.assertGreater(float(web2.path("site-stopped").read_text()) - last_ready, BALANCER_SECONDS)
+        self.assertGreater(
+            float(web2.path("site-stopped").read_text()) - last_ready, BALANCER_SECONDS
+        )
 
     def test_the_site_stops_after_the_handover_and_syncline_starts_no_later(self):
         web2 = self.web2
         web2.write("/etc/systemd/system/site.service", SITE)
         web2.run("systemctl enable --now site")
         self.assert_the_site_outlasts_the_handover()
-        web2.write("/etc/systemd/system/site.service.d/wait.conf",
-                   "[Service]\nExecStart=sh -c 'until systemctl is-active synclined; "
-                   "do sleep 0.1; done'\n")
+        web2.write(
+            "/etc/systemd/system/site.service.d/wait.conf",
+            "[Service]\nExecStart=sh -c 'until systemctl is-active synclined; "
+            "do sleep 0.1; done'\n",
+        )
         web2.boot()  # would never end if Syncline waited for the site
         self.assertNotIn("ordering cycle", web2.run("journalctl -b"))
         web2.run("syncline restart")

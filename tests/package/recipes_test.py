@@ -74,9 +74,14 @@ class RecipeTest(web_farm.WebFarmTest):
         self.follow_recipe(WORDPRESS, "Move the uploads out of the site")
         self.install_balancer()
         self.check_balancer("/wp-content/uploads/")
-        self.browser.text("/wp-admin/install.php?step=2", weblog_title="Farm", user_name="admin",
-                          admin_password=PASSWORD, admin_password2=PASSWORD,
-                          admin_email="admin@example.org")
+        self.browser.text(
+            "/wp-admin/install.php?step=2",
+            weblog_title="Farm",
+            user_name="admin",
+            admin_password=PASSWORD,
+            admin_password2=PASSWORD,
+            admin_email="admin@example.org",
+        )
 
 
 class Recipes(RecipeTest):
@@ -106,7 +111,9 @@ class Recipes(RecipeTest):
         self.web[1].write("/var/lib/wordpress/wp-content/plugins/new/new.php", "<?php")
         for server in self.web:
             server.wait_for("test -s /var/lib/wordpress/wp-content/plugins/new/new.php")
-            server.wait_for("test ! -e " + items[-1]["source_url"].replace(SITE, "/var/lib/wordpress"))
+            server.wait_for(
+                "test ! -e " + items[-1]["source_url"].replace(SITE, "/var/lib/wordpress")
+            )
         self.update_a_plugin_and_wordpress()
         upload(picture())
         self.assert_served_by_all(items[0]["source_url"])
@@ -117,18 +124,26 @@ class Recipes(RecipeTest):
         web2 = self.web[1]
         web2.write("/srv/update.php", UPDATE)
         # Only a WordPress that belongs to its user can update itself, and Debian's has symlinks.
-        said = web2.run("cd /usr/share; cp -aL wordpress own || true; rm -r wordpress; mv own wordpress; "
-                        "chown -R www-data: wordpress; runuser -u www-data -- php /srv/update.php")
+        said = web2.run(
+            "cd /usr/share; cp -aL wordpress own || true; rm -r wordpress; mv own wordpress; "
+            "chown -R www-data: wordpress; runuser -u www-data -- php /srv/update.php"
+        )
         self.assertIn("both updates are done", said)
-        web2.run("grep -q 6.99 /usr/share/wordpress/wp-includes/version.php; "
-                 "test -L /var/lib/wordpress/wp-content/uploads")
+        web2.run(
+            "grep -q 6.99 /usr/share/wordpress/wp-includes/version.php; "
+            "test -L /var/lib/wordpress/wp-content/uploads"
+        )
         for server in self.web:
-            server.wait_for("grep -q 'Version: 2' /var/lib/wordpress/wp-content/plugins/shop/shop.php")
+            server.wait_for(
+                "grep -q 'Version: 2' /var/lib/wordpress/wp-content/plugins/shop/shop.php"
+            )
 
     def spread_each_browser(self):
         """Takes the affinity out, so that each request of one browser goes to another server."""
-        self.balancer.run("sed -i '/^ *cookie /d; /^ *stick /d; s/balance hash .*/balance roundrobin/' "
-                          f"{web_farm.HAPROXY}; systemctl restart haproxy")
+        self.balancer.run(
+            "sed -i '/^ *cookie /d; /^ *stick /d; s/balance hash .*/balance roundrobin/' "
+            f"{web_farm.HAPROXY}; systemctl restart haproxy"
+        )
 
     def wiki(self, action, **form):
         answer = json.loads(self.browser.text("/api.php", action=action, format="json", **form))
@@ -139,8 +154,14 @@ class Recipes(RecipeTest):
         """Returns the file's URL."""
         form = {"filename": name, "token": token, "ignorewarnings": 1}
         for offset in range(0, len(data), 50_000):
-            form["filekey"] = self.wiki("upload", stash=1, filesize=len(data), offset=offset,
-                                        chunk=(name, data[offset:offset + 50_000]), **form)["filekey"]
+            form["filekey"] = self.wiki(
+                "upload",
+                stash=1,
+                filesize=len(data),
+                offset=offset,
+                chunk=(name, data[offset : offset + 50_000]),
+                **form,
+            )["filekey"]
         return self.wiki("upload", **form)["imageinfo"]["url"]
 
     def test_mediawiki(self):
@@ -148,10 +169,13 @@ class Recipes(RecipeTest):
         settings = self.web[0].run(
             "php /var/lib/mediawiki/maintenance/install.php --dbserver balancer --dbname site "
             f"--dbuser site --dbpass site --server {SITE} --scriptpath '' --pass {PASSWORD} "
-            "--confpath /root --quiet Farm admin > log; cat LocalSettings.php")
+            "--confpath /root --quiet Farm admin > log; cat LocalSettings.php"
+        )
         for server in self.web:
-            server.write("/etc/mediawiki/LocalSettings.php",
-                         settings + "require '/etc/mediawiki/farm.php';\n")
+            server.write(
+                "/etc/mediawiki/LocalSettings.php",
+                settings + "require '/etc/mediawiki/farm.php';\n",
+            )
         self.follow_recipe("cli/manual/mediawiki.md")
         self.reader.follow(pages.steps("cli/manual/mediawiki.md", "Add the barrier"))
         self.install_balancer()
@@ -164,8 +188,9 @@ class Recipes(RecipeTest):
             data = picture()
             url = self.upload_in_chunks(name, data, token)
             self.assert_served_by_all(url, data)
-            (info,) = self.wiki("query", titles=f"File:{name}", prop="imageinfo", iiprop="url",
-                                iiurlwidth=99)["pages"].values()
+            (info,) = self.wiki(
+                "query", titles=f"File:{name}", prop="imageinfo", iiprop="url", iiurlwidth=99
+            )["pages"].values()
             self.assert_served_by_all(info["imageinfo"][0]["thumburl"])
         self.wiki("delete", title=f"File:{name}", token=token)
         find_deleted = "cd /var/lib/mediawiki; ls images/deleted/*/*/*/*.png"

@@ -59,8 +59,11 @@ class RollingRestart:
 
         def await_more():
             goal = len(published) + EDITORS
-            containers.wait_until(lambda: len(published) >= goal or any(e.done() for e in editors),
-                                  "the editors publish", containers.PATIENCE)
+            containers.wait_until(
+                lambda: len(published) >= goal or any(e.done() for e in editors),
+                "the editors publish",
+                containers.PATIENCE,
+            )
 
         with concurrent.futures.ThreadPoolExecutor() as pool:
             editors = [pool.submit(edit, self.new_editor()) for _ in range(EDITORS)]
@@ -76,7 +79,9 @@ class RollingRestart:
                 editor.result()
         for look_again in published:
             look_again()
-        print(f"behind {balancer}: {len(published)} pictures and pages, no wrong answer", flush=True)
+        print(
+            f"behind {balancer}: {len(published)} pictures and pages, no wrong answer", flush=True
+        )
 
 
 class WordPress(RollingRestart, recipes_test.RecipeTest):
@@ -96,7 +101,9 @@ class WordPress(RollingRestart, recipes_test.RecipeTest):
         nonce = recipes_test.log_in_to_wordpress(browser)
 
         def create(kind, **form):
-            return json.loads(browser.text(f"/index.php?rest_route=/wp/v2/{kind}&_wpnonce={nonce}", **form))
+            return json.loads(
+                browser.text(f"/index.php?rest_route=/wp/v2/{kind}&_wpnonce={nonce}", **form)
+            )
 
         def publish(name):
             data = picture(200)
@@ -108,7 +115,9 @@ class WordPress(RollingRestart, recipes_test.RecipeTest):
                 self.assertEqual(200, Browser().ask(thumbnail)[0], thumbnail)
 
             look_at_pictures()
-            post = create("posts", title=name, status="publish", content=f'<img src="{item["source_url"]}">')
+            post = create(
+                "posts", title=name, status="publish", content=f'<img src="{item["source_url"]}">'
+            )
             self.assertIn(item["source_url"], Browser().text(post["link"]))
             return look_at_pictures
 
@@ -131,12 +140,20 @@ class DokuWiki(RollingRestart, web_farm.WebFarmTest):
         for server in self.web:
             server.install()
             server.write("/etc/nginx/sites-enabled/dokuwiki", DOKUWIKI_SITE)
-            server.run("""printf 'editor:%s:Editor:editor@example.org:user\\n' \
+            server.run(
+                """printf 'editor:%s:Editor:editor@example.org:user\\n' \
 $(printf secret | md5sum | cut -c-32) \\
-                          >> /etc/dokuwiki/users.auth.php""")
+                          >> /etc/dokuwiki/users.auth.php"""
+            )
         join = f"syncline join - {DOKUWIKI_DATA} --yes <<< {pages.TOKEN}"
-        self.reader.follow([("web1", f"syncline init {DOKUWIKI_DATA}", []), ("web2", join, []), ("web3", join, []),
-                            ("web1", f"{web_farm.BALANCER_STEPS[0][1]} --uri {self.uri}", [])])
+        self.reader.follow(
+            [
+                ("web1", f"syncline init {DOKUWIKI_DATA}", []),
+                ("web2", join, []),
+                ("web3", join, []),
+                ("web1", f"{web_farm.BALANCER_STEPS[0][1]} --uri {self.uri}", []),
+            ]
+        )
         self.install_balancer()
         for server in self.web:
             self.balancer.wait_for(f": < /dev/tcp/{server.address}/7440")
@@ -156,8 +173,14 @@ $(printf secret | md5sum | cut -c-32) \\
         def publish(name):
             data, url = picture(200), f"/lib/exe/fetch.php?media={name}.png"
             token = save(name, f"draft-of-{name}")
-            answer = browser.text("/lib/exe/ajax.php", call="mediaupload", sectok=token, ns="",
-                                  mediaid=f"{name}.png", qqfile=(f"{name}.png", data))
+            answer = browser.text(
+                "/lib/exe/ajax.php",
+                call="mediaupload",
+                sectok=token,
+                ns="",
+                mediaid=f"{name}.png",
+                qqfile=(f"{name}.png", data),
+            )
             self.assertTrue(json.loads(answer).get("success"), answer)
             self.assertEqual((200, data), Browser().ask(url), name)
             save(name, f"final-{name} {{{{:{name}.png}}}}")

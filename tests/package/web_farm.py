@@ -22,6 +22,7 @@ BALANCER_STEPS = pages.steps("README.md", "Add the balancer")
 
 def picture(side=400):
     """Returns a PNG of random grey."""
+
     def chunk(data):
         return struct.pack(">I", len(data) - 4) + data + struct.pack(">I", zlib.crc32(data))
 
@@ -29,17 +30,25 @@ def picture(side=400):
     # DokuWiki refuses a file whose first 256 bytes contain an HTML tag, as random bytes sometimes
     # do. So a comment keeps the pixels out of that range.
     comment = chunk(b"tEXtComment\0" + b"." * 256)
-    return (b"\x89PNG\r\n\x1a\n" + chunk(b"IHDR" + struct.pack(">II5B", side, side, 8, 0, 0, 0, 0))
-            + comment + chunk(b"IDAT" + zlib.compress(rows)) + chunk(b"IEND"))
+    return (
+        b"\x89PNG\r\n\x1a\n"
+        + chunk(b"IHDR" + struct.pack(">II5B", side, side, 8, 0, 0, 0, 0))
+        + comment
+        + chunk(b"IDAT" + zlib.compress(rows))
+        + chunk(b"IEND")
+    )
 
 
 class Browser:
     def __init__(self):
         self.cookies = http.cookiejar.CookieJar()
-        self._opener = urllib.request.build_opener(urllib.request.ProxyHandler({}),
-                                                   urllib.request.HTTPCookieProcessor(self.cookies))
-        self._opener.addheaders = [("User-Agent", f"browser {os.urandom(8).hex()}"),
-                                   ("X-Forwarded-For", f"192.0.2.{os.urandom(1)[0]}")]  # nginx hashes only this
+        self._opener = urllib.request.build_opener(
+            urllib.request.ProxyHandler({}), urllib.request.HTTPCookieProcessor(self.cookies)
+        )
+        self._opener.addheaders = [
+            ("User-Agent", f"browser {os.urandom(8).hex()}"),
+            ("X-Forwarded-For", f"192.0.2.{os.urandom(1)[0]}"),
+        ]  # nginx hashes only this
 
     def ask(self, url, **form):
         """Returns (status, body). Posts the form, if any; a value (name, bytes) is a file."""
@@ -90,7 +99,9 @@ def new_backends(server):
 
 def switch_balancer(reader, balancer):
     """Follows the README from the edited haproxy.cfg up to the check."""
-    old = balancer.run("cat /proc/$(systemctl show --value -p MainPID haproxy)/task/*/children").split()[0]
+    old = balancer.run(
+        "cat /proc/$(systemctl show --value -p MainPID haproxy)/task/*/children"
+    ).split()[0]
     reader.follow(BALANCER_STEPS[1:-1])
     balancer.wait_for(f"test ! -e /proc/{old}")  # a person types slower than HAProxy reloads
 
@@ -104,19 +115,25 @@ class WebFarmTest(containers.ServerTest):
     def start_database(self):
         """Database, user and password are all named "site"."""
         self.balancer.write("/etc/mysql/mariadb.conf.d/99.cnf", "[mysqld]\nbind-address=0.0.0.0\n")
-        self.balancer.run("systemctl start mariadb; mariadb -e \"create database site; "
-                          "grant all on site.* to site identified by 'site'\"")
+        self.balancer.run(
+            'systemctl start mariadb; mariadb -e "create database site; '
+            "grant all on site.* to site identified by 'site'\""
+        )
 
     def install_balancer(self):
         """Installs what `syncline lb` has written on web1, as the README says."""
         with open(self.balancer.path(HAPROXY), "a") as config:
-            config.write("\nfrontend site\n    bind :80\n    option forwardfor\n    default_backend app\n"
-                         + new_backends(self.web[0]))
+            config.write(
+                "\nfrontend site\n    bind :80\n    option forwardfor\n    default_backend app\n"
+                + new_backends(self.web[0])
+            )
         # The browser knows the site by its address.
         for server in self.web:
-            server.run(f"sed -i --follow-symlinks 's/server_name {HOST}/& 10.23.0.*/' "
-                       "/etc/nginx/sites-enabled/*; "
-                       "systemctl reload nginx")
+            server.run(
+                f"sed -i --follow-symlinks 's/server_name {HOST}/& 10.23.0.*/' "
+                "/etc/nginx/sites-enabled/*; "
+                "systemctl reload nginx"
+            )
             server.wait_for("syncline ready")
         switch_balancer(self.reader, self.balancer)
 
@@ -131,7 +148,9 @@ class WebFarmTest(containers.ServerTest):
         self.assertTrue(expected in (None, first[1]), url)
         for server in self.web:
             direct = url.replace(SITE, f"http://{server.address}")
-            containers.wait_until(lambda: self.browser.ask(direct) == first, direct, containers.PATIENCE)
+            containers.wait_until(
+                lambda: self.browser.ask(direct) == first, direct, containers.PATIENCE
+            )
 
     def assert_all_took_posts_and_are_well(self):
         for server in self.web:

@@ -100,24 +100,43 @@ def play_month(month, diary):
 
 
 def disks(farm):
-    return "disks: " + ", ".join(f"{server.name} {server.disk.used_percent():.0f} % full" for server in farm.nodes)
+    return "disks: " + ", ".join(
+        f"{server.name} {server.disk.used_percent():.0f} % full" for server in farm.nodes
+    )
 
 
 def summarise(farm, visitors, watch):
     for kind, seconds in sorted(visitors.seconds.items()):
-        times = ", ".join(f"{name} {percentile(seconds, share) * 1000:.0f} ms" for name, share in (("p50", 50), ("p99", 99), ("most", 100)))
+        times = ", ".join(
+            f"{name} {percentile(seconds, share) * 1000:.0f} ms"
+            for name, share in (("p50", 50), ("p99", 99), ("most", 100))
+        )
         print(f"{kind}s: {len(seconds):,} good; {times}")
-    print("excused: " + (", ".join(f"{kind} {count:,}" for kind, count in sorted(visitors.excused.items())) or "nothing"))
-    print("answered by: " + ", ".join(f"{name} {count:,}" for name, count in sorted(visitors.served_by.items())))
-    print("unready while in service: " + (", ".join(f"{name} {s:.1f} s" for name, s in watch.unready_s.items()) or "none"))
+    print(
+        "excused: "
+        + (
+            ", ".join(f"{kind} {count:,}" for kind, count in sorted(visitors.excused.items()))
+            or "nothing"
+        )
+    )
+    print(
+        "answered by: "
+        + ", ".join(f"{name} {count:,}" for name, count in sorted(visitors.served_by.items()))
+    )
+    print(
+        "unready while in service: "
+        + (", ".join(f"{name} {s:.1f} s" for name, s in watch.unready_s.items()) or "none")
+    )
     print(disks(farm))
     for server in filter(lambda server: server.running(), farm.nodes):
         status = json.loads(server.http("/v1/status")[1])
         folder = status["folders"][0]
         print(f"{server.name}: barriers since its start: {status.get('barriers', 'none')}")
-        print(f"{server.name}: {folder['files']:,} files, {folder['conflicts']:,} conflicts, "
-              f"history of {folder['history']['versions']:,} versions and "
-              f"{100 * folder['history']['bytes'] / farm.disk_bytes:.1f} % of the disk")
+        print(
+            f"{server.name}: {folder['files']:,} files, {folder['conflicts']:,} conflicts, "
+            f"history of {folder['history']['versions']:,} versions and "
+            f"{100 * folder['history']['bytes'] / farm.disk_bytes:.1f} % of the disk"
+        )
 
 
 def soak(arguments, diary):
@@ -130,16 +149,22 @@ def soak(arguments, diary):
     first_binaries = arguments.upgrade_from or arguments.binaries
     farm = Farm(first_binaries, arguments.inside, disk_bytes, folder_bytes, arguments.patience)
     farm.affinity = arguments.affinity
-    farm.optional_steps = arguments.optional_steps or not arguments.affinity or bool(arguments.upgrade_from)
+    farm.optional_steps = (
+        arguments.optional_steps or not arguments.affinity or bool(arguments.upgrade_from)
+    )
     if arguments.upgrade_from:
         month = Upgrade(farm, site, seconds / DAYS, arguments.binaries)
     else:
         month = Month(farm, site, seconds / DAYS)
-    if not diary.play(f"three servers get {len(site.at_start()):,} files, {folder_bytes >> 20:,} MiB", month.set_up):
+    if not diary.play(
+        f"three servers get {len(site.at_start()):,} files, {folder_bytes >> 20:,} MiB",
+        month.set_up,
+    ):
         return
     diary.say(disks(farm))
-    visitors = month.visitors = Visitors(month.catalogue, site.uploads(), seconds, diary.fail,
-                                         farm.affinity, farm.optional_steps)
+    visitors = month.visitors = Visitors(
+        month.catalogue, site.uploads(), seconds, diary.fail, farm.affinity, farm.optional_steps
+    )
     watch = Watch(farm, diary.fail)
     watch.start()
     visitors.start()
@@ -159,8 +184,11 @@ def in_namespaces(arguments):
     scratch = pathlib.Path(tempfile.mkdtemp(prefix="syncline-soak-", dir=arguments.directory))
     scratch.chmod(0o755)
     try:
-        status = subprocess.call([*NAMESPACES, sys.executable, "-B", __file__, *sys.argv[1:], "--inside", scratch],
-                                 env={**os.environ, "PATH": os.environ["PATH"] + ":/usr/sbin:/sbin"}, preexec_fn=die_with_parent)
+        status = subprocess.call(
+            [*NAMESPACES, sys.executable, "-B", __file__, *sys.argv[1:], "--inside", scratch],
+            env={**os.environ, "PATH": os.environ["PATH"] + ":/usr/sbin:/sbin"},
+            preexec_fn=die_with_parent,
+        )
         if status != 0:
             keep_logs(scratch, arguments.output)
         return status
@@ -177,24 +205,73 @@ def keep_logs(scratch, output):
 
 
 def arguments_of():
-    parser = argparse.ArgumentParser(prog="scripts/soak", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--binaries", type=lambda text: pathlib.Path(text).resolve(), metavar="DIR",
-                        default=ROOT / "build" / "release" / "bin", help="use the programs in this directory, and build nothing")
-    parser.add_argument("--upgrade-from", type=lambda text: pathlib.Path(text).resolve(), metavar="RELEASE|DIR",
-                        help="begin with this release, or with the programs in this directory")
-    parser.add_argument("--minutes", type=float, help="length of the month; late events prolong it "
-                        f"(default: {MONTH_MINUTES}, and {UPGRADE_MINUTES} for an upgrade)")
-    parser.add_argument("--photos", type=int, help="in the folder at the start "
-                        f"(default: {PHOTOS_A_MINUTE} a minute, up to {DEFAULT_PHOTOS_MAX})")
-    parser.add_argument("--overload", dest="photos", action="store_const", const=OVERLOAD_PHOTOS,
-                        help=f"{OVERLOAD_PHOTOS} photos, which is known to fail on two cores")
-    parser.add_argument("--folder-percent", type=int, default=10, metavar="N", help="the folder's share of each disk (default: 10)")
-    parser.add_argument("--patience", type=float, default=300, metavar="SECONDS", help="for the farm to digest an event (default: 300)")
-    parser.add_argument("--optional-steps", action="store_true", help="add the barrier and fetch on miss")
-    parser.add_argument("--no-affinity", dest="affinity", action="store_false",
-                        help="send each request to the next server; implies --optional-steps")
+    parser = argparse.ArgumentParser(
+        prog="scripts/soak",
+        description=__doc__,
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+    )
+    parser.add_argument(
+        "--binaries",
+        type=lambda text: pathlib.Path(text).resolve(),
+        metavar="DIR",
+        default=ROOT / "build" / "release" / "bin",
+        help="use the programs in this directory, and build nothing",
+    )
+    parser.add_argument(
+        "--upgrade-from",
+        type=lambda text: pathlib.Path(text).resolve(),
+        metavar="RELEASE|DIR",
+        help="begin with this release, or with the programs in this directory",
+    )
+    parser.add_argument(
+        "--minutes",
+        type=float,
+        help="length of the month; late events prolong it "
+        f"(default: {MONTH_MINUTES}, and {UPGRADE_MINUTES} for an upgrade)",
+    )
+    parser.add_argument(
+        "--photos",
+        type=int,
+        help="in the folder at the start "
+        f"(default: {PHOTOS_A_MINUTE} a minute, up to {DEFAULT_PHOTOS_MAX})",
+    )
+    parser.add_argument(
+        "--overload",
+        dest="photos",
+        action="store_const",
+        const=OVERLOAD_PHOTOS,
+        help=f"{OVERLOAD_PHOTOS} photos, which is known to fail on two cores",
+    )
+    parser.add_argument(
+        "--folder-percent",
+        type=int,
+        default=10,
+        metavar="N",
+        help="the folder's share of each disk (default: 10)",
+    )
+    parser.add_argument(
+        "--patience",
+        type=float,
+        default=300,
+        metavar="SECONDS",
+        help="for the farm to digest an event (default: 300)",
+    )
+    parser.add_argument(
+        "--optional-steps", action="store_true", help="add the barrier and fetch on miss"
+    )
+    parser.add_argument(
+        "--no-affinity",
+        dest="affinity",
+        action="store_false",
+        help="send each request to the next server; implies --optional-steps",
+    )
     parser.add_argument("--directory", help="where the disks' images go (default: TMPDIR)")
-    parser.add_argument("--output", type=pathlib.Path, default=ROOT / "build" / "soak", help="where the logs of a failed run go")
+    parser.add_argument(
+        "--output",
+        type=pathlib.Path,
+        default=ROOT / "build" / "soak",
+        help="where the logs of a failed run go",
+    )
     parser.add_argument("--inside", help=argparse.SUPPRESS)
     arguments = parser.parse_args()
     if arguments.minutes is None:

@@ -89,8 +89,11 @@ def _reload(master, signal_number, name):
     """Outwaits the old workers, whose retries would meet the next event's outage."""
     old = _children(master.pid)
     master.send_signal(signal_number)
-    wait_until(lambda: (now := _children(master.pid)) and not now & old,
-               f"the old workers of {name} have ended", 120)
+    wait_until(
+        lambda: (now := _children(master.pid)) and not now & old,
+        f"the old workers of {name} have ended",
+        120,
+    )
 
 
 class Disk(LoopDisk):
@@ -106,7 +109,9 @@ class Disk(LoopDisk):
         The data has no name, because the folder may be the whole disk. It lasts until release().
         """
         usage = shutil.disk_usage(self.mount_point)
-        self._other_bytes = max(1, usage.free - coming_bytes - usage.total * (100 - FULL_PERCENT) // 100)
+        self._other_bytes = max(
+            1, usage.free - coming_bytes - usage.total * (100 - FULL_PERCENT) // 100
+        )
         self.hold()
 
     def hold(self):
@@ -130,7 +135,11 @@ class Server(Node):
         system = self.directory / "system"
         self.home, self.root = system / "var/lib/syncline", system / "var/www"
         self.folder = self.root / URI.strip("/")
-        self.disk = Disk(self.directory / "disk.img", farm.disk_bytes, self.folder if number == OWN_MOUNT else system)
+        self.disk = Disk(
+            self.directory / "disk.img",
+            farm.disk_bytes,
+            self.folder if number == OWN_MOUNT else system,
+        )
         self.disk.add_other_data(farm.folder_bytes)
         for directory in (self.folder, self.home.parent):
             directory.mkdir(parents=True, exist_ok=True)
@@ -147,7 +156,9 @@ class Server(Node):
         options = [] if self.cluster.affinity else ["--no-affinity"]
         self.command("config", "set", "health_port", "open+web:80")
         options += ["--barrier", "--fetch-on-miss"] if self.cluster.optional_steps else []
-        self.command("lb", "haproxy", "--uri", URI, "--listen", "80", *options, "--output-dir", printed)
+        self.command(
+            "lb", "haproxy", "--uri", URI, "--listen", "80", *options, "--output-dir", printed
+        )
         return printed
 
     def install(self, printed):
@@ -166,17 +177,37 @@ class Server(Node):
         for http in nginx.glob("conf.d/*.conf"):
             http.write_text(http.read_text().replace("/var/lib/nginx/", f"{nginx}/"))
         (nginx / "nginx.conf").write_text(
-            _NGINX.format(user=SITE_USER, run=nginx, root=self.root, name=self.name, **site))
+            _NGINX.format(user=SITE_USER, run=nginx, root=self.root, name=self.name, **site)
+        )
 
     def start_site(self):
-        limits = ["-d", "upload_max_filesize=64M", "-d", "post_max_size=64M", "-d", "display_errors=0",
-                  "-d", f"auto_prepend_file={self._php_hook}"]
+        limits = [
+            "-d",
+            "upload_max_filesize=64M",
+            "-d",
+            "post_max_size=64M",
+            "-d",
+            "display_errors=0",
+            "-d",
+            f"auto_prepend_file={self._php_hook}",
+        ]
         with open(self.directory / "site.log", "ab") as log:
-            self._php = self.host.popen([*AS_SITE_USER, "php-cgi", "-n", *limits, "-b", "127.0.0.1:9000"], stderr=log,
-                                        env={**os.environ, "PHP_FCGI_CHILDREN": "4", "PHP_FCGI_MAX_REQUESTS": "0"})
-            wait_until(lambda: _listens(self.host, 9000), f"PHP listens on {self.name}", self.cluster.patience)
-            self._nginx = self.host.popen(["nginx", "-e", "stderr", "-c", self.directory / "nginx/nginx.conf"], stderr=log)
-        wait_until(lambda: _listens(self.host, 80), f"nginx listens on {self.name}", self.cluster.patience)
+            self._php = self.host.popen(
+                [*AS_SITE_USER, "php-cgi", "-n", *limits, "-b", "127.0.0.1:9000"],
+                stderr=log,
+                env={**os.environ, "PHP_FCGI_CHILDREN": "4", "PHP_FCGI_MAX_REQUESTS": "0"},
+            )
+            wait_until(
+                lambda: _listens(self.host, 9000),
+                f"PHP listens on {self.name}",
+                self.cluster.patience,
+            )
+            self._nginx = self.host.popen(
+                ["nginx", "-e", "stderr", "-c", self.directory / "nginx/nginx.conf"], stderr=log
+            )
+        wait_until(
+            lambda: _listens(self.host, 80), f"nginx listens on {self.name}", self.cluster.patience
+        )
 
     def stop_site(self):
         """Lets nginx finish its requests, as its unit does."""
@@ -201,9 +232,25 @@ class Server(Node):
     @contextlib.contextmanager
     def cut_off(self):
         """Loses every packet between this server and the others. The balancer still reaches it."""
-        ways = [way for other in self.cluster.nodes if other is not self for way in ((self, other), (other, self))]
+        ways = [
+            way
+            for other in self.cluster.nodes
+            if other is not self
+            for way in ((self, other), (other, self))
+        ]
         for sender, receiver in ways:
-            run("ip", "-n", sender.name, "neigh", "replace", receiver.host.address, "lladdr", NOBODY, "dev", "eth0")
+            run(
+                "ip",
+                "-n",
+                sender.name,
+                "neigh",
+                "replace",
+                receiver.host.address,
+                "lladdr",
+                NOBODY,
+                "dev",
+                "eth0",
+            )
         try:
             yield
         finally:
@@ -234,11 +281,16 @@ class Balancer:
     def has_given_up(self, server):
         """Returns whether the server has failed its latest check of readiness."""
         workers = "|".join(_children(self._process.pid))
-        return re.findall(rf"\((?:{workers})\) : Server syncline(?:_ready)?/{server.name} is (\w+)", self._log.read_text())[-1:] == ["DOWN"]
+        return re.findall(
+            rf"\((?:{workers})\) : Server syncline(?:_ready)?/{server.name} is (\w+)",
+            self._log.read_text(),
+        )[-1:] == ["DOWN"]
 
     def pending_connections(self, address):
         """Returns the local ends of the connections to `address` whose handshake is under way."""
-        listed = subprocess.check_output(["ss", "-Htn", "state", "syn-sent", "dst", address], text=True)
+        listed = subprocess.check_output(
+            ["ss", "-Htn", "state", "syn-sent", "dst", address], text=True
+        )
         return {line.split()[2] for line in listed.splitlines()}
 
     def _load(self, text):
@@ -246,7 +298,9 @@ class Balancer:
         if self._process:
             return _reload(self._process, signal.SIGUSR2, "HAProxy")
         with open(self._log, "ab") as log:
-            self._process = LOOPBACK.popen(["haproxy", "-W", "-db", "-f", self._config], stdout=log, stderr=log)
+            self._process = LOOPBACK.popen(
+                ["haproxy", "-W", "-db", "-f", self._config], stdout=log, stderr=log
+            )
         wait_until(lambda: _listens(LOOPBACK, 80), "HAProxy listens", 60)
 
 
@@ -270,7 +324,22 @@ class Farm(Cluster):
         number = len(self.hosts) + 1
         name = f"web{number}"
         run("ip", "netns", "add", name)
-        run("ip", "link", "add", name, "up", "master", "br0", "type", "veth", "peer", "name", "eth0", "netns", name)
+        run(
+            "ip",
+            "link",
+            "add",
+            name,
+            "up",
+            "master",
+            "br0",
+            "type",
+            "veth",
+            "peer",
+            "name",
+            "eth0",
+            "netns",
+            name,
+        )
         for interface in ("lo", "eth0"):
             run("ip", "-n", name, "link", "set", interface, "up")
         self.hosts.append(NamespaceHost(name, None))

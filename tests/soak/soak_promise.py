@@ -42,17 +42,26 @@ def form(files):
     """Returns the body and the headers of a POST. `files` has (path, bytes)."""
     boundary = "a-boundary-that-noise-does-not-contain"
     head = '--{}\r\nContent-Disposition: form-data; name="files[]"; filename="{}"\r\n\r\n'
-    body = b"".join(head.format(boundary, path).encode() + content + b"\r\n" for path, content in files)
-    return body + f"--{boundary}--\r\n".encode(), {"Content-Type": f"multipart/form-data; boundary={boundary}"}
+    body = b"".join(
+        head.format(boundary, path).encode() + content + b"\r\n" for path, content in files
+    )
+    return body + f"--{boundary}--\r\n".encode(), {
+        "Content-Type": f"multipart/form-data; boundary={boundary}"
+    }
 
 
 def look_again(visitors, file, visitor, began):
     """Asks the application for the size of a file that this visitor has uploaded since `began`."""
-    answer = visitors.request("second request", f"/?size={file.path}", lambda status, _: status == 200, headers=visitor)
+    answer = visitors.request(
+        "second request", f"/?size={file.path}", lambda status, _: status == 200, headers=visitor
+    )
     if answer and answer.content != b"%d" % file.size:
-        visitors.judge("stale view", visitors.may_be_stale(visitor, began),
-                       f"{answer.server} says {answer.content[:40]} of {file.path}, "
-                       f"which has {file.size} bytes")
+        visitors.judge(
+            "stale view",
+            visitors.may_be_stale(visitor, began),
+            f"{answer.server} says {answer.content[:40]} of {file.path}, "
+            f"which has {file.size} bytes",
+        )
 
 
 def append_chunks(visitors, source):
@@ -76,15 +85,24 @@ def _append(visitors, file, start, end, visitor, began):
     body, headers = form([(file.path, file.content()[start:end])])
     while True:
         with visitors.no_chunks:
-            answer = visitors.request("chunk", "/?append=1", lambda status, _: status == 201, body, headers | visitor,
-                                      may_refuse=lambda: visitors.has_met_accident(visitor, began))
+            answer = visitors.request(
+                "chunk",
+                "/?append=1",
+                lambda status, _: status == 201,
+                body,
+                headers | visitor,
+                may_refuse=lambda: visitors.has_met_accident(visitor, began),
+            )
         if not answer or answer.status == 201:
             break
         if visitors.ends_within(RETRY_PAUSE_S):
             return False
     if answer and answer.content != b"%d" % end:
-        visitors.judge("short file", visitors.has_moved_without_barrier(visitor, began),
-                       f"{file.path} has {answer.content[:40]} bytes on {answer.server}, not {end}")
+        visitors.judge(
+            "short file",
+            visitors.has_moved_without_barrier(visitor, began),
+            f"{file.path} has {answer.content[:40]} bytes on {answer.server}, not {end}",
+        )
         return False
     return bool(answer)
 
@@ -114,23 +132,33 @@ def _count_in_a_row(visitors, visitor):
         if not answer:
             return
         if answer.content != b"%d" % step:
-            visitors.judge("lost session step", visitors.may_be_stale(visitor, began),
-                           f"step {step} of {visitor['User-Agent']} counts {answer.content[:40]} on "
-                           f"{answer.server}")
+            visitors.judge(
+                "lost session step",
+                visitors.may_be_stale(visitor, began),
+                f"step {step} of {visitor['User-Agent']} counts {answer.content[:40]} on "
+                f"{answer.server}",
+            )
             return
 
 
 def _count_at_once(visitors, visitor):
     """PHP's lock puts the requests in a row, if they meet on one server."""
+
     def step(_):
-        return visitors.request("overlapping step", f"/?count=1&ms={OVERLAP_MS}", _is_ok, headers=visitor)
+        return visitors.request(
+            "overlapping step", f"/?count=1&ms={OVERLAP_MS}", _is_ok, headers=visitor
+        )
 
     began = time.perf_counter()
     with concurrent.futures.ThreadPoolExecutor(OVERLAPPING) as pool:
         answers = list(pool.map(step, range(OVERLAPPING)))
-    if all(answers) and {answer.content for answer in answers} != {b"%d" % (n + 1) for n in range(OVERLAPPING)}:
+    if all(answers) and {answer.content for answer in answers} != {
+        b"%d" % (n + 1) for n in range(OVERLAPPING)
+    }:
         has_moved = len({answer.server for answer in answers}) > 1 and visitors.outage.since(began)
-        visitors.judge("overlap on two servers", has_moved, f"{visitor['User-Agent']} has got {answers}")
+        visitors.judge(
+            "overlap on two servers", has_moved, f"{visitor['User-Agent']} has got {answers}"
+        )
 
 
 def send_forms(visitors, source):
@@ -139,5 +167,11 @@ def send_forms(visitors, source):
     while not visitors.ends_within(FORM_PAUSE_S):
         visitor = _session_of(f"customer{source.randrange(CUSTOMERS)}")
         began = time.perf_counter()
-        visitors.request("form", "/?count=1", _is_ok, body, headers | visitor,
-                         may_refuse=lambda: visitors.has_met_accident(visitor, began))
+        visitors.request(
+            "form",
+            "/?count=1",
+            _is_ok,
+            body,
+            headers | visitor,
+            may_refuse=lambda: visitors.has_met_accident(visitor, began),
+        )

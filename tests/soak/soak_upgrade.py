@@ -20,18 +20,22 @@ class Upgrade(Month):
     def __init__(self, farm, site, day_s, binaries):
         super().__init__(farm, site, day_s)
         self._binaries = binaries
-        self._deleted = [model_site.File(f"documents/old/{number}.pdf", 50 * model_site.KB)
-                         for number in range(DELETED_FILES)]
+        self._deleted = [
+            model_site.File(f"documents/old/{number}.pdf", 50 * model_site.KB)
+            for number in range(DELETED_FILES)
+        ]
 
     def events(self):
-        return [(1, "web2 imports an album", self.import_album),
-                (3, "web2 optimises the album", self.optimise),
-                (5, "web3 deletes documents", self.delete),
-                (7, "web1 is upgraded", lambda: self.upgrade(self.farm.nodes[0])),
-                (10, "both releases rewrite files", self.rewrite_everywhere),
-                (13, "web2 is upgraded", lambda: self.upgrade(self.farm.nodes[1])),
-                (18, "web3 is upgraded", lambda: self.upgrade(self.farm.nodes[2])),
-                (22, "web1 restarts behind the old lines", lambda: self.upgrade(self.farm.nodes[0]))]
+        return [
+            (1, "web2 imports an album", self.import_album),
+            (3, "web2 optimises the album", self.optimise),
+            (5, "web3 deletes documents", self.delete),
+            (7, "web1 is upgraded", lambda: self.upgrade(self.farm.nodes[0])),
+            (10, "both releases rewrite files", self.rewrite_everywhere),
+            (13, "web2 is upgraded", lambda: self.upgrade(self.farm.nodes[1])),
+            (18, "web3 is upgraded", lambda: self.upgrade(self.farm.nodes[2])),
+            (22, "web1 restarts behind the old lines", lambda: self.upgrade(self.farm.nodes[0])),
+        ]
 
     def delete(self):
         folder = self.farm.nodes[2].folder
@@ -41,13 +45,18 @@ class Upgrade(Month):
         for file in self._deleted:
             (folder / file.path).unlink()
         copies = [server.folder / file.path for server in self.farm.nodes for file in self._deleted]
-        wait_until(lambda: not any(copy.exists() for copy in copies), "the documents are gone",
-                   self.farm.patience)
+        wait_until(
+            lambda: not any(copy.exists() for copy in copies),
+            "the documents are gone",
+            self.farm.patience,
+        )
 
     def rewrite_everywhere(self):
         for server in self.farm.nodes:
-            self._rewrite(self.site.assets(server.name)[server.number::10],
-                          lambda file: model_site.write(server.folder, [file]))
+            self._rewrite(
+                self.site.assets(server.name)[server.number :: 10],
+                lambda file: model_site.write(server.folder, [file]),
+            )
 
     def upgrade(self, server):
         """Types the manual's commands. The web server runs on meanwhile."""
@@ -60,9 +69,11 @@ class Upgrade(Month):
                 server.command(*arguments, timeout=self.farm.patience)
         program = pathlib.Path(f"/proc/{server.process.pid}/exe").readlink()
         assert program.parent == self._binaries, f"{server.name} still runs {program}"
-        wait_until(lambda: _shows_all_as_ready(server.status()),
-                   lambda: f"all are ready; {server.name} says: {server.cli('status').stdout}",
-                   self.farm.patience)
+        wait_until(
+            lambda: _shows_all_as_ready(server.status()),
+            lambda: f"all are ready; {server.name} says: {server.cli('status').stdout}",
+            self.farm.patience,
+        )
         self._wait_for_visitors(server)
 
     def _install(self, server):
@@ -78,8 +89,9 @@ class Upgrade(Month):
     def check_history(self):
         """Restores what the older release has replaced and deleted."""
         super().check_history()
-        self.farm.nodes[1].command("restore", *(file.path for file in self._deleted),
-                                   timeout=self.farm.patience)
+        self.farm.nodes[1].command(
+            "restore", *(file.path for file in self._deleted), timeout=self.farm.patience
+        )
         self._wait_everywhere(self._deleted)
 
 

@@ -90,10 +90,19 @@ class Visitors:
         self._began = {}  # by thread: perf_counter() at the start of its open request
         self._servers = collections.defaultdict(set)  # that have answered, by User-Agent
         self._only_copies = {}  # by path: the server that took the upload during its accident
-        works = [self._upload, self._view_pages, *[self._read_around] * READERS,
-                 *(functools.partial(work, self) for work in (append_chunks, count_in_session, send_forms))]
-        self._threads = [threading.Thread(target=self._guarded, args=(work, random.Random(number)), daemon=True)
-                         for number, work in enumerate(works)]
+        works = [
+            self._upload,
+            self._view_pages,
+            *[self._read_around] * READERS,
+            *(
+                functools.partial(work, self)
+                for work in (append_chunks, count_in_session, send_forms)
+            ),
+        ]
+        self._threads = [
+            threading.Thread(target=self._guarded, args=(work, random.Random(number)), daemon=True)
+            for number, work in enumerate(works)
+        ]
 
     def start(self):
         for thread in self._threads:
@@ -121,7 +130,10 @@ class Visitors:
 
     def has_met_accident(self, visitor, moment):
         """Returns whether a server of this visitor was killed or cut off after that moment."""
-        return any(self.accidents[name].since(moment) for name in list(self._servers[visitor["User-Agent"]]))
+        return any(
+            self.accidents[name].since(moment)
+            for name in list(self._servers[visitor["User-Agent"]])
+        )
 
     def has_moved_without_barrier(self, visitor, moment):
         """Returns whether a server's coming or going since that moment has moved this visitor to a
@@ -131,7 +143,9 @@ class Visitors:
         return has_moved and not self._has_optional_steps
 
     def may_be_stale(self, visitor, moment):
-        return self.has_met_accident(visitor, moment) or self.has_moved_without_barrier(visitor, moment)
+        return self.has_met_accident(visitor, moment) or self.has_moved_without_barrier(
+            visitor, moment
+        )
 
     def judge(self, kind, is_excused, text):
         if is_excused:
@@ -145,7 +159,16 @@ class Visitors:
         except Exception as error:  # a visitor that has gone must not pass for a content one
             self._fail(f"a visitor has ended: {error!r}")
 
-    def request(self, kind, target, is_good, body=None, headers={}, may_refuse=lambda: False, may_miss=lambda: False):
+    def request(
+        self,
+        kind,
+        target,
+        is_good,
+        body=None,
+        headers={},
+        may_refuse=lambda: False,
+        may_miss=lambda: False,
+    ):
         """Returns the Answer if `is_good(status, content)` holds, if it is 503 and `may_refuse()`
         holds, or if it is a miss that no cache keeps and `may_miss()` holds. Else fails, and
         returns None. Follows the redirect of fetch on miss.
@@ -154,7 +177,9 @@ class Visitors:
             started = self._began[threading.get_ident()] = time.perf_counter()
         try:
             for _ in range(1 + REDIRECTS):
-                with contextlib.closing(http.client.HTTPConnection("127.0.0.1", timeout=REQUEST_S)) as connection:
+                with contextlib.closing(
+                    http.client.HTTPConnection("127.0.0.1", timeout=REQUEST_S)
+                ) as connection:
                     connection.request("POST" if body else "GET", target, body, headers)
                     answer = connection.getresponse()
                     content = answer.read()
@@ -170,14 +195,20 @@ class Visitors:
         if answer.status == 503 and self._has_optional_steps and may_refuse():
             self.excused[f"refused {kind}"] += 1
             return Answer(answer.status, content, server)
-        is_passing_miss = answer.status == 503 or (answer.status == 301 and "no-store" in answer.getheader("Cache-Control", ""))
+        is_passing_miss = answer.status == 503 or (
+            answer.status == 301 and "no-store" in answer.getheader("Cache-Control", "")
+        )
         if not self._has_optional_steps:
             is_passing_miss = answer.status == 404
         if is_passing_miss and may_miss():
             self.excused["read of an unreachable upload"] += 1
             return Answer(answer.status, content, server)
         if not is_good(answer.status, content):
-            said = content[:200].decode(errors="replace") if answer.status == 500 else f"{len(content)} bytes"
+            said = (
+                content[:200].decode(errors="replace")
+                if answer.status == 500
+                else f"{len(content)} bytes"
+            )
             self._fail(f"{kind} {target}: {answer.status} from {server}, {said}")
             return None
         self.seconds[kind].append(time.perf_counter() - started)
@@ -188,10 +219,14 @@ class Visitors:
         """Somebody else reads each time, so any server may be asked."""
         began, holder = time.perf_counter(), self._only_copies.get(path)
         with self._catalogue.reading(path) as versions:
-            self.request("read", URI + path,
-                         lambda status, content: status == 200 and any(content == file.content() for file in versions),
-                         headers={"User-Agent": f"reader {random.randrange(PAGES)}"},
-                         may_miss=lambda: holder and self.accidents[holder].since(began))
+            self.request(
+                "read",
+                URI + path,
+                lambda status, content: status == 200
+                and any(content == file.content() for file in versions),
+                headers={"User-Agent": f"reader {random.randrange(PAGES)}"},
+                may_miss=lambda: holder and self.accidents[holder].since(began),
+            )
 
     def _read_around(self, source):
         while not self._stopped.wait(READ_PAUSE_S):
@@ -202,8 +237,15 @@ class Visitors:
             if self._stopped.wait(PAGE_PAUSE_S):
                 return
             visitor = view // VIEWS_A_SESSION + source.randrange(SESSIONS_AT_ONCE)
-            self.request("page", f"/?page={source.randrange(PAGES)}", lambda status, _: status == 200,
-                         headers={"Cookie": f"PHPSESSID=visitor{visitor}", "User-Agent": f"visitor {visitor}"})
+            self.request(
+                "page",
+                f"/?page={source.randrange(PAGES)}",
+                lambda status, _: status == 200,
+                headers={
+                    "Cookie": f"PHPSESSID=visitor{visitor}",
+                    "User-Agent": f"visitor {visitor}",
+                },
+            )
 
     def _upload(self, source):
         started, done = time.monotonic(), 0
@@ -214,22 +256,36 @@ class Visitors:
                 files = model_site.with_thumbnails([self._media[done]])
                 done += 1
             else:
-                files = [model_site.File(f"documents/{number // 100}/{number}.pdf", source.randrange(10 * KB, 120 * KB))]
+                files = [
+                    model_site.File(
+                        f"documents/{number // 100}/{number}.pdf",
+                        source.randrange(10 * KB, 120 * KB),
+                    )
+                ]
             self._upload_and_show(files, {"User-Agent": f"uploader {number}"}, source)
 
     def _upload_and_show(self, files, visitor, source):
         body, headers = form([(file.path, file.content()) for file in files])
         with self.no_uploads:
             began = time.perf_counter()
-            answer = self.request("upload", f"/?upload={files[0].path}", lambda status, _: status == 201, body, headers | visitor,
-                                  may_refuse=lambda: self.has_met_accident(visitor, began))
+            answer = self.request(
+                "upload",
+                f"/?upload={files[0].path}",
+                lambda status, _: status == 201,
+                body,
+                headers | visitor,
+                may_refuse=lambda: self.has_met_accident(visitor, began),
+            )
             if not answer or answer.status != 201:
                 return
             if self.accidents[answer.server].since(began):
                 self._only_copies |= {file.path: answer.server for file in files}
             self._catalogue.add(files)
         # Other visitors see the upload at once, mostly on other servers.
-        steps = [lambda: self.read(files[-1].path), lambda: self.read(files[0].path),
-                 lambda: look_again(self, files[0], visitor, began)]
+        steps = [
+            lambda: self.read(files[-1].path),
+            lambda: self.read(files[0].path),
+            lambda: look_again(self, files[0], visitor, began),
+        ]
         for step in source.sample(steps, len(steps)):  # only the first one races with the upload
             step()

@@ -13,7 +13,9 @@ def _needs_administrator(status):
     for folder in status["folders"]:
         if folder["held"] or folder["unapplied"] or folder["unpublished"]:
             yield "holds changes", folder["held"]
-        if alarms := [alarm for alarm in folder["alarms"] if alarm.get("over_quota", True) or alarm["holding"]]:
+        if alarms := [
+            alarm for alarm in folder["alarms"] if alarm.get("over_quota", True) or alarm["holding"]
+        ]:
             yield "has an alarm that needs a command", alarms
         if folder["state"] == "stopped":
             yield "has stopped its folder", folder["reason"]
@@ -27,7 +29,10 @@ def _is_well(status):
     So may the minute's notice of refused uploads, which the visitors have judged.
     """
     problems = [entry["problem"] for entry in status["problems"]]
-    return status["ready"] and all(problem.startswith("mass change: ") or " in the last minute: " in problem for problem in problems)
+    return status["ready"] and all(
+        problem.startswith("mass change: ") or " in the last minute: " in problem
+        for problem in problems
+    )
 
 
 class Watch:
@@ -50,8 +55,12 @@ class Watch:
     def check_all_is_well(self):
         """Raises AssertionError unless every server becomes ready and has no problem."""
         for server in self._farm.nodes:
-            wait_until(lambda: _is_well(server.status()),
-                       lambda: f"all is well on {server.name}; it says: {server.cli('status').stdout}", self._farm.patience, PAUSE_S)
+            wait_until(
+                lambda: _is_well(server.status()),
+                lambda: f"all is well on {server.name}; it says: {server.cli('status').stdout}",
+                self._farm.patience,
+                PAUSE_S,
+            )
 
     def check_verify_passes(self):
         """Raises AssertionError unless `verify` finds that the servers agree."""

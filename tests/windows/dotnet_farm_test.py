@@ -43,15 +43,21 @@ class TwoFoldersBehindCaddy(e2e_case.ClusterTest):
         self.addCleanup(network.close)
         self.servers, self.token = network.servers, manual.TOKEN
         self.web1, self.web2, self.balancer = self.servers.values()
-        self.farm.report = lambda: "".join(server.logs() for server in (self.web1, self.web2, self.balancer))
+        self.farm.report = lambda: "".join(
+            server.logs() for server in (self.web1, self.web2, self.balancer)
+        )
 
     def follow(self, steps):
         for name, command, expected in steps:
             self.say(f"{name}# {command}")
             server = self.servers[name]
             if command.startswith(("syncline status", "syncline ready", "ls ")):
-                e2e_case.wait_until(lambda: (done := server.attempt(command)).returncode == 0
-                                    and manual.shows(done.stdout, expected), command, self.deadline(30))
+                e2e_case.wait_until(
+                    lambda: (done := server.attempt(command)).returncode == 0
+                    and manual.shows(done.stdout, expected),
+                    command,
+                    self.deadline(30),
+                )
                 continue
             output = server.run(command.replace(manual.TOKEN, self.token))
             self.assertTrue(manual.shows(output, expected), output)
@@ -64,14 +70,32 @@ class TwoFoldersBehindCaddy(e2e_case.ClusterTest):
         source = self.farm.directory / "site"
         source.mkdir()
         (source / "site.csproj").write_text(PROJECT)
-        (source / "Program.cs").write_text(program.replace("// ... your other services", SERVICES)
-                                           .replace("// ... your other middleware and pages", PAGES))
-        subprocess.run(["dotnet", "build", "--source", source, "--output", "out", "--nologo",
-                        "--disable-build-servers"], cwd=source, check=True, timeout=300)
+        (source / "Program.cs").write_text(
+            program.replace("// ... your other services", SERVICES).replace(
+                "// ... your other middleware and pages", PAGES
+            )
+        )
+        subprocess.run(
+            [
+                "dotnet",
+                "build",
+                "--source",
+                source,
+                "--output",
+                "out",
+                "--nologo",
+                "--disable-build-servers",
+            ],
+            cwd=source,
+            check=True,
+            timeout=300,
+        )
         framework = pathlib.Path(shutil.which("dotnet")).resolve().parent
         for server in (self.web1, self.web2):
-            server.run(f"cp -r {source}/out /var/www/site; mkdir /run/dotnet; "
-                       f"mount --bind {framework} /run/dotnet")
+            server.run(
+                f"cp -r {source}/out /var/www/site; mkdir /run/dotnet; "
+                f"mount --bind {framework} /run/dotnet"
+            )
             server.write("/var/www/site/start", START)
 
     def start_the_old_balancer(self):
@@ -82,8 +106,10 @@ class TwoFoldersBehindCaddy(e2e_case.ClusterTest):
             server.run("cat >> /etc/ssl/certs/ca-certificates.crt", authority)
 
     def test_a_login_and_its_uploads_outlive_their_server(self):
-        self.web1.run("install -d -o www-data /srv/uploads; for i in $(seq 50); "
-                      "do echo $i > /srv/uploads/$i.jpg; done")
+        self.web1.run(
+            "install -d -o www-data /srv/uploads; for i in $(seq 50); "
+            "do echo $i > /srv/uploads/$i.jpg; done"
+        )
         self.start_the_old_balancer()
         self.follow(manual.steps("README.md", "The first five minutes"))
         self.deploy_the_application()
@@ -91,7 +117,9 @@ class TwoFoldersBehindCaddy(e2e_case.ClusterTest):
         switch = manual.steps(PAGE, "4. Switch the load balancer")
         self.follow(switch[:2])
         for name in ("syncline-balancer.caddy", "syncline-route.caddy"):
-            self.balancer.write(f"/etc/caddy/{name}", self.web1.run(f"cat lb/balancer/etc/caddy/{name}"))
+            self.balancer.write(
+                f"/etc/caddy/{name}", self.web1.run(f"cat lb/balancer/etc/caddy/{name}")
+            )
         finished = manual.blocks("cli/manual/balancer.md", "Caddy")[-1]
         self.balancer.write("/etc/caddy/Caddyfile", OWN_CERTIFICATES + finished)
         self.follow(switch[2:])
@@ -99,9 +127,14 @@ class TwoFoldersBehindCaddy(e2e_case.ClusterTest):
         first = self.balancer.run(f"{CURL}/login -d ''; {CURL}/upload/first.txt -d one")
         (other,) = {"web1", "web2"} - {first}
         self.servers[first].run("systemctl stop site")
-        e2e_case.wait_until(lambda: self.balancer.attempt(f"{CURL}/upload/second.txt -d two").stdout == other,
-                            f"{other} accepts the login from {first}", self.deadline(30))
-        self.assertEqual("onetwo", self.balancer.run(f"{CURL}/uploads/first.txt; {CURL}/uploads/second.txt"))
+        e2e_case.wait_until(
+            lambda: self.balancer.attempt(f"{CURL}/upload/second.txt -d two").stdout == other,
+            f"{other} accepts the login from {first}",
+            self.deadline(30),
+        )
+        self.assertEqual(
+            "onetwo", self.balancer.run(f"{CURL}/uploads/first.txt; {CURL}/uploads/second.txt")
+        )
 
 
 if __name__ == "__main__":

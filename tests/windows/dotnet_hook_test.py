@@ -69,8 +69,12 @@ class Sites(unittest.TestCase):
     @classmethod
     def site_of(cls, node, *options):
         servers = [f"--server={each.name}=host{each.number}" for each in cls.farm.nodes]
-        printed = node.json("lb", "iis", "--barrier", "--fetch-on-miss", "--uri", "/uploads/", *servers, *options)
-        parts = {part["name"]: part["text"] for part in printed["parts"] if node.name in part["nodes"]}
+        printed = node.json(
+            "lb", "iis", "--barrier", "--fetch-on-miss", "--uri", "/uploads/", *servers, *options
+        )
+        parts = {
+            part["name"]: part["text"] for part in printed["parts"] if node.name in part["nodes"]
+        }
         site = cls.kind(cls.farm.directory / f"site-{node.name}", node.folder, parts)
         cls.addClassCleanup(site.close)
         return site
@@ -79,7 +83,7 @@ class Sites(unittest.TestCase):
 class EveryStatus:
     @classmethod
     def setUpClass(cls):
-        real, = cls.form(1)
+        (real,) = cls.form(1)
         cls.folder, cls.node = real.folder, cls.enterClassContext(StandIn())
         cls.addClassCleanup(cls.node.shutdown)
         cls.site = cls.site_of(real, "--http-port", cls.node.server_port)
@@ -98,22 +102,41 @@ class EveryStatus:
         return fetch
 
     def test_the_node_learns_who_asks_for_what(self):
-        headers = {"X-Forwarded-For": "192.0.2.7, 10.0.0.1", "User-Agent": "bröwser ".encode() + b"x" * 4000, "Content-Type": "text/plain",
-                   "Syncline-Forwarded-For": "192.0.2.8, 10.0.0.2"}
-        self.assertEqual(b"3", self.site.request("POST", "/app.ashx?name=told", b"abc", headers).body)
+        headers = {
+            "X-Forwarded-For": "192.0.2.7, 10.0.0.1",
+            "User-Agent": "bröwser ".encode() + b"x" * 4000,
+            "Content-Type": "text/plain",
+            "Syncline-Forwarded-For": "192.0.2.8, 10.0.0.2",
+        }
+        self.assertEqual(
+            b"3", self.site.request("POST", "/app.ashx?name=told", b"abc", headers).body
+        )
         told = self.node.asked[0][1]
-        self.assertEqual(["192.0.2.7, 10.0.0.1, 127.0.0.1", "POST", "text/plain", "3"],
-                         [told[f"Syncline-{name}"] for name in ("Client", "Method", "Type", "Length")])
+        self.assertEqual(
+            ["192.0.2.7, 10.0.0.1, 127.0.0.1", "POST", "text/plain", "3"],
+            [told[f"Syncline-{name}"] for name in ("Client", "Method", "Type", "Length")],
+        )
         self.assertEqual("192.0.2.8, 10.0.0.2", told["Syncline-Forwarded-For"])
         self.assertRegex(told["Syncline-Agent"], r"^br\?+wser x{1000,1020}$")
         self.site.request("GET", "/app.ashx?name=told")
-        self.assertEqual(["127.0.0.1", None], [self.node.asked[1][1][f"Syncline-{name}"] for name in ("Client", "Length")])
+        self.assertEqual(
+            ["127.0.0.1", None],
+            [self.node.asked[1][1][f"Syncline-{name}"] for name in ("Client", "Length")],
+        )
         self.site.request("POST", "/app.ashx?name=told", iter([b"abc"]))
-        self.assertIn(self.node.asked[2][1]["Syncline-Length"], ("chunked", "3"))  # nginx counts for Mono
+        self.assertIn(
+            self.node.asked[2][1]["Syncline-Length"], ("chunked", "3")
+        )  # nginx counts for Mono
 
     def test_only_a_503_keeps_the_application_from_running(self):
-        for first, second, wanted in ((204, None, 200), (404, None, 200), (500, None, 200), (503, None, 503),
-                                      (202, 204, 200), (202, 503, 503)):
+        for first, second, wanted in (
+            (204, None, 200),
+            (404, None, 200),
+            (500, None, 200),
+            (503, None, 503),
+            (202, 204, 200),
+            (202, 503, 503),
+        ):
             with self.subTest(first=first, second=second):
                 self.setUp()
                 self.node.answers |= {BARRIER: first, LONG: second}
@@ -131,9 +154,17 @@ class EveryStatus:
         self.node.answers |= {BARRIER: 202, LONG: lambda: 204 if over.wait(30) else 503}
         with concurrent.futures.ThreadPoolExecutor(count) as pool:
             uploads = []
-            for number in range(count):  # one by one, because Mono's server starts its threads slowly
-                uploads.append(pool.submit(self.site.request, "POST", f"/app.ashx?name=long{number}", CHUNK))
-                wait_until(lambda: self.node.targets().count(LONG) == len(uploads), f"upload {number} waits", 20)
+            for number in range(
+                count
+            ):  # one by one, because Mono's server starts its threads slowly
+                uploads.append(
+                    pool.submit(self.site.request, "POST", f"/app.ashx?name=long{number}", CHUNK)
+                )
+                wait_until(
+                    lambda: self.node.targets().count(LONG) == len(uploads),
+                    f"upload {number} waits",
+                    20,
+                )
             self.node.answers[BARRIER] = 204
             self.assertEqual(b"none", self.site.request("GET", "/app.ashx?name=long0").body)
             self.assertFalse(concurrent.futures.wait(uploads, PAUSE_S).done)
@@ -155,10 +186,20 @@ class EveryStatus:
         target = "/uploads/new/%C3%A4%20b.txt?size=2"
         self.node.answers[FETCH + "new/%C3%A4%20b.txt"] = self.arrives("new/ä b.txt")
         answer = self.site.request("GET", target)
-        self.assertEqual((307, target), (answer.status, urllib.parse.urljoin(target, answer.headers["Location"])))
+        self.assertEqual(
+            (307, target), (answer.status, urllib.parse.urljoin(target, answer.headers["Location"]))
+        )
         self.assertEqual(b"fetched", self.site.request("GET", target).body)
-        self.assertEqual([BARRIER, FETCH + "web.config", FETCH + "new/web.config", FETCH + "new/%C3%A4%20b.txt", BARRIER],
-                         self.node.targets())
+        self.assertEqual(
+            [
+                BARRIER,
+                FETCH + "web.config",
+                FETCH + "new/web.config",
+                FETCH + "new/%C3%A4%20b.txt",
+                BARRIER,
+            ],
+            self.node.targets(),
+        )
 
     def test_the_rules_decide_anew_if_the_barrier_brings_the_upload(self):
         self.node.answers[BARRIER] = self.arrives("early.txt")
@@ -168,18 +209,31 @@ class EveryStatus:
         for said, wanted in ((204, 404), (504, 503), (503, 503)):
             self.node.answers[f"{FETCH}{said}.txt"] = said
             answer = self.site.request("GET", f"/uploads/{said}.txt")
-            self.assertEqual((wanted, said == 504), (answer.status, "no-store" in answer.headers.get("Cache-Control", "")))
+            self.assertEqual(
+                (wanted, said == 504),
+                (answer.status, "no-store" in answer.headers.get("Cache-Control", "")),
+            )
 
     def test_a_denied_directory_stays_denied(self):
         self.node.answers[FETCH + "private/a.txt"] = self.arrives("private/a.txt")
         self.node.answers[FETCH + "private/b.txt"] = 504
-        answers = [self.site.request("GET", f"/uploads/private/{name}") for name in ("a.txt", "a.txt", "b.txt")]
-        self.assertEqual([307, self.kind.DENIED, self.kind.DENIED], [answer.status for answer in answers])
+        answers = [
+            self.site.request("GET", f"/uploads/private/{name}")
+            for name in ("a.txt", "a.txt", "b.txt")
+        ]
+        self.assertEqual(
+            [307, self.kind.DENIED, self.kind.DENIED], [answer.status for answer in answers]
+        )
         self.assertNotIn(b"fetched", b"".join(answer.body for answer in answers))
 
     def test_nothing_else_is_fetched(self):
-        for method, target in (("POST", "/uploads/a.txt"), ("GET", "/other/a.txt"), ("GET", "/uploads/"),
-                               ("GET", "/uploads/..%5Ca.txt"), ("GET", "/uploads/" + "a/" * 17 + "a.txt")):
+        for method, target in (
+            ("POST", "/uploads/a.txt"),
+            ("GET", "/other/a.txt"),
+            ("GET", "/uploads/"),
+            ("GET", "/uploads/..%5Ca.txt"),
+            ("GET", "/uploads/" + "a/" * 17 + "a.txt"),
+        ):
             self.site.request(method, target)
         self.assertEqual({BARRIER}, set(self.node.targets()))
 
@@ -198,12 +252,16 @@ class RealNodes:
 
     def test_appended_chunks_make_a_whole_file(self):
         for turn in range(20):
-            self.assertEqual(str((turn + 1) * len(CHUNK)), self.ask(turn, "POST", "video", CHUNK).body.decode())
+            self.assertEqual(
+                str((turn + 1) * len(CHUNK)), self.ask(turn, "POST", "video", CHUNK).body.decode()
+            )
 
     def test_the_second_request_sees_the_first(self):
         for turn in range(20):
             self.assertEqual(200, self.ask(turn, "POST", f"photo{turn}", CHUNK * 8).status)
-            self.assertEqual(str(8 * len(CHUNK)), self.ask(turn + 1, "GET", f"photo{turn}").body.decode())
+            self.assertEqual(
+                str(8 * len(CHUNK)), self.ask(turn + 1, "GET", f"photo{turn}").body.decode()
+            )
             (self.farm.nodes[turn % 2].folder / f"photo{turn}").unlink()
             self.assertEqual(b"none", self.ask(turn + 1, "GET", f"photo{turn}").body)
 
@@ -225,14 +283,25 @@ class RealNodes:
         self.assertLess(max(seconds[1:]), 0.9, "only the first read waits")
         self.assertEqual(200, self.ask(0, "POST", "form", b"small").status)
         self.assertEqual(503, self.ask(0, "POST", "refused", CHUNK).status)
-        self.assertEqual(503, site.request("POST", "/app.ashx?name=refused", b"x", {"Content-Type": "multipart/mixed"}).status)
+        self.assertEqual(
+            503,
+            site.request(
+                "POST", "/app.ashx?name=refused", b"x", {"Content-Type": "multipart/mixed"}
+            ).status,
+        )
         self.assertEqual(503, site.request("GET", "/uploads/unknown.txt").status)
         self.assertFalse((self.farm.nodes[0].folder / "refused").exists())
 
     def assert_reads_ask_again(self):
         self.farm.wait_linked()
-        wait_until(lambda: self.sites[0].request("GET", "/app.ashx?name=any", None, {"User-Agent": "syncline-lb-check/refuse"}).status == 409,
-                   "reads pass the barrier again", 10)
+        wait_until(
+            lambda: self.sites[0]
+            .request("GET", "/app.ashx?name=any", None, {"User-Agent": "syncline-lb-check/refuse"})
+            .status
+            == 409,
+            "reads pass the barrier again",
+            10,
+        )
 
     def test_a_frozen_node(self):
         process = self.farm.nodes[0].process

@@ -99,8 +99,11 @@ class Site:
         assert answer.status == 200, answer.body.decode()[-1500:]
 
     def spawn(self, port, *command):
-        self._processes.append(LOOPBACK.popen(command, cwd=self.directory, env=os.environ | _PROXY,
-                                              stdout=subprocess.DEVNULL))
+        self._processes.append(
+            LOOPBACK.popen(
+                command, cwd=self.directory, env=os.environ | _PROXY, stdout=subprocess.DEVNULL
+            )
+        )
         wait_until(lambda: _listens(port), f"{command[0]} listens", 60)
 
     def close(self):
@@ -109,7 +112,9 @@ class Site:
             process.wait()
 
     def request(self, method, target, body=None, headers={}):
-        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.port, timeout=120)) as connection:
+        with contextlib.closing(
+            http.client.HTTPConnection("127.0.0.1", self.port, timeout=120)
+        ) as connection:
             connection.request(method, target, body, headers)
             answer = connection.getresponse()
             return Answer(answer.status, answer.headers, answer.read())
@@ -123,8 +128,24 @@ class CoreSite(Site):
         (self.directory / "Program.cs").write_text(_CORE_PROGRAM)
         strict = PROJECT.replace("<NuGetAudit>", "<Nullable>enable</Nullable><NuGetAudit>")
         (self.directory / "Site.csproj").write_text(strict)
-        subprocess.run(["dotnet", "build", "--source", self.directory, "--output", "out", "--nologo", "--verbosity", "quiet",
-                        "--disable-build-servers", "-p:StaticWebAssetsEnabled=false"], cwd=self.directory, check=True, timeout=300)
+        subprocess.run(
+            [
+                "dotnet",
+                "build",
+                "--source",
+                self.directory,
+                "--output",
+                "out",
+                "--nologo",
+                "--verbosity",
+                "quiet",
+                "--disable-build-servers",
+                "-p:StaticWebAssetsEnabled=false",
+            ],
+            cwd=self.directory,
+            check=True,
+            timeout=300,
+        )
         self.spawn(self.port, "dotnet", "out/Site.dll", "--urls", f"http://127.0.0.1:{self.port}")
 
 
@@ -138,12 +159,34 @@ class FrameworkSite(Site):
         source.parent.mkdir()
         source.write_text(parts["script"])
         # Mono compiles App_Code as C# 7, and the .NET Framework as C# 5.
-        subprocess.run(["mcs", "-langversion:5", "-warnaserror", "-target:library", "-r:System.Web",
-                        f"-out:{self.directory}/check.dll", source], check=True, timeout=120)
+        subprocess.run(
+            [
+                "mcs",
+                "-langversion:5",
+                "-warnaserror",
+                "-target:library",
+                "-r:System.Web",
+                f"-out:{self.directory}/check.dll",
+                source,
+            ],
+            check=True,
+            timeout=120,
+        )
         line = xml.etree.ElementTree.fromstring(parts["snippet"]).find(".//modules/add")
-        (self.root / "web.config").write_text(_WEB_CONFIG.format(module=xml.etree.ElementTree.tostring(line, "unicode")))
+        (self.root / "web.config").write_text(
+            _WEB_CONFIG.format(module=xml.etree.ElementTree.tostring(line, "unicode"))
+        )
         (self.root / "app.ashx").write_text(_HANDLER)
         fastcgi_port, nginx = free_port(), self.directory / "nginx.conf"
-        nginx.write_text(_NGINX.format(run=self.directory, root=self.root, port=self.port, fastcgi_port=fastcgi_port))
-        self.spawn(fastcgi_port, "fastcgi-mono-server4", f"/applications=/:{self.root}", f"/socket=tcp:127.0.0.1:{fastcgi_port}")
+        nginx.write_text(
+            _NGINX.format(
+                run=self.directory, root=self.root, port=self.port, fastcgi_port=fastcgi_port
+            )
+        )
+        self.spawn(
+            fastcgi_port,
+            "fastcgi-mono-server4",
+            f"/applications=/:{self.root}",
+            f"/socket=tcp:127.0.0.1:{fastcgi_port}",
+        )
         self.spawn(self.port, "nginx", "-e", "stderr", "-c", nginx)

@@ -12,8 +12,12 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
 import e2e_case  # noqa: E402  (the path is set above)
 from examples_test import BYTES, EXAMPLES, Example, form, stand_in  # noqa: E402
 
-os.environ.update(DOTNET_CLI_TELEMETRY_OPTOUT="1", POWERSHELL_TELEMETRY_OPTOUT="1",
-                  POWERSHELL_UPDATECHECK="Off", DOTNET_SYSTEM_GLOBALIZATION_INVARIANT="1")
+os.environ.update(
+    DOTNET_CLI_TELEMETRY_OPTOUT="1",
+    POWERSHELL_TELEMETRY_OPTOUT="1",
+    POWERSHELL_UPDATECHECK="Off",
+    DOTNET_SYSTEM_GLOBALIZATION_INVARIANT="1",
+)
 
 PROJECT = """<Project Sdk="Microsoft.NET.Sdk.Web">
   <PropertyGroup>
@@ -30,8 +34,13 @@ $found | ForEach-Object { "$($_.Extent.StartScriptPosition.Line) $($_.Message)" 
 
 
 def powershell(*words, **options):
-    return subprocess.run(["pwsh", "-NoProfile", "-NonInteractive", *words], capture_output=True,
-                          text=True, timeout=60, **options)
+    return subprocess.run(
+        ["pwsh", "-NoProfile", "-NonInteractive", *words],
+        capture_output=True,
+        text=True,
+        timeout=60,
+        **options,
+    )
 
 
 class CoreSite(Example):
@@ -48,15 +57,26 @@ class FrameworkSite(Example):
     """`file` is an .ashx. It runs by FastCGI, because Mono's HTTP server is broken in Debian 12."""
 
     def command(self):
-        return ["fastcgi-mono-server4", f"/applications=/:{self.file.parent}",
-                f"/socket=tcp:127.0.0.1:{self.port}"]
+        return [
+            "fastcgi-mono-server4",
+            f"/applications=/:{self.file.parent}",
+            f"/socket=tcp:127.0.0.1:{self.port}",
+        ]
 
     def upload(self, name, data=BYTES):
         body, kind = form(name, data)
-        request = {"PATH": os.defpath, "REQUEST_METHOD": "POST", "SERVER_PROTOCOL": "HTTP/1.1",
-                   "SERVER_NAME": "localhost", "SERVER_PORT": "80", "PATH_INFO": "",
-                   "SCRIPT_NAME": f"/{self.file.name}", "SCRIPT_FILENAME": str(self.file),
-                   "CONTENT_TYPE": kind, "CONTENT_LENGTH": str(len(body))}
+        request = {
+            "PATH": os.defpath,
+            "REQUEST_METHOD": "POST",
+            "SERVER_PROTOCOL": "HTTP/1.1",
+            "SERVER_NAME": "localhost",
+            "SERVER_PORT": "80",
+            "PATH_INFO": "",
+            "SCRIPT_NAME": f"/{self.file.name}",
+            "SCRIPT_FILENAME": str(self.file),
+            "CONTENT_TYPE": kind,
+            "CONTENT_LENGTH": str(len(body)),
+        }
         client = ["cgi-fcgi", "-bind", "-connect", f"127.0.0.1:{self.port}"]
         answer = subprocess.check_output(client, env=request, input=body, timeout=60)
         return int(re.search(rb"Status: (\d+)", answer)[1])
@@ -85,8 +105,21 @@ class Handlers(e2e_case.ClusterTest):
         shutil.copy(EXAMPLES / "Upload.cs", self.site)
         (self.site / "Upload.csproj").write_text(PROJECT)
         # The empty source keeps the build off the network.
-        subprocess.run(["dotnet", "build", "--source", self.site, "--output", "out", "--nologo",
-                        "--disable-build-servers"], cwd=self.site, check=True, timeout=300)
+        subprocess.run(
+            [
+                "dotnet",
+                "build",
+                "--source",
+                self.site,
+                "--output",
+                "out",
+                "--nologo",
+                "--disable-build-servers",
+            ],
+            cwd=self.site,
+            check=True,
+            timeout=300,
+        )
         handler = self.site / "out/Upload.dll"
         self.assert_waits(CoreSite, handler, "../outside.jpg")
         with stand_in() as url, CoreSite(handler, self.site, url) as site:
@@ -113,8 +146,11 @@ class Manual(unittest.TestCase):
         return powershell("-Command", PRINT_SYNTAX_ERRORS, input=code, check=True).stdout
 
     def test_every_powershell_example_parses(self):
-        pages = [e2e_case.ROOT / "README.md", EXAMPLES / "README.md",
-                 *(e2e_case.ROOT / "cli/manual").glob("*.md")]
+        pages = [
+            e2e_case.ROOT / "README.md",
+            EXAMPLES / "README.md",
+            *(e2e_case.ROOT / "cli/manual").glob("*.md"),
+        ]
         self.assertTrue(self.syntax_errors("curl.exe 'unclosed"))
         for page in pages:
             if blocks := re.findall(r"(?s)```powershell\n(.*?)```", page.read_text()):

@@ -20,19 +20,24 @@ log file = rsyncd.log
 path = /cygdrive/c/inetpub/my site/uploads
 read only = true
 """
-CLIENT_BATCH = (r"""@ECHO OFF
+CLIENT_BATCH = (
+    r"""@ECHO OFF
 SET CWRSYNCHOME=%PROGRAMFILES%\cwRsync
 SET TARGET=/cygdrive/c/inetpub/my site/uploads
 "%CWRSYNCHOME%\bin\rsync.exe" -avz --delete-after --exclude-from=/cygdrive/c/rules.txt """
-                'app1::uploads/ "%TARGET%/"\n')
+    'app1::uploads/ "%TARGET%/"\n'
+)
 FOLDER = "inetpub/my site/uploads"
 
 
 class Install(unittest.TestCase):
     def output(self, machine, *words, **options):
         done = machine.run(*words, **options)
-        self.assertEqual(0, done.returncode,
-                         f"{words}: {done.stdout}{done.stderr}{machine.log.read_text()[-3000:]}")
+        self.assertEqual(
+            0,
+            done.returncode,
+            f"{words}: {done.stdout}{done.stderr}{machine.log.read_text()[-3000:]}",
+        )
         return done.stdout
 
     def typed(self, machine, line, **options):
@@ -50,8 +55,9 @@ class Install(unittest.TestCase):
         subprocess.run([e2e_case.ROOT / "scripts/windows/pack", wine.BUILD, packages], check=True)
         (self.installer,), (archive,) = packages.glob("*-setup.exe"), packages.glob("*.zip")
         with zipfile.ZipFile(archive) as files:
-            self.assertLess({"Syncline/bin/syncline.exe", "Syncline/bin/synclined.exe"},
-                            set(files.namelist()))
+            self.assertLess(
+                {"Syncline/bin/syncline.exe", "Syncline/bin/synclined.exe"}, set(files.namelist())
+            )
         self.app1, self.app2 = self.install(), self.install()
 
     def follow_import(self):
@@ -64,14 +70,20 @@ class Install(unittest.TestCase):
             print(line)
             if line.startswith("rem First copy .synclineignore, keeping its date"):
                 (self.app2.drive_c / FOLDER).mkdir(parents=True, exist_ok=True)
-                shutil.copy2(self.app1.drive_c / FOLDER / ".synclineignore", self.app2.drive_c / FOLDER)
+                shutil.copy2(
+                    self.app1.drive_c / FOLDER / ".synclineignore", self.app2.drive_c / FOLDER
+                )
                 continue
             if line.startswith("rem "):
                 server = self.app1 if "has the files" in line else self.app2
                 continue
             if " init " in line or " join " in line:  # both servers have one address and host name
-                line = line.replace(' "', f' --name app{2 if token else 1} --http 127.0.0.1:0'
-                                          f' --listen 127.0.0.1:{free_port()} "', 1)
+                line = line.replace(
+                    ' "',
+                    f" --name app{2 if token else 1} --http 127.0.0.1:0"
+                    f' --listen 127.0.0.1:{free_port()} "',
+                    1,
+                )
             answer = self.typed(server, line, input=token + "\r\n")
             if " init " in line:
                 token = answer.split("  echo ")[1].split()[0]
@@ -83,8 +95,10 @@ class Install(unittest.TestCase):
             wine.wait_until((target.drive_c / FOLDER / name).exists, f"{name} has arrived")
 
     def generate_lines(self):
-        command = ("syncline lb haproxy --backend app --server app1=10.0.0.1 --server app2=10.0.0.2 "
-                   "--output-dir new\\lb")
+        command = (
+            "syncline lb haproxy --backend app --server app1=10.0.0.1 --server app2=10.0.0.2 "
+            "--output-dir new\\lb"
+        )
         for _ in range(2):
             self.typed(self.app1, command)
         lines = self.app1.drive_c / "new/lb/balancer/haproxy-changes.txt"
@@ -92,7 +106,10 @@ class Install(unittest.TestCase):
         lines.write_text("edited")
         self.assertIn("exists and differs", self.typed(self.app1, f"{command} 2>&1\nexit 0"))
         self.assertEqual("edited", lines.read_text())
-        module = self.typed(self.app1, "syncline lb iis --server app1=10.0.0.1 --server app2=10.0.0.2 --fetch-on-miss")
+        module = self.typed(
+            self.app1,
+            "syncline lb iis --server app1=10.0.0.1 --server app2=10.0.0.2 --fetch-on-miss",
+        )
         self.assertIn(f'@"C:/{FOLDER}/"', module)
 
     def test_from_cwrsync_to_uninstall(self):

@@ -12,8 +12,10 @@ from farm import arrivals, tree
 def state(folder):
     """What both systems can keep: names, bytes, and the times of files to 100 ns."""
     digests = tree.contents(folder)
-    return {path: (digests[path], facts[2] // 100) if path in digests else None
-            for path, facts in tree.snapshot(folder).items()}
+    return {
+        path: (digests[path], facts[2] // 100) if path in digests else None
+        for path, facts in tree.snapshot(folder).items()
+    }
 
 
 class Mixed(e2e_case.ClusterTest):
@@ -45,23 +47,31 @@ class Mixed(e2e_case.ClusterTest):
         self.expected[path] = tree.digest(text.encode() * times)
 
     def renamed(self, old, new):
-        self.expected = {new + path[len(old):] if (path + "/").startswith(old + "/") else path: data
-                         for path, data in self.expected.items()}
+        self.expected = {
+            new + path[len(old) :] if (path + "/").startswith(old + "/") else path: data
+            for path, data in self.expected.items()
+        }
 
     def settle(self, only_on_linux=()):
         """Waits until Linux has exactly the expected files, and Windows has the same tree."""
+
         def differences():
             here, there = state(self.linux.folder), state(self.windows.folder)
             here = {path: facts for path, facts in here.items() if path not in only_on_linux}
-            return (here.items() ^ there.items()
-                    or tree.contents(self.linux.folder).items() ^ self.expected.items())
+            return (
+                here.items() ^ there.items()
+                or tree.contents(self.linux.folder).items() ^ self.expected.items()
+            )
 
         wine.wait_until(lambda: not differences(), lambda: f"equal trees: {differences()}")
 
     def status_line(self, node, *words):
         def lines():
-            return [line for line in node.command("status").splitlines()
-                    if all(word in line for word in words)]
+            return [
+                line
+                for line in node.command("status").splitlines()
+                if all(word in line for word in words)
+            ]
 
         (line,) = wine.wait_until(lines, f"the status of {node.name} says {words}")
         self.say(f"{node.name}: {line}")
@@ -69,7 +79,12 @@ class Mixed(e2e_case.ClusterTest):
     def test_changes_on_linux(self):
         large = self.random.randbytes(5 << 20)
         long_path = "/".join(["n" * 120] * 3)
-        for path, data in {"a/b/ä 漢.jpg": b"1", "large": large, "empty": b"", long_path: b"2"}.items():
+        for path, data in {
+            "a/b/ä 漢.jpg": b"1",
+            "large": large,
+            "empty": b"",
+            long_path: b"2",
+        }.items():
             self.on_linux(path, data)
         self.settle()
         self.on_linux("a/b/ä 漢.jpg", b"edited")
@@ -136,7 +151,9 @@ class Mixed(e2e_case.ClusterTest):
         wine.wait_until(lambda: ask(self.windows), "the visitor has come to Windows")
         self.app("create", "chunk")
         self.app("append", "chunk", "first", 1)
-        wine.wait_until(lambda: "open for writing" in self.linux.command("explain", "chunk"), "the file is seen")
+        wine.wait_until(
+            lambda: "open for writing" in self.linux.command("explain", "chunk"), "the file is seen"
+        )
         self.app("close", "chunk")
         wine.wait_until(lambda: ask(self.linux), "a barrier succeeds")
         self.assertEqual(b"first", (self.linux.folder / "chunk").read_bytes())
@@ -176,7 +193,9 @@ class Mixed(e2e_case.ClusterTest):
         (self.linux.folder / "page").unlink()
         wine.wait_until(lambda: "page" in self.windows.command("deleted"), "the deletion is listed")
         for typed in (wine.windows_word(self.windows.folder) + "\\", "."):
-            self.assertIn("page", self.windows.cli("deleted", typed, cwd=self.windows.folder).stdout)
+            self.assertIn(
+                "page", self.windows.cli("deleted", typed, cwd=self.windows.folder).stdout
+            )
             self.windows.command("wait", typed, "--timeout", "1m", cwd=self.windows.folder)
 
     def test_kill_of_either_node_among_uploads(self):
@@ -239,8 +258,14 @@ class Mixed(e2e_case.ClusterTest):
         print(self.windows.command("doctor", self.windows.folder))
         findings = self.windows.json("doctor", self.windows.folder)
         grades = {finding["check"]: finding["grade"] for finding in findings}
-        wanted = {"half-written files": "ok", "replacing a file": "note", "times": "ok",
-                  "case": "note", "modes": "note", "unusual names": "note"}
+        wanted = {
+            "half-written files": "ok",
+            "replacing a file": "note",
+            "times": "ok",
+            "case": "note",
+            "modes": "note",
+            "unusual names": "note",
+        }
         self.assertEqual(wanted, {question: grades[question] for question in wanted})
         self.assertEqual([], list(self.windows.folder.glob(".syncline/folder.check-*")))
 
@@ -248,10 +273,17 @@ class Mixed(e2e_case.ClusterTest):
         """Prints the time from the start of a 64 KiB upload until the other server shows it."""
         source = self.farm.directory / "upload"
         directions = (
-            ("Linux to Windows", lambda path: shutil.copyfile(source, self.linux.folder / path),
-             self.windows),
-            ("Windows to Linux", lambda path: self.app("copy", wine.windows_word(source), path),
-             self.linux))
+            (
+                "Linux to Windows",
+                lambda path: shutil.copyfile(source, self.linux.folder / path),
+                self.windows,
+            ),
+            (
+                "Windows to Linux",
+                lambda path: self.app("copy", wine.windows_word(source), path),
+                self.linux,
+            ),
+        )
         for name, upload, target in directions:
             watch, times, writing = arrivals.Arrivals(target.folder), [], []
             for n in range(100):
@@ -265,8 +297,10 @@ class Mixed(e2e_case.ClusterTest):
                 time.sleep(0.02)  # single uploads, not a burst
             watch.close()
             p50, p90 = (arrivals.percentile(times, percent) for percent in (50, 90))
-            self.say(f"64 KiB, {name}: p50 {p50:.1f} ms, p90 {p90:.1f} ms, of which the "
-                     f"application writes for {arrivals.percentile(writing, 50):.1f} ms")
+            self.say(
+                f"64 KiB, {name}: p50 {p50:.1f} ms, p90 {p90:.1f} ms, of which the "
+                f"application writes for {arrivals.percentile(writing, 50):.1f} ms"
+            )
 
 
 if __name__ == "__main__":

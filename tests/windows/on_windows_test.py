@@ -22,7 +22,9 @@ class OnWindows(unittest.TestCase):
         self.stand_ins.mkdir()
         self.stand_in("cygpath", CYGPATH)
         for program in ("reg.exe", *wine.BINARIES.glob("*.exe")):
-            self.stand_in(os.path.basename(program), f'exec {shlex.join(wine.command(program))} "$@"')
+            self.stand_in(
+                os.path.basename(program), f'exec {shlex.join(wine.command(program))} "$@"'
+            )
 
     def stand_in(self, name, code):
         (self.stand_ins / name).write_text(f"#!/bin/sh\n{code}\n")
@@ -30,11 +32,17 @@ class OnWindows(unittest.TestCase):
 
     def run_script(self):
         # windows.unit runs the other unit tests.
-        environment = {**self.machine.environment, "PATH": f"{self.stand_ins}:{os.defpath}",
-                       "SYNCLINE_TEST_PORTS": f"{free_port()} {free_port()}",
-                       "GTEST_FILTER": "WindowsArguments.*"}
-        return subprocess.run([e2e_case.ROOT / "scripts/test", "on-windows", self.stand_ins],
-                              env=environment, stdin=subprocess.DEVNULL).returncode
+        environment = {
+            **self.machine.environment,
+            "PATH": f"{self.stand_ins}:{os.defpath}",
+            "SYNCLINE_TEST_PORTS": f"{free_port()} {free_port()}",
+            "GTEST_FILTER": "WindowsArguments.*",
+        }
+        return subprocess.run(
+            [e2e_case.ROOT / "scripts/test", "on-windows", self.stand_ins],
+            env=environment,
+            stdin=subprocess.DEVNULL,
+        ).returncode
 
     def test_two_nodes_replicate_and_nothing_is_left(self):
         self.assertEqual(0, self.run_script())

@@ -40,9 +40,14 @@ class Machine:
         self.drive_c = self.prefix / "drive_c"
         self.log = self.prefix / "system.log"  # Wine writes the event log here
         self.environment = {
-            "PATH": os.defpath, "HOME": str(self.prefix), "TMPDIR": str(self.prefix),
-            "LC_ALL": "C.UTF-8", "WINEPREFIX": str(self.prefix), "WINEDEBUG": "-all,+eventlog",
-            "WINEDLLOVERRIDES": "mscoree,mshtml,winemenubuilder.exe,winedbg.exe="}
+            "PATH": os.defpath,
+            "HOME": str(self.prefix),
+            "TMPDIR": str(self.prefix),
+            "LC_ALL": "C.UTF-8",
+            "WINEPREFIX": str(self.prefix),
+            "WINEDEBUG": "-all,+eventlog",
+            "WINEDLLOVERRIDES": "mscoree,mshtml,winemenubuilder.exe,winedbg.exe=",
+        }
 
     def __enter__(self):
         try:
@@ -61,8 +66,15 @@ class Machine:
         # The server ends by itself after five idle minutes, should this process be killed.
         with open(self.log, "ab") as log:
             for words in ([_SERVER, "-p300"], [_LOADER, "cmd", "/c", "exit"]):
-                subprocess.run(words, env=self.environment, stdin=subprocess.DEVNULL, stdout=log,
-                               stderr=log, timeout=5 * PATIENCE, check=True)
+                subprocess.run(
+                    words,
+                    env=self.environment,
+                    stdin=subprocess.DEVNULL,
+                    stdout=log,
+                    stderr=log,
+                    timeout=5 * PATIENCE,
+                    check=True,
+                )
 
     def power_off(self):
         """Ends the server of this prefix, and every process that it serves."""
@@ -71,8 +83,9 @@ class Machine:
 
     def run(self, *words, **options):
         options.setdefault("input", "")
-        return LOOPBACK.run(command(*words), 3 * PATIENCE,
-                            env=self.environment, encoding="utf-8", **options)
+        return LOOPBACK.run(
+            command(*words), 3 * PATIENCE, env=self.environment, encoding="utf-8", **options
+        )
 
     def popen(self, *words, **options):
         return LOOPBACK.popen(command(*words), env=self.environment, **options)
@@ -91,8 +104,9 @@ class Node(cluster.Node):
 
     def start(self):
         with open(self.log, "ab") as log:
-            self.process = self.machine.popen(BINARIES / "synclined.exe", "run", "--home",
-                                              self.home, stdout=log, stderr=log)
+            self.process = self.machine.popen(
+                BINARIES / "synclined.exe", "run", "--home", self.home, stdout=log, stderr=log
+            )
 
     def kill9(self):
         """The node gets new ports for its next start.
@@ -118,8 +132,13 @@ class Application:
     """application.cpp, working in `folder`. Use as a context manager."""
 
     def __init__(self, machine, folder):
-        self.process = machine.popen(BINARIES / "application.exe", cwd=folder, encoding="utf-8",
-                                     stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        self.process = machine.popen(
+            BINARIES / "application.exe",
+            cwd=folder,
+            encoding="utf-8",
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+        )
 
     def __enter__(self):
         return self
@@ -129,6 +148,7 @@ class Application:
 
     def __call__(self, *words):
         """Wine has no oplocks, so a call in the instant of a node's read fails. It is repeated."""
+
         def succeeds():
             print(*words, sep="\t", file=self.process.stdin, flush=True)
             error = int(self.process.stdout.readline())

@@ -18,7 +18,9 @@ class Arrivals:
 
     def __init__(self, directory):
         self._fd = _libc.inotify_init1(os.O_CLOEXEC)
-        self._watch = _libc.inotify_add_watch(self._fd, os.fsencode(directory), _CLOSE_WRITE | _MOVED_TO)
+        self._watch = _libc.inotify_add_watch(
+            self._fd, os.fsencode(directory), _CLOSE_WRITE | _MOVED_TO
+        )
         if self._fd < 0 or self._watch < 0:
             raise OSError(ctypes.get_errno(), f"cannot watch {directory}")
         self._times = {}  # name -> time of the latest arrival
@@ -41,7 +43,9 @@ class Arrivals:
             with self._changed:
                 while offset < len(data):
                     length = struct.unpack_from("iIII", data, offset)[3]
-                    self._times[os.fsdecode(data[offset + 16 : offset + 16 + length].rstrip(b"\0"))] = now
+                    self._times[
+                        os.fsdecode(data[offset + 16 : offset + 16 + length].rstrip(b"\0"))
+                    ] = now
                     offset += 16 + length
                 self._changed.notify_all()
 
@@ -58,4 +62,8 @@ class Arrivals:
 def percentile(values, percent):
     """Nearest rank; 0 for no values."""
     ordered = sorted(values)
-    return ordered[min(len(ordered) - 1, round(percent / 100 * (len(ordered) - 1)))] if ordered else 0.0
+    return (
+        ordered[min(len(ordered) - 1, round(percent / 100 * (len(ordered) - 1)))]
+        if ordered
+        else 0.0
+    )

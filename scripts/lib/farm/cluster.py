@@ -16,7 +16,9 @@ from . import ports, tree
 from .host import LOOPBACK, die_with_parent  # noqa: F401  (re-exported)
 from .relay import Relay
 
-_SANITIZER_REPORT = re.compile(r"((WARNING|ERROR): \w+Sanitizer|\S+: runtime error: ).{,30000}", re.DOTALL)
+_SANITIZER_REPORT = re.compile(
+    r"((WARNING|ERROR): \w+Sanitizer|\S+: runtime error: ).{,30000}", re.DOTALL
+)
 
 
 def give_to_site(path):
@@ -81,16 +83,19 @@ class Node:
 
     def cli(self, *arguments, **options):
         """Runs `syncline ARGUMENTS --home ...`. Returns the process, even if it failed."""
-        return self.cluster.syncline(*arguments, "--home", self.home, host=self.host,
-                                     binaries=self.binaries, **options)
+        return self.cluster.syncline(
+            *arguments, "--home", self.home, host=self.host, binaries=self.binaries, **options
+        )
 
     def command(self, *arguments, **options):
         """The standard output of a command that must succeed."""
         done = self.cli(*arguments, **options)
         if done.returncode != 0:
-            raise CommandFailed(f"{self.name}: syncline {' '.join(map(str, arguments))}: "
-                                f"exit status {done.returncode}: "
-                                f"{done.stderr.strip()}")
+            raise CommandFailed(
+                f"{self.name}: syncline {' '.join(map(str, arguments))}: "
+                f"exit status {done.returncode}: "
+                f"{done.stderr.strip()}"
+            )
         return done.stdout
 
     def json(self, *arguments):
@@ -147,16 +152,26 @@ class Node:
 
     def use_key(self, key_file, discover):
         """Makes start() run with a key, at the real port. `discover` is a list of HOST:PORT."""
-        self.variables |= {"SYNCLINE_KEY_FILE": str(key_file), "SYNCLINE_DISCOVER": ",".join(discover),
-                           "SYNCLINE_FOLDER": str(self.folder), "SYNCLINE_NAME": self.name,
-                           "SYNCLINE_LISTEN": f"{self.host.address}:{self.port}",
-                           "SYNCLINE_HTTP": f"127.0.0.1:{self.http_port}"}
+        self.variables |= {
+            "SYNCLINE_KEY_FILE": str(key_file),
+            "SYNCLINE_DISCOVER": ",".join(discover),
+            "SYNCLINE_FOLDER": str(self.folder),
+            "SYNCLINE_NAME": self.name,
+            "SYNCLINE_LISTEN": f"{self.host.address}:{self.port}",
+            "SYNCLINE_HTTP": f"127.0.0.1:{self.http_port}",
+        }
 
     def _addresses(self):
         # The relay's port: what the other members are told. The relay takes it over once the
         # command has run.
-        return ("--name", self.name, "--listen", f"{self.host.address}:{self.front_port}",
-                "--http", f"127.0.0.1:{self.http_port}")
+        return (
+            "--name",
+            self.name,
+            "--listen",
+            f"{self.host.address}:{self.front_port}",
+            "--http",
+            f"127.0.0.1:{self.http_port}",
+        )
 
     def _use_real_port(self):
         if self.front_port == self.port:
@@ -175,8 +190,12 @@ class Node:
     def start(self):
         binaries = self.binaries or self.cluster.binaries
         with open(self.log, "ab") as log:
-            self.process = self.host.popen([binaries / "syncline", "run", "--home", self.home],
-                                           stdout=log, stderr=log, env=os.environ | self.variables)
+            self.process = self.host.popen(
+                [binaries / "syncline", "run", "--home", self.home],
+                stdout=log,
+                stderr=log,
+                env=os.environ | self.variables,
+            )
 
     def running(self):
         return self.process is not None and self.process.poll() is None
@@ -193,8 +212,11 @@ class Node:
     def http(self, path, body=None, timeout=10):
         """(status code, body as text); (0, reason) where nobody answers."""
         data = json.dumps(body).encode() if body is not None else None
-        request = urllib.request.Request(f"http://127.0.0.1:{self.http_port}{path}", data=data,
-                                         headers={"Content-Type": "application/json"} if data else {})
+        request = urllib.request.Request(
+            f"http://127.0.0.1:{self.http_port}{path}",
+            data=data,
+            headers={"Content-Type": "application/json"} if data else {},
+        )
         try:
             with self.host.inside(), urllib.request.urlopen(request, timeout=timeout) as answer:
                 return answer.status, answer.read().decode()
@@ -214,7 +236,11 @@ class Node:
         wait_until(lambda: self.cli("status", "--json").stdout, f"{self.name} answers", timeout)
 
     def wait_ready(self, timeout=30):
-        wait_until(self.ready, lambda: f"{self.name} is ready; /readyz says {self.http('/readyz')}", timeout)
+        wait_until(
+            self.ready,
+            lambda: f"{self.name} is ready; /readyz says {self.http('/readyz')}",
+            timeout,
+        )
 
     def wire_bytes(self):
         """(sent, received) over all links since this process started."""
@@ -228,7 +254,9 @@ class Cluster:
     `hosts` places the first nodes; the rest run on loopback. Only loopback links can be cut.
     """
 
-    def __init__(self, binaries, links_can_be_cut=False, prefix="syncline-e2e-", parent=None, hosts=()):
+    def __init__(
+        self, binaries, links_can_be_cut=False, prefix="syncline-e2e-", parent=None, hosts=()
+    ):
         self.binaries = pathlib.Path(binaries)
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix=prefix, dir=parent))
         self.directory.chmod(0o755)
@@ -251,7 +279,9 @@ class Cluster:
         if self.relay:
             self.relay.close()
             self.relay = None
-        logs = "".join(node.log.read_text(errors="replace") for node in self.nodes if node.log.exists())
+        logs = "".join(
+            node.log.read_text(errors="replace") for node in self.nodes if node.log.exists()
+        )
         if not keep_files:
             shutil.rmtree(self.directory, ignore_errors=True)
         if report := _SANITIZER_REPORT.search(logs):
@@ -285,11 +315,17 @@ class Cluster:
         names = {node.name for node in self.nodes if node.running()}
 
         def linked(node):
-            return node.ready() and names - {node.name} <= {p["name"] for p in node.status()["peers"] if p["linked"]}
+            return node.ready() and names - {node.name} <= {
+                p["name"] for p in node.status()["peers"] if p["linked"]
+            }
 
         for node in self.nodes:
             if node.running():
-                wait_until(lambda: linked(node), lambda: f"{node.name} is linked; it says {node.status()['peers']}", timeout)
+                wait_until(
+                    lambda: linked(node),
+                    lambda: f"{node.name} is linked; it says {node.status()['peers']}",
+                    timeout,
+                )
 
     def isolate(self, node):
         for other in self.nodes:
@@ -311,10 +347,16 @@ class Cluster:
             if any(other != first for other in others):
                 found.extend(_some_differences(first, others))
                 return False
-            found[:] = [line for node in self.nodes[1:] for line in tree.differences(self.nodes[0].folder, node.folder)]
+            found[:] = [
+                line
+                for node in self.nodes[1:]
+                for line in tree.differences(self.nodes[0].folder, node.folder)
+            ]
             return not found and also()
 
-        wait_until(equal, lambda: "the folders are equal: " + "; ".join(found[:10]), timeout, interval=0.1)
+        wait_until(
+            equal, lambda: "the folders are equal: " + "; ".join(found[:10]), timeout, interval=0.1
+        )
 
     def report(self, lines=40):
         """The ends of the logs and every node's status, for a failed test's output."""

@@ -32,7 +32,9 @@ class Host:
     def popen(self, arguments, **options):
         """A process in a session of its own, with nothing to read, that ends with this program."""
         options.setdefault("stdin", subprocess.DEVNULL)
-        return subprocess.Popen(arguments, start_new_session=True, preexec_fn=self._become, **options)
+        return subprocess.Popen(
+            arguments, start_new_session=True, preexec_fn=self._become, **options
+        )
 
     def run(self, arguments, timeout, **options):
         """Runs a command like subprocess.run, with text output. The command must end by itself.
@@ -40,8 +42,14 @@ class Host:
         There is no preexec_fn, because Python would then copy this process for every command.
         """
         with self.inside():
-            return subprocess.run(arguments, timeout=timeout, capture_output=True, text=True,
-                                  errors="surrogateescape", **options)
+            return subprocess.run(
+                arguments,
+                timeout=timeout,
+                capture_output=True,
+                text=True,
+                errors="surrogateescape",
+                **options,
+            )
 
     def inside(self):
         """A context in which sockets that this thread makes, and /proc/thread-self/net, are those

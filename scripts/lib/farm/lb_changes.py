@@ -7,9 +7,9 @@ import re
 
 
 def _lines(changes, marks, start, end):
-    changes = changes[re.search(rf"(?m)^[-+ ] *{re.escape(start)}", changes).start():]
+    changes = changes[re.search(rf"(?m)^[-+ ] *{re.escape(start)}", changes).start() :]
     if end:
-        changes = changes[:re.search(rf"(?m)^[-+ ] *{re.escape(end)}", changes).start()]
+        changes = changes[: re.search(rf"(?m)^[-+ ] *{re.escape(end)}", changes).start()]
     return "".join(line[1:] for line in changes.splitlines(keepends=True) if line[0] in marks)
 
 

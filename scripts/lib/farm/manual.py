@@ -9,9 +9,12 @@ import re
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 TOKEN = "syncline-AeppP7sH..."  # stands for the token that an earlier command has printed
 REAL_TOKEN = re.compile(r"syncline-[\w-]{100,}")
-_VARYING = re.compile(r"""\d{4}-?\d\d-?\d\d[ T][\d:.]{5,}\d(Z|[+-]\d\d:\d\d)?  # a date with its time
+_VARYING = re.compile(
+    r"""\d{4}-?\d\d-?\d\d[ T][\d:.]{5,}\d(Z|[+-]\d\d:\d\d)?  # a date with its time
                           | \b(\d+[ms]\s+)+ | \b\d+[ ]s\b     # a duration
-                          | \b[0-9a-f]{12}\b                  # the ID of a version""", re.VERBOSE)
+                          | \b[0-9a-f]{12}\b                  # the ID of a version""",
+    re.VERBOSE,
+)
 
 
 def blocks(page, heading):

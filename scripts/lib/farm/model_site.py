@@ -18,7 +18,13 @@ KB, MB = 1000, 1000_000
 PHOTO_MEDIAN, PHOTO_LEAST, PHOTO_MOST = 700 * KB, 300 * KB, 8 * MB
 _PHOTO_SIGMA = 0.972
 # The suffix of each thumbnail, and its size as a share of the photo's.
-THUMBNAILS = {"150x150": 0.008, "300x200": 0.02, "768x512": 0.08, "1024x683": 0.13, "1536x1024": 0.25}
+THUMBNAILS = {
+    "150x150": 0.008,
+    "300x200": 0.02,
+    "768x512": 0.08,
+    "1024x683": 0.13,
+    "1536x1024": 0.25,
+}
 VIDEO_BYTES = 40 * MB
 PHOTOS_A_VIDEO = 200
 PHOTOS_A_MONTH = 100
@@ -46,11 +52,11 @@ class File:
         Slicing is ten times as fast as new random numbers, and the result is as incompressible.
         """
         head = hashlib.sha256(f"{self.path} {self.size} {self.version}".encode()).digest()
-        yield head[:self.size]
+        yield head[: self.size]
         source = random.Random(head)
         for done in range(len(head), self.size, MB):
             offset = source.randrange(_NOISE_BYTES - MB)
-            yield _noise()[offset:offset + min(MB, self.size - done)]
+            yield _noise()[offset : offset + min(MB, self.size - done)]
 
     def content(self):
         return b"".join(self.pieces())
@@ -65,8 +71,15 @@ def photo_sizes(count, seed):
     count alone.
     """
     normal = statistics.NormalDist(0, _PHOTO_SIGMA)
-    sizes = [int(min(PHOTO_MOST, max(PHOTO_LEAST, PHOTO_MEDIAN * math.exp(normal.inv_cdf((i + 0.5) / count)))))
-             for i in range(count)]
+    sizes = [
+        int(
+            min(
+                PHOTO_MOST,
+                max(PHOTO_LEAST, PHOTO_MEDIAN * math.exp(normal.inv_cdf((i + 0.5) / count))),
+            )
+        )
+        for i in range(count)
+    ]
     random.Random(seed).shuffle(sizes)
     return sizes
 
@@ -78,23 +91,35 @@ def month(number):
 
 def album(count, directory, seed):
     """Returns photos in one directory, without thumbnails."""
-    return [File(f"{directory}/IMG_{number:04d}.jpg", size, seed) for number, size in enumerate(photo_sizes(count, seed))]
+    return [
+        File(f"{directory}/IMG_{number:04d}.jpg", size, seed)
+        for number, size in enumerate(photo_sizes(count, seed))
+    ]
 
 
 def archive(count, seed):
     """Returns photos in directories by month, without thumbnails."""
-    return [File(f"{month(number // PHOTOS_A_MONTH)}/photo-{number}.jpg", size, seed)
-            for number, size in enumerate(photo_sizes(count, seed))]
+    return [
+        File(f"{month(number // PHOTOS_A_MONTH)}/photo-{number}.jpg", size, seed)
+        for number, size in enumerate(photo_sizes(count, seed))
+    ]
 
 
 def thumbnails(photo):
     stem = photo.path.removesuffix(".jpg")
-    return [File(f"{stem}-{suffix}.jpg", int(photo.size * share), photo.version) for suffix, share in THUMBNAILS.items()]
+    return [
+        File(f"{stem}-{suffix}.jpg", int(photo.size * share), photo.version)
+        for suffix, share in THUMBNAILS.items()
+    ]
 
 
 def with_thumbnails(files):
     """Returns the files, and after each photo its thumbnails."""
-    return [made for file in files for made in (file, *(thumbnails(file) if file.path.endswith(".jpg") else ()))]
+    return [
+        made
+        for file in files
+        for made in (file, *(thumbnails(file) if file.path.endswith(".jpg") else ()))
+    ]
 
 
 def is_thumbnail(file):
@@ -103,8 +128,10 @@ def is_thumbnail(file):
 
 def videos(photos):
     """Returns the few videos that lie among these photos."""
-    return [File(photo.path.removesuffix(".jpg") + ".mp4", VIDEO_BYTES, photo.version)
-            for photo in photos[PHOTOS_A_VIDEO // 2::PHOTOS_A_VIDEO]]
+    return [
+        File(photo.path.removesuffix(".jpg") + ".mp4", VIDEO_BYTES, photo.version)
+        for photo in photos[PHOTOS_A_VIDEO // 2 :: PHOTOS_A_VIDEO]
+    ]
 
 
 def cached_page(number):
@@ -127,6 +154,7 @@ def write(folder, files):
 
 def wrong(folder, files):
     """Returns the paths of the files that the folder lacks, or has with other bytes."""
+
     def is_right(file):
         try:
             return pathlib.Path(folder, file.path).read_bytes() == file.content()

@@ -52,7 +52,13 @@ def _send(sock, data, segment, address):
         sock.sendmsg([data], ancillary, 0, *([address] if address else []))
     except OSError as error:
         # A full buffer or a dead node loses datagrams, as a network does.
-        if error.errno not in (errno.EAGAIN, errno.ECONNREFUSED, errno.ENOBUFS, errno.EPERM, errno.EINVAL):
+        if error.errno not in (
+            errno.EAGAIN,
+            errno.ECONNREFUSED,
+            errno.ENOBUFS,
+            errno.EPERM,
+            errno.EINVAL,
+        ):
             raise
 
 
@@ -72,7 +78,9 @@ class _Server:
         self.node_by_port[real_port] = node
         front = _udp_socket()
         front.bind((_HOST, front_port))
-        self.selector.register(front, selectors.EVENT_READ, lambda: self.from_outside(front, node, real_port))
+        self.selector.register(
+            front, selectors.EVENT_READ, lambda: self.from_outside(front, node, real_port)
+        )
 
     def passes(self, node, address, size):
         if frozenset((node, self.node_by_port.get(address[1], -1))) in self.cut:
@@ -98,7 +106,9 @@ class _Server:
         session = _udp_socket()
         session.connect((_HOST, real_port))
         self.sessions[(node, address)] = session
-        self.selector.register(session, selectors.EVENT_READ, lambda: self.from_node(session, front, node, address))
+        self.selector.register(
+            session, selectors.EVENT_READ, lambda: self.from_node(session, front, node, address)
+        )
         return session
 
     def from_node(self, session, front, node, address):
@@ -144,7 +154,11 @@ class Relay:
 
     def __init__(self):
         self.process = subprocess.Popen(
-            [sys.executable, __file__], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, start_new_session=True
+            [sys.executable, __file__],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            text=True,
+            start_new_session=True,
         )
 
     def _tell(self, *words):

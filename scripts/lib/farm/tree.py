@@ -64,12 +64,26 @@ def differences(first, second):
     Owner and group are left out, and so are the times of directories.
     """
     rsync = subprocess.run(
-        ["rsync", "-aOnic", "--no-owner", "--no-group", "--delete", "--exclude=/" + OWN_DIRECTORY, f"{first}/", f"{second}/"],
-        capture_output=True, text=True, errors="surrogateescape", env={**os.environ, "LC_ALL": "C"},
+        [
+            "rsync",
+            "-aOnic",
+            "--no-owner",
+            "--no-group",
+            "--delete",
+            "--exclude=/" + OWN_DIRECTORY,
+            f"{first}/",
+            f"{second}/",
+        ],
+        capture_output=True,
+        text=True,
+        errors="surrogateescape",
+        env={**os.environ, "LC_ALL": "C"},
     )
     lines = rsync.stdout.splitlines() + rsync.stderr.splitlines()
     diff = subprocess.run(
         ["diff", "-r", "-q", "--no-dereference", "-x", OWN_DIRECTORY, str(first), str(second)],
-        capture_output=True, text=True, errors="surrogateescape",
+        capture_output=True,
+        text=True,
+        errors="surrogateescape",
     )
     return lines + diff.stdout.splitlines() + diff.stderr.splitlines()

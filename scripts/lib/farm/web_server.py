@@ -54,7 +54,12 @@ class WebServer:
 
     def __init__(self, kind, directory, parts, env=None):
         self.kind, self.directory, self.process = kind, directory, None
-        self.env = {**os.environ, **(env or {}), "HOME": str(directory), "XDG_DATA_HOME": str(directory)}
+        self.env = {
+            **os.environ,
+            **(env or {}),
+            "HOME": str(directory),
+            "XDG_DATA_HOME": str(directory),
+        }
         self.replaced = []  # reloaded: they end with their last connection
         directory.mkdir(parents=True)
         self.spare = {port: str(free_port()) for port in _SPARE_PORTS}
@@ -84,28 +89,53 @@ class WebServer:
             elif not file.endswith(".php"):
                 includes.append(f"include {self._write(pathlib.Path(file).name, text)};")
         user = "user root; " if os.geteuid() == 0 else ""
-        config = self._write("nginx.conf", _NGINX_FRAME.format(user=user, directory=self.directory, includes="\n".join(includes)))
+        config = self._write(
+            "nginx.conf",
+            _NGINX_FRAME.format(user=user, directory=self.directory, includes="\n".join(includes)),
+        )
         arguments = ["-p", self.directory, "-c", config, "-e", self.directory / "error.log"]
-        self.command, self.checking = [program("nginx"), *arguments], [program("nginx"), "-t", *arguments]
+        self.command, self.checking = [program("nginx"), *arguments], [
+            program("nginx"),
+            "-t",
+            *arguments,
+        ]
 
     def _write_haproxy(self):
         (text,) = self.files.values()
         # Only root may change user, and the change would cancel die_with_parent.
         text = text.replace("    user haproxy\n    group haproxy\n", "")
-        places = ("log stdout format raw local0\n"
-                  f"    stats socket {self.directory / 's'} level admin expose-fd listeners")
+        places = (
+            "log stdout format raw local0\n"
+            f"    stats socket {self.directory / 's'} level admin expose-fd listeners"
+        )
         config = self._write("haproxy.cfg", text.replace("log /dev/log local0", places))
-        self.command, self.checking = [program("haproxy"), "-db", "-f", config], [program("haproxy"), "-c", "-f", config]
+        self.command, self.checking = [program("haproxy"), "-db", "-f", config], [
+            program("haproxy"),
+            "-c",
+            "-f",
+            config,
+        ]
 
     def _write_apache(self):
-        lines = [f"ServerRoot {self.directory}", f"PidFile {self.directory}/pid", f"ErrorLog {self.directory}/error.log",
-                 f"DefaultRuntimeDir {self.directory}", "ServerName localhost", "LogLevel warn",
-                 "TypesConfig /etc/mime.types"]
+        lines = [
+            f"ServerRoot {self.directory}",
+            f"PidFile {self.directory}/pid",
+            f"ErrorLog {self.directory}/error.log",
+            f"DefaultRuntimeDir {self.directory}",
+            "ServerName localhost",
+            "LogLevel warn",
+            "TypesConfig /etc/mime.types",
+        ]
         built_in = subprocess.run([program("apache2"), "-l"], capture_output=True, text=True).stdout
-        lines += [f"LoadModule {name}_module {APACHE_MODULES}/mod_{name}.so" for name in _APACHE_WANTED
-                  if f"mod_{name}.c" not in built_in]
+        lines += [
+            f"LoadModule {name}_module {APACHE_MODULES}/mod_{name}.so"
+            for name in _APACHE_WANTED
+            if f"mod_{name}.c" not in built_in
+        ]
         for file, text in self.files.items():
-            text = text.replace("Include conf-available/", f"Include {self.directory}/").replace("/etc/syncline/", f"{self.directory}/")
+            text = text.replace("Include conf-available/", f"Include {self.directory}/").replace(
+                "/etc/syncline/", f"{self.directory}/"
+            )
             text = text.replace('"/tmp/syncline-apache-', f'"{self.directory}/')
             path = self._write(pathlib.Path(file).name, text)
             if "sites-available" in file:
@@ -124,18 +154,32 @@ class WebServer:
 
     def _write_traefik(self):
         for file, text in self.files.items():
-            self._write(pathlib.Path(file).name, text.replace("/etc/traefik/", f"{self.directory}/"))
+            self._write(
+                pathlib.Path(file).name, text.replace("/etc/traefik/", f"{self.directory}/")
+            )
         config = self.directory / "traefik.toml"
         config.write_text("[global]\ncheckNewVersion = false\n" + config.read_text())
-        self.command = [program("traefik"), "--configFile", config]  # it cannot check without running
+        self.command = [
+            program("traefik"),
+            "--configFile",
+            config,
+        ]  # it cannot check without running
 
     def check(self):
         """The program's own verdict on its configuration: (exit status, what it said)."""
-        done = subprocess.run(self.checking, capture_output=True, text=True, env=self.env, timeout=30, cwd=self.directory)
+        done = subprocess.run(
+            self.checking,
+            capture_output=True,
+            text=True,
+            env=self.env,
+            timeout=30,
+            cwd=self.directory,
+        )
         return done.returncode, done.stdout + done.stderr
 
     def listening(self, port):
         """A condition: somebody takes connections there."""
+
         def connects():
             with socket.socket() as probe:
                 return probe.connect_ex(("127.0.0.1", port)) == 0
@@ -158,8 +202,16 @@ class WebServer:
         """Starts the program. Wait for `listening` before the first request."""
         log = open(self.directory / "output.log", "ab")
         earlier = log.tell()
-        self.process = subprocess.Popen([*self.command, *more], stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=self.env,
-                                        cwd=self.directory, start_new_session=True, preexec_fn=die_with_parent)
+        self.process = subprocess.Popen(
+            [*self.command, *more],
+            stdin=subprocess.DEVNULL,
+            stdout=log,
+            stderr=log,
+            env=self.env,
+            cwd=self.directory,
+            start_new_session=True,
+            preexec_fn=die_with_parent,
+        )
         log.close()
         if self.kind == "caddy":
             self._wait_for_caddy(earlier)
@@ -168,6 +220,7 @@ class WebServer:
         """An open port does not show that Caddy has started. It starts its sites one by one, and a
         site answers 502 until the site that it calls has started as well.
         """
+
         def started():
             assert self.process.poll() is None, f"Caddy has ended:\n{self.log()}"
             return _CADDY_STARTED in (self.directory / "output.log").read_bytes()[log_offset:]
@@ -187,10 +240,15 @@ class WebServer:
         texts = []
         for name in ("output.log", "error.log"):
             if (self.directory / name).exists():
-                texts.append(f"--- {self.directory / name}\n" + (self.directory / name).read_text(errors="replace")[-3000:])
+                texts.append(
+                    f"--- {self.directory / name}\n"
+                    + (self.directory / name).read_text(errors="replace")[-3000:]
+                )
         return "\n".join(texts)
 
 
 def parts_of(printed, node=None):
     """The parts of the balancer, or of one app server."""
-    return [part for part in printed["parts"] if (node in part["nodes"] if node else not part["nodes"])]
+    return [
+        part for part in printed["parts"] if (node in part["nodes"] if node else not part["nodes"])
+    ]

@@ -39,14 +39,17 @@ def read_edits():
 def apply(edit, sources):
     """Changes the one text in `sources` ({path: text}) that matches. Keeps its line numbers."""
     pattern = r"\s*".join(map(re.escape, re.findall(r"\w+|\S", edit.find)))
-    matches = [(path, match) for path, text in sources.items()
-               for match in re.finditer(pattern, text)]
+    matches = [
+        (path, match) for path, text in sources.items() for match in re.finditer(pattern, text)
+    ]
     if len(matches) != 1:
-        sys.exit(f"{TABLE}:{edit.line}: error: '{edit.find}' occurs {len(matches)} times in "
-                 f"{edit.folder}/*.cpp, but must occur once: adapt this edit to the code")
+        sys.exit(
+            f"{TABLE}:{edit.line}: error: '{edit.find}' occurs {len(matches)} times in "
+            f"{edit.folder}/*.cpp, but must occur once: adapt this edit to the code"
+        )
     path, match = matches[0]
     new = edit.replace.replace("@", edit.find) + "\n" * match[0].count("\n")
-    sources[path] = match.string[:match.start()] + new + match.string[match.end():]
+    sources[path] = match.string[: match.start()] + new + match.string[match.end() :]
 
 
 def translation_unit(folder, edits):
