@@ -4,4 +4,5 @@ foreach(check asserts commas documents format includes layers messages paths ref
   add_test(NAME lint.${check} COMMAND ${SYNCLINE_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${check}.py)
   set_tests_properties(lint.${check} PROPERTIES LABELS lint TIMEOUT 180)
 endforeach()
-set_tests_properties(lint.format PROPERTIES SKIP_RETURN_CODE 77)
+# Until black has filled its cache, it needs about 20 seconds of processor time.
+set_tests_properties(lint.format PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 900)
