@@ -320,6 +320,21 @@ Status confirm_roots_folder(const std::string& home, FolderId folder, FileSystem
                           printable(root->location)));
 }
 
+Status rebuild_missing_record(const std::string& home, const HomeFolder& folder,
+                              const DiskState& root) {
+  const std::string file = directory_file(home, folder.id);
+  const auto known = read_directory_record(file);
+  if (known || known.error().code != Error::Code::not_found || !root.local) return {};
+  RootDirectory directory;
+  directory.stat.uid = root.local->uid;
+  directory.stat.gid = root.local->gid;
+  directory.stat.mode = root.local->mode;
+  directory.stat.fingerprint = root.fingerprint;
+  directory.has_acl = root.local->acls != 0;
+  directory.location = folder.settings.path;
+  return write_private(file, record_text(record_of(directory)));
+}
+
 Result<std::unique_ptr<FileSystem>> open_folder_directory(const Home& home,
                                                           const HomeFolder& folder,
                                                           const Consent& consent) {

@@ -44,6 +44,10 @@ Status record_directory(const std::string& home, FolderId folder, FileSystem& fs
 // Forgets that other users could once write to the folder, so that root's private directories in it
 // are synced. Fails with Error::refused if they still can.
 Status confirm_roots_folder(const std::string& home, FolderId folder, FileSystem& fs);
+// Makes a missing record, as after the removal of a damaged one, from what the index says about the
+// folder's root.
+Status rebuild_missing_record(const std::string& home, const HomeFolder& folder,
+                              const DiskState& root);
 
 // Opens the directory of a folder that has been set up. Fails like open_file_system(), with
 // Error::refused if the rules above do not accept it, and like read_marker() for an empty mount

@@ -183,6 +183,12 @@ class TheOwner(Decoys):
         self.site(f"cd {CONTENT}; mv uploads empty; mv other uploads")
         self.assert_never_adopted(UPLOADS, "belongs to backup, but the folder belongs to www-data")
 
+    def test_a_node_without_its_record_knows_the_owner_from_its_index(self):
+        self.take_the_folder_away()
+        self.make_decoy(f"{CONTENT}/other", "-o backup")
+        self.restart(f"rm home/directory-*; mv {CONTENT}/other {UPLOADS}")
+        self.wait_for_status("belongs to backup, but the folder belongs to www-data")
+
 
 class SetUp(SiteTest):
     def test_the_shell_has_followed_the_sites_symlink(self):

@@ -22,7 +22,14 @@ namespace syncline {
 void Folders::load() {
   driver_.index().add_listener(disk_changes_);
   driver_.index().add_listener(*this);
-  for (const HomeFolder& folder : home_.folders) open_folder(folder);
+  for (const HomeFolder& folder : home_.folders) {
+    const auto root = driver_.index().get(folder.id, kRootPath);
+    const Status recorded = root && root->disk && !kOnWindows
+                                ? rebuild_missing_record(home_.path, folder, root->disk->state)
+                                : Status{};
+    if (!recorded) spdlog::warn("{}", recorded.error().message);
+    open_folder(folder);
+  }
 }
 
 void Folders::on_entry(FolderId id, std::string_view path, const PathEntry& was,
