@@ -217,9 +217,9 @@ std::string cure_for_symlink(const std::string& path, const std::string& locatio
   const auto has_name = [](const std::string& in, const std::string& name) {
     return (in + '/').find('/' + name + '/') != in.npos;
   };
-  if ((has_name(path, "current") && !has_name(location, "current")) ||
-      (has_name(location, "releases") && !has_name(path, "releases")))
-    return kMove;
+  const bool is_release = (has_name(path, "current") && !has_name(location, "current")) ||
+                          (has_name(location, "releases") && !has_name(path, "releases"));
+  if (is_release && !has_name(location, "shared")) return kMove;
   return fmt::format(
       "if a deploy switches that symlink, {}; otherwise change the folder's path to {} in "
       "config.toml, or in SYNCLINE_FOLDER if that sets it, and restart Syncline",
