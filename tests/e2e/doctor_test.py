@@ -201,6 +201,11 @@ class Machine(DoctorTest):
             return self.findings(self.shell(self.node, self.nginx("nobody")), "site's user")
 
         self.assertRegex(line(), "^note .* belongs to root.*--user NAME$")
+        idle_php = shutil.copy("/bin/sleep", self.tools() / "php-fpm8.2")
+        started = f"{idle_php} 600 >/dev/null 2>&1 &\n"
+        started += "until grep -qs php /proc/$!/comm; do sleep 0.02; done; "
+        done = self.shell(self.node, started + self.nginx("nobody"))
+        self.assertRegex(self.findings(done, "site's user"), "^bad nobody cannot write")
         shutil.chown(folder, "daemon")
         self.assertEqual(f"ok daemon can write to {folder}", line())
         folder.chmod(0o555)

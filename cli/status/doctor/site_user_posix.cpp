@@ -111,7 +111,7 @@ std::set<uid_t> users_of_the_site() {
   std::set<uid_t> php, others;
   for (const WebWorker& worker : find_web_workers())
     (worker.program == "php-fpm" ? php : others).insert(worker.uid);
-  std::erase_if(others, [](uid_t uid) { return !runs_more_than_nginx(uid); });
+  std::erase_if(others, [](uid_t uid) { return !may_run_application(uid); });
   return php.empty() ? others : php;
 }
 

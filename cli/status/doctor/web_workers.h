@@ -16,7 +16,8 @@ struct WebWorker {
 // program nginx. Finds none unless this process is root's. Only for Linux.
 std::vector<WebWorker> find_web_workers();
 
-// True if the user runs any program other than nginx, also in a container. Needs root.
-bool runs_more_than_nginx(std::uint32_t uid);
+// True if the user runs any program other than nginx, also in a container, or if PHP-FPM runs,
+// which may start its workers only on demand. Needs root.
+bool may_run_application(std::uint32_t uid);
 
 }  // namespace syncline

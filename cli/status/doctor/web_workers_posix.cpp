@@ -69,13 +69,14 @@ std::vector<WebWorker> find_web_workers() {
   return workers;
 }
 
-bool runs_more_than_nginx(std::uint32_t uid) {
+bool may_run_application(std::uint32_t uid) {
   std::error_code error;
   for (std::filesystem::directory_iterator it("/proc", error), end; it != end;
        it.increment(error)) {
     const std::string process = it->path();
-    const bool has_ended = link_target(process + "/exe").empty();
-    if (!has_ended && status_number(process, "Uid:") == uid && web_program_of(process) != "nginx")
+    if (link_target(process + "/exe").empty()) continue;  // it has ended
+    const std::string program = web_program_of(process);
+    if (program == "php-fpm" || (program != "nginx" && status_number(process, "Uid:") == uid))
       return true;
   }
   return false;
