@@ -129,6 +129,16 @@ TEST(Scanner, AMassDeleteIsRefused) {
   EXPECT_EQ(world.scan().state, State::refused) << "the marker comes first";
 }
 
+TEST(Scanner, UnreadDeletionsDoNotHideTheLossOfTheOtherFiles) {
+  World world;
+  for (int i = 0; i < 300; ++i) world.write("f" + std::to_string(i));
+  world.learn_all();
+  for (int i = 1; i < 300; ++i) world.fs.app_remove("f" + std::to_string(i));
+  ScanOptions options = world.options();
+  options.unread_deletions = 180;
+  EXPECT_EQ(world.scan(options).state, State::missing);
+}
+
 TEST(Scanner, DirectoriesAreNoMassDelete) {
   World world;
   world.write("file");
