@@ -172,8 +172,9 @@ void PathTable::set_deletion(const std::string& path, Deletion deletion) {
 bool PathTable::may_overtake_neighbours(const PendingRead& deletion) {
   if (deletion.group.empty()) return true;
   const auto writes = groups_.find("S" + deletion.group.substr(1));
-  return writes == groups_.end() || writes->second.in_burst == 0 ||
-         ++writes->second.overtaken_by <= limits_.burst_reads / 2;
+  const std::size_t few = limits_.burst_reads / 2;
+  return writes == groups_.end() || writes->second.in_burst <= few ||
+         ++writes->second.overtaken_by <= few;
 }
 
 std::set<std::string> PathTable::mass_deletions_below(const std::string& directory) const {
