@@ -161,6 +161,7 @@ void Applier::fetch(Task& task, bool has_base) {
                        .hash = target.content.hash,
                        .size = target.content.size,
                        .priority = task.transfer_priority};
+  request.kind = transfer_kind_of(target, folder_.env.now.wall_ms);
   const bool is_overwrite = disk_kind(folder_.peek(target.path)) == Kind::file;
   request.signature_for = is_overwrite ? SignatureFor::overwrite : SignatureFor::new_file;
   // The first attempt prefers the version's writer. After a failure any peer may be asked, because

@@ -9,7 +9,8 @@ namespace syncline::core {
 // that, so that one half can be on the network while the other is verified and applied.
 constexpr std::size_t kBacklogBytes = 2 * kMaxCreditBytes;
 // A file in a top-level directory crowds its neighbours three times (see DirectoryLoad). So an
-// import there gets one credit's worth of fresh transfers.
+// import there gets one credit's worth of fresh transfers, which a deeper directory gets as well if
+// it is alone.
 constexpr std::size_t kMaxCrowdingBytes = 3 * kMaxCreditBytes;
 // A transfer counts as its file's size within these bounds, because a small file has a fixed
 // overhead, and a large file never has all its bytes in flight.
@@ -19,11 +20,6 @@ constexpr std::uint64_t kMinChargeBytes = 32 << 10, kMaxChargeBytes = 4 << 20;
 constexpr std::size_t kRefillBytes = 2 << 20;
 constexpr std::size_t kQueueSlice = 64, kQueueSlicesPerTick = 32;
 
-TransferQueue::Account TransferQueue::account_of(const Record& version) const {
-  if (!is_large_upload(version, folder_.env.now.wall_ms)) return Account::rest;
-  return version.content.size > kMaxUninterruptedBytes ? Account::videos : Account::photos;
-}
-
 std::optional<TransferGrant> TransferQueue::admit(const Record& version, const NodeId& sender) {
   const auto bytes =
       static_cast<std::size_t>(std::clamp(version.content.size, kMinChargeBytes, kMaxChargeBytes));
@@ -32,8 +28,8 @@ std::optional<TransferGrant> TransferQueue::admit(const Record& version, const N
   if (RULE(urgent_file_passes_backlog, folder_.urgent.contains(version.path)))
     return TransferGrant{.priority = priority};
   if (!sender.is_zero()) {
-    DirectoryLoad& fresh = fresh_[{sender, account_of(version)}];
-    if (fresh.crowding(version.path) < kMaxCrowdingBytes)
+    DirectoryLoad& fresh = fresh_[{sender, transfer_kind_of(version, folder_.env.now.wall_ms)}];
+    if (fresh.bytes() < kMaxCreditBytes || fresh.crowding(version.path) < kMaxCrowdingBytes)
       return TransferGrant{&fresh, bytes, priority};
   }
   if (backlog_.bytes() < kBacklogBytes) return TransferGrant{&backlog_, bytes};

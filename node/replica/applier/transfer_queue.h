@@ -13,10 +13,10 @@ namespace syncline::core {
 // index's list of *pending* paths, whose latest version is not on the disk yet.
 //
 // Older pending versions (the *backlog*) share one budget of bytes. The *fresh* versions, which
-// have just arrived, have accounts of their own for each peer, and are fetched first. A fresh
-// version joins the backlog if its part of the tree is crowded, so an import cannot use up an
-// account for the uploads in other directories. The queue must outlive the folder's tasks, because
-// they point to its accounts.
+// have just arrived, have accounts of their own for each peer and TransferKind, and are fetched
+// first. A fresh version joins the backlog if its part of the tree is crowded, so an import cannot
+// use up an account for the uploads in other directories. The queue must outlive the folder's
+// tasks, because they point to its accounts.
 class TransferQueue {
  public:
   TransferQueue(const FolderScope& folder, const Budget& budget)
@@ -38,18 +38,13 @@ class TransferQueue {
   void check_invariants(InvariantReport& report, const Tasks& tasks) const;
 
  private:
-  // Fresh versions of one kind do not crowd out another kind, even in the same directory. The rest
-  // are small files, and those with an old mtime, which `mv` and `rsync -a` bring by the thousand.
-  enum class Account : std::uint8_t { photos, videos, rest };
-
-  Account account_of(const Record& version) const;
   bool has_capacity(std::size_t spare_bytes) const;
   bool is_due() const;
 
   const FolderScope& folder_;
   const Budget& budget_;
   DirectoryLoad backlog_;
-  std::map<std::pair<NodeId, Account>, DirectoryLoad> fresh_;  // by sender
+  std::map<std::pair<NodeId, TransferKind>, DirectoryLoad> fresh_;  // by sender
   std::string cursor_;
   WaitingTime waiting_;
 };

@@ -44,6 +44,16 @@ inline bool is_large_upload(const Record& version, std::uint64_t now_ms) {
          priority_of(version, now_ms) == Priority::awaited;
 }
 
+// Fresh downloads of one kind neither crowd out another kind nor take its turns, however many
+// directories they have. The rest are small files, and those with an old mtime, which `mv` and
+// `rsync -a` bring by the thousand. No kind goes first, because a recent mtime proves nothing.
+enum class TransferKind : std::uint8_t { photo, video, rest };
+
+inline TransferKind transfer_kind_of(const Record& version, std::uint64_t now_ms) {
+  if (!is_large_upload(version, now_ms)) return TransferKind::rest;
+  return version.content.size > kMaxUninterruptedBytes ? TransferKind::video : TransferKind::photo;
+}
+
 // Classifies the download of a version that has just arrived. A very large file that is not a new
 // upload is bulk work, because it comes from a new server's first sync or from an import.
 inline Priority priority_of_fresh_transfer(const Record& version, std::uint64_t now_ms) {

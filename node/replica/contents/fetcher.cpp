@@ -1,6 +1,5 @@
 #include "node/replica/contents/fetcher.h"
 
-#include "node/replica/base/priority_of.h"
 #include "protocol/rule.h"
 
 namespace syncline::core {
@@ -99,10 +98,11 @@ bool Fetcher::Fetch::can_ask() const {
          (!is_bulk() || asked + kAskBytes <= written + kMaxAheadBytes);
 }
 
-// Only fresh changes take turns by directory. In the backlog, nobody waits for a particular file,
-// and a file that is finished soon makes room for the next.
-std::string_view Fetcher::Fetch::path_for_turns(Priority queue) const {
-  return queue == Priority::ordinary ? std::string_view(request.path) : std::string_view();
+// Only fresh changes take turns, first by kind and then by directory. In the backlog, nobody waits
+// for a particular file, and a file that is finished soon makes room for the next.
+std::string Fetcher::Fetch::path_for_turns(Priority queue) const {
+  if (queue != Priority::ordinary) return "";
+  return std::to_string(static_cast<int>(request.kind)) + '/' + request.path;
 }
 
 // A very large file gets a new rank for each step, so that it lets the others of its directory

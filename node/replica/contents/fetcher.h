@@ -3,6 +3,7 @@
 #include <map>
 #include <set>
 
+#include "node/replica/base/priority_of.h"
 #include "node/replica/contents/delta_cache.h"
 #include "node/replica/contents/fair_queue.h"
 #include "node/replica/contents/staging_locks.h"
@@ -41,6 +42,7 @@ struct FetchRequest {
   // random.
   Dot version{};
   Priority priority = Priority::bulk;  // raised if a user's request is waiting for the file
+  TransferKind kind = TransferKind::rest;
   FetchPurpose purpose = FetchPurpose::apply;
   SignatureFor signature_for = SignatureFor::nothing;  // for FetchResult::signature
   NodeId first_source{};  // if not zero, this peer has the contents and is asked first
@@ -129,7 +131,7 @@ class Fetcher {
     bool is_delta() const { return !request.delta_base.is_zero(); }
     bool is_bulk() const { return !is_delta() && request.size > limits::range_bytes; }
     bool can_ask() const;
-    std::string_view path_for_turns(Priority queue) const;
+    std::string path_for_turns(Priority queue) const;
   };
 
   template <class Outcome>

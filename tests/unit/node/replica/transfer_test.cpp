@@ -144,6 +144,21 @@ TEST_F(Transfers, APhotoDoesNotWaitForAVideo) {
   EXPECT_LE(bytes_until("photo"), 8u << 20);
 }
 
+TEST_F(Transfers, VideosInManyDirectoriesShareOneTurnBesideAPhoto) {
+  farm_.feed(1, LinkPath{farm_.node(0), 1});
+  farm_.cut(0, 2);
+  farm_.cut(1, 2);
+  farm_.held = [](const Packet& p) { return p.lane == Lane::bulk; };
+  for (const std::string user : {"a", "b", "c", "d", "e"}) {
+    farm_.machines[0].disk->app_make_directory(user);
+    farm_.observe(0, user);
+    farm_.upload(0, user + "/video", std::string(kVideoBytes, user[0]));
+  }
+  farm_.run();
+  farm_.upload(0, "photo", std::string(kPhotoBytes, 'p'));
+  EXPECT_LE(bytes_until("photo"), 4 * kPhotoBytes);
+}
+
 TEST_F(Transfers, APhotoOvertakesAnImportInAnotherDirectory) {
   farm_.feed(1, LinkPath{farm_.node(0), 1});
   for (const char* directory : {"import", "visitors"}) {
