@@ -46,7 +46,8 @@ inline bool is_large_upload(const Record& version, std::uint64_t now_ms) {
 
 // Fresh downloads of one kind neither crowd out another kind nor take its turns, however many
 // directories they have. The rest are small files, and those with an old mtime, which `mv` and
-// `rsync -a` bring by the thousand. No kind goes first, because a recent mtime proves nothing.
+// `rsync -a` bring by the thousand. Every kind gets turns, because an import can have recent
+// mtimes, too.
 enum class TransferKind : std::uint8_t { photo, video, rest };
 
 inline TransferKind transfer_kind_of(const Record& version, std::uint64_t now_ms) {

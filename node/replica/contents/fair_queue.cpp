@@ -66,11 +66,12 @@ void FairQueue::erase(std::string_view path, std::uint64_t rank) {
   last_shared->by_name.erase(unshared);
 }
 
-void FairQueue::charge(std::uint64_t bytes, std::uint64_t turn_bytes) {
+void FairQueue::charge(std::uint64_t bytes, std::uint64_t top_turn_bytes,
+                       std::uint64_t turn_bytes) {
   for (Branch* above = &root_; !above->turns.empty();) {
     Branch& served = above->turns.front();
     served.used_bytes += bytes;
-    if (served.used_bytes >= turn_bytes) {
+    if (served.used_bytes >= (above == &root_ ? top_turn_bytes : turn_bytes)) {
       served.used_bytes = 0;
       above->turns.splice(above->turns.end(), above->turns, above->turns.begin());
     }

@@ -10,7 +10,7 @@ namespace syncline::core {
 
 // Orders downloads by hierarchical round robin, so that an upload does not wait for an import in
 // another directory. At each level of the tree, the directories that have files in the queue take
-// turns of equal bytes, and the files directly in a directory share one further turn. Those go in
+// turns, and the files directly in a directory share one further turn. Those go in
 // the order of their ranks. A call costs O(kMaxBranchDepth * log n). Not thread-safe.
 class FairQueue {
  public:
@@ -22,8 +22,9 @@ class FairQueue {
   void insert(std::string_view path, std::uint64_t rank, const Hash128& hash);
   // The file must be in the queue.
   void erase(std::string_view path, std::uint64_t rank);
-  // Counts `bytes` towards the turns of front(). Those that have reached `turn_bytes` end.
-  void charge(std::uint64_t bytes, std::uint64_t turn_bytes);
+  // Counts `bytes` towards the turns of front(). That of its top-level directory ends if it has
+  // reached `top_turn_bytes`, and those below if they have reached `turn_bytes`.
+  void charge(std::uint64_t bytes, std::uint64_t top_turn_bytes, std::uint64_t turn_bytes);
 
  private:
   // Either a directory, which has `turns`, or the group of its own files, which has `files`.

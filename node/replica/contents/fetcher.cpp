@@ -7,6 +7,12 @@ namespace syncline::core {
 // The most that a fetch requests at once. Several pieces are requested together, because waking the
 // peer up costs as much as reading a piece.
 constexpr std::uint64_t kAskBytes = 1 << 20;
+// Photos get this many steps for each step of another kind, so that a video leaves a busy site
+// nearly all of the line.
+constexpr std::uint64_t kPhotoStepsPerTurn = 8;
+// A directory keeps its turn to the end of a photo, because a part of one is of no use. This bounds
+// the wait behind a very large one.
+constexpr std::uint64_t kMaxPhotoTurnBytes = 4 << 20;
 constexpr std::size_t kWriteJobBytes = 2 << 20;
 // Bounds the received bytes in memory, because the network may be faster than the disk.
 constexpr std::size_t kMaxUnwrittenBytes = 16 << 20;
@@ -165,7 +171,11 @@ bool Fetcher::take_turn(Fetch& fetch, const Peer& peer) {
                                    (!urgent && unwritten_ >= kMaxUnwrittenBytes)))
     return false;
   if (fetch.unanswered == 0) fetch.progress_ms = folder_.now_ms();
-  queues_.at(peer.node).at(fetch.place->priority).charge(end - fetch.asked, step);
+  const bool is_photo = request.kind == TransferKind::photo;
+  queues_.at(peer.node)
+      .at(fetch.place->priority)
+      .charge(end - fetch.asked, is_photo ? kPhotoStepsPerTurn * step : step,
+              is_photo && end < fetch.total ? kMaxPhotoTurnBytes : step);
   while (fetch.asked < end) {
     const auto length =
         static_cast<std::uint32_t>(std::min<std::uint64_t>(end - fetch.asked, limits::range_bytes));
@@ -176,6 +186,8 @@ bool Fetcher::take_turn(Fetch& fetch, const Peer& peer) {
     fetch.asked += length;
     ++fetch.unanswered;
   }
+  // Leaving the queue would end the turn of a directory that has no other file.
+  if (fetch.can_ask() && fetch.total <= kMaxUninterruptedBytes) return true;
   dequeue(fetch);
   enqueue(fetch);
   return true;

@@ -25,7 +25,7 @@ class FairQueueTest : public ::testing::Test {
     while (queue_.size() > 0) {
       const std::size_t rank = queue_.front().bytes[0];
       const auto& [path, bytes] = files_[rank];
-      queue_.charge(bytes, kTurnBytes);
+      queue_.charge(bytes, kTurnBytes, kTurnBytes);
       queue_.erase(path, rank);
       order.push_back(path);
     }

@@ -144,6 +144,21 @@ TEST_F(Transfers, APhotoDoesNotWaitForAVideo) {
   EXPECT_LE(bytes_until("photo"), 8u << 20);
 }
 
+TEST_F(Transfers, PhotosInDifferentDirectoriesArriveOneAfterTheOther) {
+  farm_.cut(0, 2);
+  farm_.cut(1, 2);
+  farm_.held = [](const Packet& p) { return p.lane == Lane::bulk; };
+  for (const std::string user : {"a", "b", "c", "d"}) {
+    farm_.machines[0].disk->app_make_directory(user);
+    farm_.observe(0, user);
+    farm_.upload(0, user + "/photo", std::string(3 * kPhotoBytes, user[0]));
+  }
+  farm_.run();
+  for (std::size_t bytes = 0; bytes < 4 * kPhotoBytes; bytes += limits::range_bytes)
+    pass_one_piece();
+  EXPECT_EQ(pending(1), 3u);
+}
+
 TEST_F(Transfers, VideosInManyDirectoriesShareOneTurnBesideAPhoto) {
   farm_.feed(1, LinkPath{farm_.node(0), 1});
   farm_.cut(0, 2);
@@ -172,7 +187,7 @@ TEST_F(Transfers, APhotoOvertakesAnImportInAnotherDirectory) {
     farm_.upload(0, "import/" + std::to_string(n), std::string(kPhotoBytes + n, 'i'));
   farm_.run();
   farm_.upload(0, "visitors/photo", std::string(kPhotoBytes, 'p'));
-  EXPECT_LE(bytes_until("visitors/photo"), 4 * kPhotoBytes);
+  EXPECT_LE(bytes_until("visitors/photo"), 6 * kPhotoBytes);
   farm_.held = nullptr;
   farm_.run();
   EXPECT_EQ(pending(1), 0u);
@@ -256,6 +271,21 @@ class SlowTransfers : public Transfers {
     hold_contents();
   }
 };
+
+TEST_F(SlowTransfers, AVideoLeavesMostOfTheLineToPhotosButDoesNotStarve) {
+  farm_.feed(1, LinkPath{farm_.node(0), 20});
+  farm_.cut(0, 2);
+  farm_.cut(1, 2);
+  hold_contents();
+  farm_.upload(0, "video", std::string(kVideoBytes, 'v'));
+  upload_many(0, 10, kPhotoBytes - 1);
+  trickle(35, {1});
+  EXPECT_LE(pending(1), 5u) << "of the video and ten photos";
+  const auto views = replica(1).transfers();
+  const auto video = std::ranges::find(views, "video", &TransferView::path);
+  ASSERT_NE(video, views.end());
+  EXPECT_GT(video->done, 3 * limits::range_bytes);
+}
 
 TEST_F(SlowTransfers, LittleOfAVideoIsAheadOfAPhoto) {
   farm_.feed(1, LinkPath{farm_.node(0), 20});
