@@ -61,6 +61,17 @@ DirectoryRecord record_of(const RootDirectory& directory) {
           directory.replaceable.empty() ? printable(directory.location) : ""};
 }
 
+// `root` must have its local attributes.
+RootDirectory directory_in_index(const DiskState& root) {
+  RootDirectory directory;
+  directory.stat.uid = root.local->uid;
+  directory.stat.gid = root.local->gid;
+  directory.stat.mode = root.local->mode;
+  directory.stat.fingerprint = root.fingerprint;
+  directory.has_acl = root.local->acls != 0;
+  return directory;
+}
+
 bool is_same_directory(const DirectoryRecord& known, const DirectoryRecord& found) {
   return known.inode == found.inode && (known.birth_ns == 0 || known.birth_ns == found.birth_ns);
 }
@@ -325,14 +336,20 @@ Status rebuild_missing_record(const std::string& home, const HomeFolder& folder,
   const std::string file = directory_file(home, folder.id);
   const auto known = read_directory_record(file);
   if (known || known.error().code != Error::Code::not_found || !root.local) return {};
-  RootDirectory directory;
-  directory.stat.uid = root.local->uid;
-  directory.stat.gid = root.local->gid;
-  directory.stat.mode = root.local->mode;
-  directory.stat.fingerprint = root.fingerprint;
-  directory.has_acl = root.local->acls != 0;
+  RootDirectory directory = directory_in_index(root);
   directory.location = folder.settings.path;
   return write_private(file, record_text(record_of(directory)));
+}
+
+Status record_if_shared(const std::string& home, FolderId folder, FileSystem& fs,
+                        const DiskState& root) {
+  if (!root.local || !record_of(directory_in_index(root)).was_shared) return {};
+  set_shared_with_site(fs, true);
+  const std::string file = directory_file(home, folder);
+  auto record = read_directory_record(file);
+  if (!record) return tl::unexpected(record.error());
+  return std::exchange(record->was_shared, true) ? Status{}
+                                                 : write_private(file, record_text(*record));
 }
 
 Result<std::unique_ptr<FileSystem>> open_folder_directory(const Home& home,

@@ -41,6 +41,10 @@ enum class Recording : std::uint8_t {
 // Records the directory of `fs` as that of the folder. Writes only if something has changed.
 Status record_directory(const std::string& home, FolderId folder, FileSystem& fs,
                         Recording recording = Recording::update);
+// Remembers it if `root`, the index's state of the open directory, is root's and lets others write.
+// Unlike record_directory(), this also works while the folder's path leads elsewhere.
+Status record_if_shared(const std::string& home, FolderId folder, FileSystem& fs,
+                        const DiskState& root);
 // Forgets that other users could once write to the folder, so that root's private directories in it
 // are synced. Fails with Error::refused if they still can.
 Status confirm_roots_folder(const std::string& home, FolderId folder, FileSystem& fs);

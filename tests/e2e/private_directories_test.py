@@ -89,6 +89,27 @@ class PrivateDirectories(SiteTest):
         self.assert_refused(self.two.cli("wait", self.two.folder), 1, "app/backups")
         self.assertFalse((self.one.folder / "app/backups").exists())
 
+    def test_the_site_moves_one_in_while_it_has_renamed_roots_folder_away(self):
+        self.begin(f"chown www-data: .; {LAYOUT}", "uploads")
+        self.two.command("config", "set", "owners", "off")
+        self.restart(
+            "chown root: uploads; mkdir -m 700 storage/app/backups; "
+            "echo secret >storage/app/backups/dump.sql"
+        )
+        self.two.wait_ready(self.deadline(30))
+        self.until(lambda: self.two.status()["folders"][0]["state"] == "ok", "its scan has ended")
+        # The node stops a folder that stays away. If it does so first, the attack simply fails.
+        attack = (
+            f"mv uploads hidden; chmod 777 {self.one.folder}; "
+            "until mv storage/app hidden 2>/dev/null; do sleep 0.01; done; "
+            f"chmod 755 {self.one.folder}; while test -w hidden; do sleep 0.01; done; sleep 0.1"
+        )
+        self.site(f"timeout 10 sh -c '{attack}' || true; mv hidden uploads")
+        if not (self.top / "storage/app").exists():
+            self.restart()
+            self.wait_reported(self.two, "app/backups")
+        self.assertFalse((self.one.folder / "app/backups").exists())
+
     def test_another_server_removes_the_directories_above_one(self):
         self.begin(LAYOUT, "uploads", "mkdir -p a/b; touch a/1 a/b/2")
         self.root("mkdir -m 700 uploads/a/b/private")

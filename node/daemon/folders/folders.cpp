@@ -36,7 +36,17 @@ void Folders::on_entry(FolderId id, std::string_view path, const PathEntry& was,
                        const PathEntry& is) {
   if (FolderRunner* changed = runner(id)) changed->restores().on_entry(was, is);
   if (path == kRootPath && is.disk && (!was.disk || was.disk->state.local != is.disk->state.local))
-    record_open_directory(id);
+    on_root_changed(id, is.disk->state);
+}
+
+// The site may have renamed the folder away, or may have had its mode changed again by now. So the
+// index's state counts as well as the directory's present one.
+void Folders::on_root_changed(FolderId id, const DiskState& root) {
+  const auto open = slots_->get(id);
+  if (!open || kOnWindows) return;
+  if (const Status recorded = record_if_shared(home_.path, id, *open->fs, root); !recorded)
+    spdlog::warn("{}", recorded.error().message);
+  record_open_directory(id);
 }
 
 void Folders::record_open_directory(FolderId id) {

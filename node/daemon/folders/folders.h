@@ -94,6 +94,7 @@ class Folders final : private IndexListener {
   LocalFolder& open_folder(HomeFolder home);
   Result<LocalFolder*> set_paused(const std::string& name, bool paused);
   void on_opened(FolderId id);
+  void on_root_changed(FolderId id, const DiskState& root);
   void record_open_directory(FolderId id);
   Status prepare_resume(const LocalFolder& folder, const FolderResumeRequest& request);
   Status save(const HomeFolder* added = nullptr) const;
