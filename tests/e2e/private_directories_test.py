@@ -129,6 +129,19 @@ class PrivateDirectories(SiteTest):
         self.root("rmdir uploads/a/b/private")
         self.assert_syncs()
 
+    def test_another_server_drains_after_it_has_deleted_the_files_of_one(self):
+        self.begin(LAYOUT, "uploads", "mkdir -p a/private; touch a/1 a/private/2")
+        self.site("chmod 700 uploads/a/private")
+        self.two.command("wait", "--strict", self.two.folder)
+        self.until(
+            lambda: (self.one.folder / "a/private").stat().st_mode & 0o77 == 0, "it is closed"
+        )
+        self.two.command("config", "set", "owners", "off")
+        self.restart("chown root: uploads/a/private")
+        self.wait_reported(self.two, "a/private")
+        self.site("rm -r a", self.one.folder)
+        self.one.command("drain", "--timeout", f"{self.deadline(30):.0f}s")
+
     def test_a_folder_of_roots_is_given_to_the_site_with_all_its_directories(self):
         self.begin(LAYOUT, "uploads", "mkdir -m 750 $(seq 100)")
 

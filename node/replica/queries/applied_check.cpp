@@ -30,12 +30,9 @@ bool AppliedCheck::blocks(const Tree& tree, const std::string& path) {
                             (folder.problems.is_stuck(path) || !tree.has_task(path));
   if (!is_covered(entry.live->dot) && !is_successor) return false;
   // The version arrives once the directory is open, so its writer must not be told to give it up.
-  if (!folder.problems.private_directory_at(path).empty()) {
-    differences_.held = true;
-    return false;
-  }
-  // As with ignored files, a deleted directory that stays is no difference, but a missing file is.
-  if (removes_private_directory(folder.problems, path, entry)) {
+  // As with ignored files, a deleted path that stays is no difference, but a missing file is.
+  if (!folder.problems.private_directory_at(path).empty() ||
+      removes_private_directory(folder.problems, path, entry)) {
     differences_.held |= exists(entry);
     return false;
   }
