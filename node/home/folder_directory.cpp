@@ -230,11 +230,13 @@ std::string cure_for_symlink(const std::string& path, const std::string& locatio
   };
   const bool is_release = (has_name(path, "current") && !has_name(location, "current")) ||
                           (has_name(location, "releases") && !has_name(path, "releases"));
-  if (is_release && !has_name(location, "shared")) return kMove;
-  return fmt::format(
-      "if a deploy switches that symlink, {}; otherwise change the folder's path to {} in "
-      "config.toml, or in SYNCLINE_FOLDER if that sets it, and restart Syncline",
-      kMove, printable(location));
+  const std::string configure = fmt::format(
+      "change the folder's path to {} in config.toml, or in SYNCLINE_FOLDER if that sets it, and "
+      "restart Syncline",
+      printable(location));
+  if (has_name(location, "shared") && !has_name(path, "shared")) return configure;
+  if (is_release) return kMove;
+  return fmt::format("if a deploy switches that symlink, {}; otherwise {}", kMove, configure);
 }
 
 // Windows has no owners to check, which is no error.
