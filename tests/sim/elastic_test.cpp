@@ -166,6 +166,14 @@ TEST(Intruders, AreDetectedAsMembersIfTheCheckpointRuleIsOff) {
   FAIL() << "the checker has found no intruder";
 }
 
+// See KNOWN.md, "Other causes". The file is not lost, or another checker would object, too.
+TEST(ExpectedFailure, ACopyArrivesAfterTheLastQuestionOfAHandOver) {
+  const Outcome outcome = simulate_scaling(make_elastic_schedule(8), 100);
+  EXPECT_FALSE(outcome.violations.empty());
+  for (const Violation& violation : outcome.violations)
+    EXPECT_EQ(violation.checker, "a hand-over is whole");
+}
+
 // .ci/run has 1,000 events.
 TEST(Elastic, ScaleEventsLoseNothing) {
   for (std::uint64_t seed = 1; seed <= 2; ++seed) {
