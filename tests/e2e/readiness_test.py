@@ -416,8 +416,8 @@ class Health(e2e_case.ClusterTest):
             (inside / f"empty-{number}").touch()
         until_told(["index_space"])
 
-    @e2e_case.own_folders
-    def test_no_space_for_the_index(self):
+    def stop_the_second_index(self):
+        """Fills the disk of the second node's state directory. Returns the file that fills it."""
         first, second = self.farm.nodes
         before = second.home.with_name("before")
         second.stop()
@@ -452,6 +452,12 @@ class Health(e2e_case.ClusterTest):
             lambda: f"it says so: {second.http('/healthz')}",
             self.deadline(30),
         )
+        return ballast
+
+    @e2e_case.own_folders
+    def test_no_space_for_the_index(self):
+        first, second = self.farm.nodes
+        ballast = self.stop_the_second_index()
         used, begun = cpu_seconds(second.process.pid), time.monotonic()
         e2e_case.wait_until(
             lambda: not any(peer["linked"] for peer in first.status()["peers"]),
@@ -467,6 +473,28 @@ class Health(e2e_case.ClusterTest):
         self.wait_equal(30)
         e2e_case.wait_until(
             lambda: second.http("/healthz")[0] == 200, "there is space again", self.deadline(30)
+        )
+
+    @e2e_case.own_folders
+    def test_both_sides_of_a_conflict_survive_an_index_without_space(self):
+        """The earlier write may win, because it is dated when the index can be written again."""
+        first, second = self.farm.nodes
+        (first.folder / "page").write_text("original")
+        self.wait_equal(30)
+        ballast = self.stop_the_second_index()
+        (second.folder / "page").write_text("earlier")
+        (first.folder / "page").write_text("later")
+        e2e_case.wait_until(
+            lambda: not any(peer["linked"] for peer in first.status()["peers"]),
+            "the other node misses it",
+            self.deadline(30),
+        )
+        ballast.unlink()
+        self.wait_equal(30, also=first.conflicts)
+        first.command("conflicts", "restore", first.conflicts()[0]["id"], "--as", "loser")
+        self.wait_equal(30, also=(second.folder / "loser").exists)
+        self.assertCountEqual(
+            ["earlier", "later"], [(second.folder / name).read_text() for name in ("page", "loser")]
         )
 
     def test_an_index_that_cannot_be_written(self):
