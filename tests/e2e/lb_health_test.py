@@ -4,6 +4,8 @@ service, whatever the application answers to a request that no visitor would sen
 A site can also seem to work because the balancer has fallen back to all servers. So each test
 drains a server, which only a working health check takes out.
 """
+import contextlib
+import http.client
 import http.server
 import re
 import threading
@@ -59,6 +61,15 @@ GUARDED_SITES = (
     ),
     ("caddy", CADDY, "redir @others https://{host}{uri}"),
 )
+# These are not the paths of the checks, so the site's own rules must still answer them.
+LOOKALIKES = (
+    "/syncline-readyz%0a",
+    "/syncline-healthz%0a",
+    "/admin/..%2fsyncline-readyz%0a",
+    "/admin/syncline-readyz",
+)
+NGINX_WITH_CAPTURES = r"""server {{ listen {address}; server_name ~^(www\.)?(.+)$;
+    include snippets/syncline-checks.conf; location / {{ return 200 $2; }} }}"""
 
 
 class Application(http.server.ThreadingHTTPServer):
@@ -235,6 +246,46 @@ class Health(Farm):
             self.check_a_drain()
             for server in servers:
                 server.stop()
+
+    def serve_on_first_node(self, kind, site, rule=""):
+        printed = self.generate("haproxy", f"--app-server={kind}", f"--site={SITE}", "--checks=app")
+        node, port = self.farm.nodes[0], self.web_port
+        host = node.host.address
+        text = site.format(
+            address=f"{host}:{port}", host=host, port=port, name=node.name, rule=rule
+        )
+        own = {"file": SITE_FILES[kind], "text": text}
+        server = self.serve(kind, [*parts_of(printed, node.name), own])
+
+        def is_ready():
+            with contextlib.suppress(ConnectionError):
+                return self.ask_first_node("/syncline-readyz")[0] == 200
+
+        e2e_case.wait_until(is_ready, server.log, self.deadline(30))
+        return server
+
+    def ask_first_node(self, path):
+        address = self.farm.nodes[0].host.address
+        with contextlib.closing(http.client.HTTPConnection(address, self.web_port, 30)) as web:
+            web.request("GET", path, headers={"Host": SITE})
+            answer = web.getresponse()
+            return answer.status, answer.read()
+
+    def test_only_the_checks_are_exempt_from_the_sites_rules(self):
+        for kind, site, rule in GUARDED_SITES:
+            if not installed(kind):
+                continue
+            server = self.serve_on_first_node(kind, site, rule)
+            refusal = self.ask_first_node("/admin")[0]
+            self.assertIn(refusal, (301, 302, 401))
+            for path in LOOKALIKES:
+                if kind != "apache" or "%2f" not in path:  # Apache refuses that with 404
+                    self.assertEqual(refusal, self.ask_first_node(path)[0], f"{rule}: {path}")
+            server.stop()
+
+    def test_nginx_keeps_the_captures_of_a_server_name(self):
+        self.serve_on_first_node("nginx", NGINX_WITH_CAPTURES)
+        self.assertEqual((200, b"example.com"), self.ask_first_node("/"))
 
 
 if __name__ == "__main__":
