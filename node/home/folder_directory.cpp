@@ -68,7 +68,9 @@ RootDirectory directory_in_index(const DiskState& root) {
   directory.stat.gid = root.local->gid;
   directory.stat.mode = root.local->mode;
   directory.stat.fingerprint = root.fingerprint;
-  directory.has_acl = root.local->acls != 0;
+  // The digest also covers a default ACL, which grants nothing on this directory. An access ACL
+  // lets others write only if its mask does, and the mode's group bits show that mask (acl(5)).
+  directory.has_acl = root.local->acls != 0 && (root.local->mode & 020) != 0;
   return directory;
 }
 

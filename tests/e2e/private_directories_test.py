@@ -298,6 +298,19 @@ class PrivateDirectories(SiteTest):
         self.assert_syncs(self.root)
         self.assertTrue((self.one.folder / "cache/a").exists())
 
+    def test_a_default_acl_does_not_open_a_folder_of_roots(self):
+        self.lay_out("mkdir uploads; setfacl -d -m u:www-data:rX uploads", "uploads")
+        self.root("mkdir 2026; echo 1 >2026/1.jpg", self.one.folder)
+        self.one.found()
+        self.one.start()
+        self.one.wait_ready(self.deadline(30))
+        self.two.join(self.one.invite())
+        self.two.start()
+        self.assert_syncs(self.root)
+        self.root("mkdir -m 700 uploads/cache; touch uploads/cache/a")
+        self.until((self.one.folder / "cache/a").exists, "the private directory arrives")
+        self.assert_syncs(self.root)
+
     def test_lost_and_found_stays_out_of_the_way(self):
         self.begin(f"{LAYOUT}; mkdir -m 700 uploads/lost+found", "uploads")
         self.root("chown -R www-data: .", self.one.folder)
