@@ -236,7 +236,8 @@ std::string cure_for_symlink(const std::string& path, const std::string& locatio
       "change the folder's path to {} in config.toml, or in SYNCLINE_FOLDER if that sets it, and "
       "restart Syncline",
       printable(location));
-  if (has_name(location, "shared") && !has_name(path, "shared")) return configure;
+  if (has_name(location, "shared") && !has_name(path, "shared") && !has_name(location, "releases"))
+    return configure;
   if (is_release) return kMove;
   return fmt::format("if a deploy switches that symlink, {}; otherwise {}", kMove, configure);
 }

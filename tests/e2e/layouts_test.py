@@ -139,16 +139,24 @@ class RefusedLayouts(SiteTest):
         self.two.start()
         self.assert_syncs()
 
-    def test_no_single_release_is_advised_after_such_a_chown(self):
+    def assert_no_single_release_is_advised(self, make_app):
         self.begin(
-            f"mkdir -p app/releases/1; {SITES} app/releases/1/uploads; "
+            f"{make_app}; mkdir -p app/releases/1; {SITES} app/releases/1/uploads; "
             "ln -s releases/1 app/current",
             "app/current/uploads",
         )
-        self.root("chown -R www-data: app")
+        self.root("chown -R www-data: app/")
         said = self.wait_for_status("the next start of Syncline will refuse it")
         self.assertNotIn("releases/1", said)
         self.assertIn("shared/uploads", said)
+
+    def test_no_single_release_is_advised_after_such_a_chown(self):
+        self.assert_no_single_release_is_advised("mkdir app")
+
+    def test_no_single_release_is_advised_on_a_disk_that_is_called_shared(self):
+        self.assert_no_single_release_is_advised(
+            "mkdir -p mnt/shared/app; ln -s mnt/shared/app app"
+        )
 
 
 class Events(SiteTest):
