@@ -216,7 +216,9 @@ void advise_on_health_port(const LbPlan& plan, std::vector<std::string>& lines) 
         "First let the load balancer reach TCP port {} of each server, and run on one server:",
         fmt::join(ports, ", ")));
   else if (wanted != "open" && wanted != o.health_port && !o.probes_application())
-    lines.push_back("To keep visitors from a server whose application is dead, run on one server:");
+    lines.push_back(
+        fmt::format("To keep visitors from a server whose {} is dead, run on one server:",
+                    o.site.empty() ? "web server" : "application"));
   else
     return;
   lines.push_back("    syncline config set health_port " + wanted);
