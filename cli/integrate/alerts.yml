@@ -26,7 +26,7 @@ groups:
           summary: "{{ $labels.instance }} is not ready for requests."
           description: "`syncline status` says why."
 
-      - alert: SynclineLinkDown
+      - alert: SynclineConnectionDown
         expr: syncline_peer_linked == 0
         for: 2m
         labels: {severity: warning}
