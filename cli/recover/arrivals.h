@@ -4,6 +4,7 @@
 
 #include "cli/command.h"
 #include "protocol/control/history.h"
+#include "protocol/error.h"
 
 namespace syncline {
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "node/replica/api/unread_deletions.h"
+#include "protocol/codec.h"
 #include "protocol/rule.h"
 #include "protocol/subtree.h"
 
