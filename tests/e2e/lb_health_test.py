@@ -247,7 +247,7 @@ class Health(Farm):
             for server in servers:
                 server.stop()
 
-    def serve_on_first_node(self, kind, site, rule=""):
+    def serve_on_first_node(self, kind, site, rule="", check_status=200):
         printed = self.generate("haproxy", f"--app-server={kind}", f"--site={SITE}", "--checks=app")
         node, port = self.farm.nodes[0], self.web_port
         host = node.host.address
@@ -259,7 +259,7 @@ class Health(Farm):
 
         def is_ready():
             with contextlib.suppress(ConnectionError):
-                return self.ask_first_node("/syncline-readyz")[0] == 200
+                return self.ask_first_node("/syncline-readyz")[0] == check_status
 
         e2e_case.wait_until(is_ready, server.log, self.deadline(30))
         return server
@@ -282,6 +282,20 @@ class Health(Farm):
                 if kind != "apache" or "%2f" not in path:  # Apache refuses that with 404
                     self.assertEqual(refusal, self.ask_first_node(path)[0], f"{rule}: {path}")
             server.stop()
+
+    def test_apache_lets_no_check_through_to_a_guarded_application(self):
+        application = Application(self.farm.nodes[0], free_port())
+        self.addCleanup(application.stop)
+        host, port = application.server_address
+        site = f"<Location />\nRequire all denied\nProxyPass http://{host}:{port}/\n</Location>"
+        for engine, status in (("off", 403), ("on", 200)):
+            server = self.serve_on_first_node(
+                "apache", APACHE, f"RewriteEngine {engine}\n{site}", status
+            )
+            for path in ("/syncline-healthz", "/admin/../syncline-readyz?id=1"):
+                self.assertEqual(status, self.ask_first_node(path)[0], path)
+            server.stop()
+        self.assertEqual(set(), application.requests)
 
     def test_nginx_keeps_the_captures_of_a_server_name(self):
         self.serve_on_first_node("nginx", NGINX_WITH_CAPTURES)
