@@ -297,6 +297,13 @@ class Health(Farm):
             server.stop()
         self.assertEqual(set(), application.requests)
 
+    def test_caddy_passes_nothing_but_the_checks_on_to_the_node(self):
+        if not installed("caddy"):
+            self.skipTest("needs caddy")
+        self.serve_on_first_node("caddy", CADDY)
+        for path in ("/syncline-healthz", "/v1/fetch/..%2f..%2fsyncline-healthz"):
+            self.assertEqual((200, b"ok\n"), self.ask_first_node(path), path)
+
     def test_nginx_keeps_the_captures_of_a_server_name(self):
         self.serve_on_first_node("nginx", NGINX_WITH_CAPTURES)
         self.assertEqual((200, b"example.com"), self.ask_first_node("/"))
