@@ -234,6 +234,7 @@ std::vector<CheckDiagnostic> run_probes(FileSystem& fs, const std::string& root)
   }
   for (const std::string& file : files) (void)fs.remove_file(file);
   (void)fs.remove_directory("below");
+  (void)fs.remove_directory(fmt::format("{}/junction", kOwnDirectory));  // see check_junctions()
   (void)fs.remove_directory(kOwnDirectory);
   return diagnostics;
 }
