@@ -104,7 +104,7 @@ class Install(unittest.TestCase):
         lines = self.app1.drive_c / "new/lb/balancer/haproxy-changes.txt"
         self.assertIn("10.0.0.2", lines.read_text())
         lines.write_text("edited")
-        self.assertIn("exists and differs", self.typed(self.app1, f"{command} 2>&1\nexit 0"))
+        self.assertIn("changes of yours", self.typed(self.app1, f"{command} 2>&1\nexit 0"))
         self.assertEqual("edited", lines.read_text())
         module = self.typed(
             self.app1,
