@@ -90,7 +90,7 @@ class Application(http.server.ThreadingHTTPServer):
             self.send_header("Content-Length", "0")
             self.end_headers()
 
-        do_OPTIONS = do_GET
+        do_OPTIONS = do_POST = do_GET
 
         def log_message(self, *_):
             pass
@@ -264,10 +264,10 @@ class Health(Farm):
         e2e_case.wait_until(is_ready, server.log, self.deadline(30))
         return server
 
-    def ask_first_node(self, path):
+    def ask_first_node(self, path, method="GET", headers=None):
         address = self.farm.nodes[0].host.address
         with contextlib.closing(http.client.HTTPConnection(address, self.web_port, 30)) as web:
-            web.request("GET", path, headers={"Host": SITE})
+            web.request(method, path, headers={"Host": SITE, **(headers or {})})
             answer = web.getresponse()
             return answer.status, answer.read()
 
@@ -283,11 +283,25 @@ class Health(Farm):
                     self.assertEqual(refusal, self.ask_first_node(path)[0], f"{rule}: {path}")
             server.stop()
 
-    def test_apache_lets_no_check_through_to_a_guarded_application(self):
+    def start_backend(self):
         application = Application(self.farm.nodes[0], free_port())
         self.addCleanup(application.stop)
-        host, port = application.server_address
-        site = f"<Location />\nRequire all denied\nProxyPass http://{host}:{port}/\n</Location>"
+        return application, "http://{}:{}".format(*application.server_address)
+
+    def test_nginx_lets_no_check_through_to_a_guarded_application(self):
+        application, url = self.start_backend()
+        site = f"""if ($uri != /page) {{ return 403; }} proxy_intercept_errors on;
+            error_page 404 413 = @app; location @app {{ proxy_pass {url}; }}"""
+        self.serve_on_first_node("nginx", NGINX, site)
+        self.assertEqual(404, self.ask_first_node("/admin/../syncline-readyz?id=1", "POST")[0])
+        too_large = {"Content-Length": str(1 << 30)}
+        for path in ("/admin/../syncline-readyz?id=1", "/admin/../syncline-healthz?id=1"):
+            self.assertEqual(413, self.ask_first_node(path, "POST", too_large)[0], path)
+        self.assertEqual(set(), application.requests)
+
+    def test_apache_lets_no_check_through_to_a_guarded_application(self):
+        application, url = self.start_backend()
+        site = f"<Location />\nRequire all denied\nProxyPass {url}/\n</Location>"
         for engine, status in (("off", 403), ("on", 200)):
             server = self.serve_on_first_node(
                 "apache", APACHE, f"RewriteEngine {engine}\n{site}", status
