@@ -49,6 +49,13 @@ CADDY = """http://www.example.com:{port} {{
     {rule}
     header X-Served-By {name}
 }}"""
+CADDY_WITH_LOGIN = """http://www.example.com:{port} {{
+    bind {host}
+    @site host www.example.com
+    @others not path /syncline-readyz /syncline-healthz
+    redir @others /login
+    {rule}
+}}"""
 GUARDED_SITES = (
     ("nginx", NGINX, "if ($uri != /page) { return 301 https://$host$request_uri; }"),
     ("nginx", NGINX, "auth_basic staff; auth_basic_user_file /dev/null;"),
@@ -297,6 +304,23 @@ class Health(Farm):
         too_large = {"Content-Length": str(1 << 30)}
         for path in ("/admin/../syncline-readyz?id=1", "/admin/../syncline-healthz?id=1"):
             self.assertEqual(413, self.ask_first_node(path, "POST", too_large)[0], path)
+        self.assertEqual(set(), application.requests)
+
+    def test_caddy_lets_no_check_through_to_a_guarded_application(self):
+        if not installed("caddy"):
+            self.skipTest("needs caddy")
+        application, url = self.start_backend()
+        ours, block = "import syncline-checks.caddy", f"{{\nreverse_proxy {url}\n}}"
+        for rule in (
+            f"{ours}\nhandle @site {block}",
+            f"handle /* {block}\n{ours}",
+            f"handle_path /* {block}\n{ours}",
+        ):
+            server = self.serve_on_first_node("caddy", CADDY_WITH_LOGIN, rule)
+            self.assertEqual(302, self.ask_first_node("/admin")[0])
+            answer = self.ask_first_node("/admin/..%2fsyncline-healthz?id=1")
+            self.assertEqual((200, b"ok\n"), answer, rule)
+            server.stop()
         self.assertEqual(set(), application.requests)
 
     def test_apache_lets_no_check_through_to_a_guarded_application(self):
