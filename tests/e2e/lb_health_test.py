@@ -323,6 +323,10 @@ class Health(Farm):
             server.stop()
         self.assertEqual(set(), application.requests)
 
+    def test_apache_gets_no_details_for_a_visitor(self):
+        self.serve_on_first_node("apache", APACHE, "ProxyAddHeaders Off")
+        self.assertEqual((200, b"ready\n"), self.ask_first_node("/syncline-readyz"))
+
     def test_apache_lets_no_check_through_to_a_guarded_application(self):
         application, url = self.start_backend()
         site = f"<Location />\nRequire all denied\nProxyPass {url}/\n</Location>"
