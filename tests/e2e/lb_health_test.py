@@ -323,6 +323,18 @@ class Health(Farm):
             server.stop()
         self.assertEqual(set(), application.requests)
 
+    def test_the_manuals_replacement_for_try_files_lets_the_checks_pass(self):
+        if not installed("caddy"):
+            self.skipTest("needs caddy")
+        manual = (e2e_case.ROOT / "cli" / "manual" / "balancer.md").read_text()
+        lines = re.search(r"```\n(@try .*?)```", manual, re.DOTALL)[1]
+        (self.farm.directory / "index.html").write_text("start page")
+        self.serve_on_first_node(
+            "caddy", CADDY, f'root * "{self.farm.directory}"\n{lines}file_server'
+        )
+        self.assertEqual((200, b"ready\n"), self.ask_first_node("/syncline-readyz"))
+        self.assertEqual((200, b"start page"), self.ask_first_node("/missing"))
+
     def test_apache_gets_no_details_for_a_visitor(self):
         self.serve_on_first_node("apache", APACHE, "ProxyAddHeaders Off")
         self.assertEqual((200, b"ready\n"), self.ask_first_node("/syncline-readyz"))
