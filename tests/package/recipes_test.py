@@ -100,6 +100,9 @@ class Recipes(RecipeTest):
             self.assert_served_by_all(item["media_details"]["sizes"]["thumbnail"]["source_url"])
             return item
 
+        # WordPress fails an upload if the month's directory appears between its own file_exists()
+        # and mkdir(), also on a single server. So the first upload makes that directory alone.
+        upload(picture())
         with concurrent.futures.ThreadPoolExecutor(3) as editors:
             items = list(editors.map(upload, [picture() for _ in range(18)]))
         self.assertEqual(18, len({item["source_url"] for item in items}))
