@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "protocol/rule.h"
 #include "protocol/subtree.h"
 
 namespace syncline::core {
@@ -237,7 +238,12 @@ void Problems::prune_stuck() {
     const auto next = stuck_.upper_bound(prune_cursor_);
     prune_cursor_ = (next == stuck_.end() ? stuck_.begin() : next)->first;
     const PathEntry* entry = env_.index.peek(folder_, prune_cursor_);
-    if (!entry || !entry->pending()) clear_stuck(prune_cursor_);
+    if (entry && entry->pending()) continue;
+    clear_stuck(prune_cursor_);
+    // The disk may also have a write that could not be read. Its problem and its timer have just
+    // been cleared, and no apply will come across it any more.
+    if (RULE(unstuck_path_is_read_again, unread_.contains(prune_cursor_)))
+      unreadable_.set(prune_cursor_, env_.now.mono_ms);
   }
 }
 
