@@ -34,6 +34,12 @@ void Problems::clear(const std::string& path) {
   unreadable_.erase(path);
 }
 
+void Problems::withdraw(const std::string& path) {
+  clear(path);
+  if (RULE(unread_path_is_read_again, unread_.contains(path) && private_directory_at(path).empty()))
+    unreadable_.set(path, env_.now.mono_ms);
+}
+
 bool Problems::is_about(const std::string& path, Subject subject) const {
   const auto it = listed_.find(path);
   return it != listed_.end() && it->second.subject == subject;
@@ -240,10 +246,7 @@ void Problems::prune_stuck() {
     const PathEntry* entry = env_.index.peek(folder_, prune_cursor_);
     if (entry && entry->pending()) continue;
     clear_stuck(prune_cursor_);
-    // The disk may also have a write that could not be read. Its problem and its timer have just
-    // been cleared, and no apply will come across it any more.
-    if (RULE(unstuck_path_is_read_again, unread_.contains(prune_cursor_)))
-      unreadable_.set(prune_cursor_, env_.now.mono_ms);
+    withdraw(prune_cursor_);
   }
 }
 

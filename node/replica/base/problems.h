@@ -34,7 +34,11 @@ class Problems {
   // Lists and logs a problem, unless it is known or the list is full.
   void report(const std::string& path, std::string text, ProblemKind kind,
               Subject subject = Subject::path);
+  // Forgets the path's problem and its next read. Call it after the path was read or written.
   void clear(const std::string& path);
+  // Like clear(), for a caller that has not seen the path on the disk. If a read of the path has
+  // failed, it is read again, because it may have a write that nothing else would publish.
+  void withdraw(const std::string& path);
   // True if the path has a listed problem with this subject.
   bool is_about(const std::string& path, Subject subject) const;
   // True if the path has a listed problem, or is unreadable and did not fit into the list.

@@ -120,7 +120,7 @@ void KeptVersions::fetch(const Record& loser) {
 
 void KeptVersions::on_fetched(const Record& loser, const FetchResult& result) {
   const Hash128& hash = loser.content.hash;
-  if (result.ok && !result.bytes) return folder_.problems.clear(loser.path);
+  if (result.ok && !result.bytes) return folder_.problems.withdraw(loser.path);
   const auto conflict = folder_.conflict_with(loser.path, hash);
   if (!conflict) return;
   if (result.ok)
@@ -164,7 +164,7 @@ void KeptVersions::clear_problem(const std::string& path) {
   // problems of the path stay.
   if (RULE(kept_loser_ends_problem,
            folder_.problems.is_about(path, Problems::Subject::conflict_loser)))
-    folder_.problems.clear(path);
+    folder_.problems.withdraw(path);
 }
 
 void KeptVersions::unpin(const Hash128& hash) {
