@@ -50,8 +50,12 @@ void Observer::inspect(PathObservation& observation) {
   const PathEntry& entry = observation.entry;
   if (folder_.policy.ignores(seen, entry)) return on_ignored(observation);
   const bool changed = observation.is_present() && disk_state(entry) != seen.disk;
-  if (!changed && !observation.is_absent() && folder_.policy.is_still_kept(path, entry))
+  if (!changed && !observation.is_absent() && folder_.policy.is_still_kept(path, entry)) {
+    // A failed read does not show that the directory is still there. A file may have replaced it.
+    if (RULE(unread_kept_directory_is_read_again, !observation.is_conclusive()))
+      return compare(observation);
     return folder_.problems.clear(path);
+  }
   release_hold(observation);
   // The path is missing because this node was killed while renaming its directory, and not because
   // an application has deleted it.
