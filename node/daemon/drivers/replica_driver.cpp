@@ -3,6 +3,7 @@
 #include <sodium.h>
 #include <spdlog/spdlog.h>
 
+#include "node/daemon/drivers/read_clocks.h"
 #include "node/loop/clock.h"
 #include "node/replica/event_batch.h"
 #include "protocol/log_head.h"
@@ -13,7 +14,8 @@ Now current_time() {
   const auto ms = [](auto time) {
     return static_cast<std::uint64_t>(time.time_since_epoch() / std::chrono::milliseconds(1));
   };
-  return {ms(Clock::now()), ms(std::chrono::system_clock::now())};
+  return read_clocks([&] { return ms(Clock::now()); },
+                     [&] { return ms(std::chrono::system_clock::now()); });
 }
 
 Status ReplicaDriver::open_index(const KvOptions& options) {
