@@ -16,8 +16,8 @@ std::optional<State> loser_state(const Content& content, Folder& folder, History
   if (content.size == 0) return State{FileType::file, history.content(""), mode, {}};
   Bytes bytes;
   while (bytes.size() < content.size) {
-    const auto piece = folder.versions().read(
-        content.hash, bytes.size(), static_cast<std::size_t>(content.size - bytes.size()));
+    const auto size = std::min<std::size_t>(content.size - bytes.size(), limits::range_bytes);
+    const auto piece = folder.versions().read(content.hash, bytes.size(), size);
     if (!piece || piece->empty()) return std::nullopt;
     bytes += *piece;
   }
