@@ -485,6 +485,10 @@ TEST(ExpectedFailure, ARewindMayLeaveAnEmptyDirectory) {
   expect_failure("rewind_leaves_an_empty_directory", "rewind restores the tree");
 }
 
+TEST(ExpectedFailure, AChmodMayBeLostIfTwoServersRenameItsDirectory) {
+  expect_failure("chmod_before_two_renames", "no lost write");
+}
+
 TEST(ExpectedFailure, IdenticalFilesOfAnEvictedServerAreGivenUpOneByOne) {
   expect_failure("evicted_writer_of_identical_files", "liveness");
 }
