@@ -31,6 +31,8 @@ struct Observation {
   State state = State::absent;
   std::string path;
   DiskState disk;
+  // With State::failed: the type of what is at the path, if the read has got far enough to see it.
+  std::optional<FileType> type;
   // Set by the caller: an application closed the file after writing.
   bool written = false;
   // True if the system cannot tell whether an application is writing this file.

@@ -164,6 +164,7 @@ Observation PathObserver::read_path(const DiskState& known, Reading reading) {
   const bool force = reading == Reading::always || reading == Reading::new_file;
   const auto stat = fs_.stat(out_.path);
   if (!stat) return refuse(stat.error());
+  out_.type = stat->type;
   // Always read a directory's attributes. Its fingerprint is never marked as racy, so an ACL that
   // was set in the same clock tick as the previous change would otherwise be missed.
   if (stat->type == FileType::directory && !take_directory(*stat, known)) return out_;
@@ -239,6 +240,7 @@ void PathObserver::read_file(File& file, const DiskState& known) {
   if (!stat) return void(refuse(stat.error()));
   has_opened_other_type_ = stat->type != FileType::file;
   if (has_opened_other_type_) return void(busy("changed while it was looked at"));
+  out_.type = FileType::file;
   const auto check_unwritten = [&]() -> Status {
     if (!writer.has_value()) return {};
     const std::int64_t asked_ns = fs_.now_ns();

@@ -22,7 +22,14 @@ bool Policy::ignores(const Observation& seen, const PathEntry& entry) const {
   if (seen.state == State::present || seen.state == State::unchanged)
     return ignores(seen.path, seen.disk.content.kind);
   if (seen.state == State::absent) return ignores(seen.path, entry);
-  return rules && rules->ignores_either(seen.path);
+  if (!rules) return false;
+  // A rule such as `.*/` matches only directories, so it must not hide that a file cannot be read.
+  // A private directory is reported on its own.
+  if (RULE(unread_path_is_ignored_by_its_type,
+           seen.state == State::failed && seen.problem_kind != ProblemKind::private_directory))
+    return seen.type ? rules->ignores(seen.path, seen.type == FileType::directory)
+                     : rules->ignores_both(seen.path);
+  return rules->ignores_either(seen.path);
 }
 
 Held Policy::hold_for(const std::string& path, const PathEntry& entry) const {

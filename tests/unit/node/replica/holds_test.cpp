@@ -90,6 +90,29 @@ TEST_F(IgnoreTest, RemoteChangesToIgnoredPathsAreRecordedButNotApplied) {
   EXPECT_EQ(farm_.shown(0, "a.tmp"), "mine");
 }
 
+TEST_F(IgnoreTest, AFailedReadIsReportedUnlessThePathIsCertainlyIgnored) {
+  rule(farm_, 0, ".*/\n+ *.d/\n*.d\n*.tmp\n");
+  const auto fail_to_read = [this](const std::string& path, std::optional<FileType> type) {
+    Observation failed;
+    failed.state = Observation::State::failed;
+    failed.path = path;
+    failed.type = type;
+    failed.problem = "a disk error";
+    farm_.tell(0, failed);
+  };
+  fail_to_read(".cache", FileType::directory);
+  fail_to_read("main.d", FileType::file);
+  fail_to_read("unknown.tmp", std::nullopt);
+  EXPECT_THAT(farm_.machines[0].replica->problems(), IsEmpty());
+
+  fail_to_read(".htaccess", FileType::file);
+  fail_to_read("conf.d", FileType::directory);
+  fail_to_read(".unknown", std::nullopt);
+  EXPECT_THAT(farm_.machines[0].replica->unread_paths(1),
+              ElementsAre(".htaccess", ".unknown", "conf.d"));
+  EXPECT_EQ(farm_.machines[0].replica->problems().size(), 3u);
+}
+
 TEST_F(IgnoreTest, NewlyIgnoredFilesStayOnAllNodes) {
   make(farm_, 0, "cache");
   upload(farm_, 0, "cache/x", "bytes");

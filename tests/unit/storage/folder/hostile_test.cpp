@@ -179,6 +179,7 @@ TEST_F(HostileApplication, AHardLinkToAPrivateFileIsNotRead) {
   world->link("shadow", "link");
   EXPECT_EQ(folder->observe("link", {}).state, Observation::State::failed);
   EXPECT_EQ(folder->observe("link", {}, Reading::new_file).state, Observation::State::failed);
+  EXPECT_EQ(folder->observe("link", {}).type, FileType::file) << "for the ignore rules";
   EXPECT_FALSE(folder->staging().copy(key.hash("secret"), 6, "link"));
   give_everything_to_the_site();
   EXPECT_EQ(folder->observe("link", {}).state, Observation::State::present) << "the site's own";
