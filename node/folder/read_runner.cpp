@@ -248,6 +248,7 @@ Observation ReadRunner::on_problem(ScanProblem problem) {
   seen.path = std::move(problem.path);
   seen.problem = std::move(problem.reason);
   seen.problem_kind = problem.kind;
+  if (problem.is_unlistable) seen.type = FileType::directory;
   find_private_directory(seen);
   note_problem(seen);
   if (seen.path == kIgnoreFile) listener_.ignore_file_touched();

@@ -31,8 +31,8 @@ struct Observation {
   State state = State::absent;
   std::string path;
   DiskState disk;
-  // With State::failed: the type of what is at the path, if the read has got far enough to see it.
-  std::optional<FileType> type;
+  // The type of a path that could not be read or listed. FileType::other if that is not known.
+  FileType type = FileType::other;
   // Set by the caller: an application closed the file after writing.
   bool written = false;
   // True if the system cannot tell whether an application is writing this file.

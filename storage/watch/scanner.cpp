@@ -289,7 +289,8 @@ void Scanner::report(const WalkEntry& entry, std::string reason, ScanSlice& slic
   ++totals_.problems;
   if (counting_) return;
   slice.problems.push_back({entry.path, std::move(reason), entry.state == WalkEntry::State::unknown,
-                            entry.is_disk_error, entry.problem_kind});
+                            entry.is_disk_error, entry.problem_kind,
+                            entry.state == WalkEntry::State::unlistable});
 }
 
 // Reports absences in reverse, children before their directory. The index orders long paths

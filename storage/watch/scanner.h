@@ -47,6 +47,7 @@ struct ScanProblem {
   bool unreadable = false;     // not even its kind is known
   bool is_disk_error = false;  // see WalkEntry
   ProblemKind kind = ProblemKind::unsupported_file;
+  bool is_unlistable = false;  // a directory whose entries cannot be read
 };
 
 struct ScanSlice {

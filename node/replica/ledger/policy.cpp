@@ -24,11 +24,15 @@ bool Policy::ignores(const Observation& seen, const PathEntry& entry) const {
   if (seen.state == State::absent) return ignores(seen.path, entry);
   if (!rules) return false;
   // A rule such as `.*/` matches only directories, so it must not hide that a file cannot be read.
-  // A private directory is reported on its own.
+  // A busy path is read again anyway, and a private directory is reported on its own.
   if (RULE(unread_path_is_ignored_by_its_type,
-           seen.state == State::failed && seen.problem_kind != ProblemKind::private_directory))
-    return seen.type ? rules->ignores(seen.path, seen.type == FileType::directory)
-                     : rules->ignores_both(seen.path);
+           seen.state != State::busy && seen.problem_kind != ProblemKind::private_directory)) {
+    if (seen.type != FileType::other)
+      return rules->ignores(seen.path, seen.type == FileType::directory);
+    // Another user's FUSE mount denies even a stat, and a rule for directories must cover it.
+    if (seen.state == State::failed && seen.problem_kind != ProblemKind::permission_denied)
+      return rules->ignores_both(seen.path);
+  }
   return rules->ignores_either(seen.path);
 }
 

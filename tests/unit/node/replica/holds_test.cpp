@@ -92,22 +92,25 @@ TEST_F(IgnoreTest, RemoteChangesToIgnoredPathsAreRecordedButNotApplied) {
 
 TEST_F(IgnoreTest, AFailedReadIsReportedUnlessThePathIsCertainlyIgnored) {
   rule(farm_, 0, ".*/\n+ *.d/\n*.d\n*.tmp\n");
-  const auto fail_to_read = [this](const std::string& path, std::optional<FileType> type) {
+  const auto fail_to_read = [this](const std::string& path, FileType type,
+                                   ProblemKind kind = ProblemKind::disk_error) {
     Observation failed;
     failed.state = Observation::State::failed;
     failed.path = path;
     failed.type = type;
-    failed.problem = "a disk error";
+    failed.problem = "cannot be read";
+    failed.problem_kind = kind;
     farm_.tell(0, failed);
   };
   fail_to_read(".cache", FileType::directory);
   fail_to_read("main.d", FileType::file);
-  fail_to_read("unknown.tmp", std::nullopt);
+  fail_to_read("unknown.tmp", FileType::other);
+  fail_to_read(".mount", FileType::other, ProblemKind::permission_denied);
   EXPECT_THAT(farm_.machines[0].replica->problems(), IsEmpty());
 
   fail_to_read(".htaccess", FileType::file);
   fail_to_read("conf.d", FileType::directory);
-  fail_to_read(".unknown", std::nullopt);
+  fail_to_read(".unknown", FileType::other);
   EXPECT_THAT(farm_.machines[0].replica->unread_paths(1),
               ElementsAre(".htaccess", ".unknown", "conf.d"));
   EXPECT_EQ(farm_.machines[0].replica->problems().size(), 3u);

@@ -60,7 +60,9 @@ TEST(Scanner, UnreadablePathsAreNotReportedAsAbsent) {
   EXPECT_THAT(found.absent, ElementsAre("locked.txt", "gone"));
   ASSERT_EQ(found.problems.size(), 2u);
   EXPECT_EQ(found.problems[0].path, "broken");
+  EXPECT_FALSE(found.problems[0].is_unlistable);
   EXPECT_EQ(found.problems[1].path, "locked");
+  EXPECT_TRUE(found.problems[1].is_unlistable);
   EXPECT_NE(found.problems[1].reason.find("Permission denied"), std::string::npos);
 
   world.fs.locked = {""};
