@@ -79,6 +79,22 @@ class Ignore(e2e_case.ClusterTest):
         a.command("wait")
         self.wait_names(b, {".synclineignore", *synced})
 
+    def test_a_list_of_allowed_files_includes_their_directories(self):
+        a, b, _ = self.farm.nodes
+        self.write(a, ".synclineignore", b"+ */\n+ *.jpg\n*\n")
+        self.wait_rules(3)
+        self.write(a, "album/a.jpg")
+        self.write(a, "notes.txt")
+        self.wait_names(b, {".synclineignore", "album/a.jpg"})
+        a.command("wait", "album")
+        self.assertNotIn("ignored", a.cli("explain", a.folder / "album").stdout)
+        self.assertIn("is ignored", a.cli("wait", a.folder / "notes.txt").stderr)
+
+        (a.folder / "album/a.jpg").unlink()
+        (a.folder / "album").rmdir()
+        a.command("wait")
+        self.assertFalse((b.folder / "album").exists())
+
     def test_the_rules_outlast_the_replacement_of_their_file(self):
         a, b, _ = self.farm.nodes
         rules = a.folder / ".synclineignore"

@@ -288,9 +288,12 @@ void Applier::apply(Task& task) {
     return end(task);
   }
   const PathEntry entry = folder_.get(target.path);
+  // The rules judge a deletion by what it removes, because they may include only directories.
+  const bool is_deletion = RULE(deletion_has_removed_kind, target.content.kind == Kind::deleted);
+  const Kind kind = is_deletion ? disk_kind(entry) : target.content.kind;
   // The path was excluded from syncing after the task began, for example by a new ignore rule.
-  if (RULE(hold_stops_apply, folder_.paths.update_hold(target.path) ||
-                                 folder_.policy.ignores(target.path, target.content.kind)))
+  if (RULE(hold_stops_apply,
+           folder_.paths.update_hold(target.path) || folder_.policy.ignores(target.path, kind)))
     return end(task);
   const bool has_waited = task.intent.has_value();
   if (!has_waited && needs_sync(task, entry)) return await_sync(task, entry);

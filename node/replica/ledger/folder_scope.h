@@ -102,7 +102,8 @@ class FolderScope {
   }
 
   Location locate(const std::string& path) const {
-    if (peek(path).held != Held::no || policy.ignores(path, Kind::file)) return Location::withheld;
+    if (peek(path).held != Held::no || policy.ignores_requested(path, peek(path)))
+      return Location::withheld;
     if (problems.is_unsupported(path)) return Location::elsewhere;
     const PathEntry& entry = peek(path);
     if (!exists(entry)) return Location::nowhere;

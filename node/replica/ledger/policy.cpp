@@ -36,6 +36,12 @@ bool Policy::ignores(const Observation& seen, const PathEntry& entry) const {
   return rules->ignores_either(seen.path);
 }
 
+bool Policy::ignores_requested(const std::string& path, const PathEntry& entry) const {
+  const bool is_directory =
+      (exists(entry) && live_kind(entry) == Kind::directory) || disk_kind(entry) == Kind::directory;
+  return ignores(path, Kind::file) && (!is_directory || ignores(path, Kind::directory));
+}
+
 Held Policy::hold_for(const std::string& path, const PathEntry& entry) const {
   if (entry.held == Held::unpublished) return Held::unpublished;
   // An ignored path is left alone. After its rule is removed, it stays held until the next scan,

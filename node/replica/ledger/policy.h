@@ -33,6 +33,9 @@ class Policy {
   // True if the rules match the path's *live* (winning) version or what is on disk.
   bool ignores(const std::string& path, const PathEntry& entry) const;
   bool ignores(const Observation& seen, const PathEntry& entry) const;
+  // For a path that a client asks about, and that may not exist yet. It counts as a file, unless
+  // the index has a directory there that the rules include, as `+ */` does.
+  bool ignores_requested(const std::string& path, const PathEntry& entry) const;
 
   // Returns the hold that the entry should have.
   Held hold_for(const std::string& path, const PathEntry& entry) const;

@@ -74,7 +74,7 @@ void Probes::inspect(Open& open) {
     open.never = true;
     open.unsupported = folder.problems.private_directory_at(probe.path).empty();
   } else {
-    open.never = entry.held != Held::no || folder.policy.ignores(probe.path, Kind::file) ||
+    open.never = entry.held != Held::no || folder.policy.ignores_requested(probe.path, entry) ||
                  removes_private_directory(folder.problems, probe.path, entry) ||
                  (folder.policy.send_only() && !folder.ledger.members.is_own(probe.dot));
   }

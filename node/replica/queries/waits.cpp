@@ -22,7 +22,7 @@ std::string Waits::find_refusal(const FolderScope& folder, const std::string& pa
   if (needs_second_copy() && !gossip_.peers.any(stays))
     return "this server is ephemeral or leaving, and cannot reach a server that stays";
   if (path.empty()) return {};
-  if (folder.policy.ignores(path, Kind::file))
+  if (folder.policy.ignores_requested(path, folder.peek(path)))
     return path + ": is ignored by " + std::string(kIgnoreFile);
   if (const std::string closed = folder.problems.private_directory_at(path); !closed.empty())
     return closed + ": " + kPrivateDirectory;
