@@ -92,7 +92,7 @@ class Ignore(e2e_case.ClusterTest):
 
         (a.folder / "album/a.jpg").unlink()
         (a.folder / "album").rmdir()
-        a.command("wait")
+        b.command("wait")
         self.assertFalse((b.folder / "album").exists())
 
     def test_the_rules_outlast_the_replacement_of_their_file(self):
