@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "node/replica/api/unread_deletions.h"
-#include "protocol/codec.h"
 #include "protocol/rule.h"
 #include "protocol/subtree.h"
 
@@ -79,11 +77,7 @@ ScanOptions ScanQueue::options_for(const Request& request) const {
   options.missing_percent = context_.options.missing_percent;
   // Deletions that the watcher has reported do not count as missing files. That does not hold if
   // the marker file is gone, too, because they may then be part of an `rm -rf` of the whole folder.
-  if (request.needs_marker) {
-    options.removals = removals_;
-    if (const auto saved = context_.index.meta(unread_deletions_key(options.folder)))
-      options.unread_deletions = Reader(*saved).varint();
-  }
+  if (request.needs_marker) options.removals = removals_;
   options.ignore = exclusions_.rules();
   Folder& folder = *request.folder->folder;
   options.check_marker = [&folder, needs_marker = request.needs_marker] {

@@ -91,10 +91,8 @@ ScanSlice Scanner::step(std::size_t budget) {
 }
 
 bool Scanner::is_too_much_gone() const {
-  const std::uint64_t deleted = std::min(missing_contents_.gone(), options_.unread_deletions);
-  const std::uint64_t gone = missing_contents_.gone() - deleted;
-  const std::uint64_t expected = std::max(known_files_, deleted) - deleted;
-  return gone >= kMassDelete && gone * 100 > expected * options_.missing_percent;
+  const std::uint64_t gone = missing_contents_.gone();
+  return gone >= kMassDelete && gone * 100 > known_files_ * options_.missing_percent;
 }
 
 // Walks the folder once more, and reads only the new files that have the size of a missing one.

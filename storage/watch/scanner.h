@@ -35,8 +35,6 @@ struct ScanOptions {
   bool accept_deletions = false;
   std::uint32_t missing_percent = 50;        // 100 turns this limit off.
   std::shared_ptr<const Removals> removals;  // may be null
-  // So many missing files do not count either, because an earlier watcher has reported them.
-  std::uint64_t unread_deletions = 0;
 };
 
 inline constexpr std::uint64_t kMassDelete = 100;

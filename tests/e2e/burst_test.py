@@ -60,8 +60,8 @@ class Burst(e2e_case.ClusterTest):
         self.assert_uploads_overtake()
 
 
-class WaitingDeletion(e2e_case.ClusterTest):
-    """The site has deleted most of its files, and that waits behind an import on a slow line."""
+class DeletionDuringAnImport(e2e_case.ClusterTest):
+    """The site deletes most of its files, while an import that takes minutes fills a slow line."""
 
     nodes = 2
     many_files = True
@@ -69,43 +69,34 @@ class WaitingDeletion(e2e_case.ClusterTest):
     def setUp(self):
         super().setUp()
         self.writer, self.reader = self.farm.nodes
-        for directory in ("old", "import", "other"):
+        for directory in ("old", "import"):
             (self.writer.folder / directory).mkdir()
         for number in range(1000):
             (self.writer.folder / f"old/{number}").write_text(str(number))
         self.wait_equal()
-        self.writer.command("config", "set", "upload", "100 KiB/s")
-        for number in range(400):
+        self.writer.command("config", "set", "upload", "200 KiB/s")
+        for number in range(1500):
             (self.writer.folder / f"import/{number}").write_bytes(os.urandom(50_000))
-        shutil.rmtree(self.writer.folder / "old")
-        (self.writer.folder / "other/last").write_text("the watcher has reported all before this")
-        self.writer.command("wait", "other/last", "--nodes", "1", "--durable", "--timeout", "1m")
-        self.assertGreater(self.writer.status()["totals"]["files"], 900, "the deletion waits")
 
-    def assert_deletion_arrives(self):
+    def assert_deletions_overtake(self):
+        e2e_case.wait_until(
+            lambda: not any(self.reader.folder.glob("old/*")),
+            "the deletions have arrived",
+            self.deadline(60),
+        )
+        self.assertLess(len(os.listdir(self.reader.folder / "import")), 750)
         self.writer.command("config", "unset", "upload")
         self.wait_equal()
-        self.assertFalse((self.reader.folder / "old").exists())
 
-    def test_a_pause_does_not_stop_the_folder(self):
-        self.writer.command("folder", "pause")
-        self.writer.command("folder", "resume")
-        self.assert_deletion_arrives()
+    def test_the_files_of_a_directory_that_stays(self):
+        for file in list((self.writer.folder / "old").iterdir()):
+            file.unlink()
+        self.assert_deletions_overtake()
 
-    def test_a_crash_does_not_stop_the_folder_but_a_later_loss_of_files_does(self):
-        self.writer.kill9()
-        self.writer.start()
-        self.writer.wait_answering()
-        self.assert_deletion_arrives()
-        self.writer.wait_ready(self.deadline(30))
-        self.writer.stop()
-        shutil.rmtree(self.writer.folder / "import")
-        self.writer.start()
-        e2e_case.wait_until(
-            lambda: "400 of 401 files have disappeared" in self.writer.cli("status").stdout,
-            "the folder stops",
-            self.deadline(30),
-        )
+    def test_a_directory_that_is_made_again(self):
+        shutil.rmtree(self.writer.folder / "old")
+        (self.writer.folder / "old").mkdir()
+        self.assert_deletions_overtake()
 
 
 if __name__ == "__main__":

@@ -64,24 +64,37 @@ void PathTable::mark(const std::string& path, ReadCause cause) {
   mark({std::move(request), cause});
 }
 
+// True if the watcher has reported that a path is gone which the peers have. The old name of a
+// renamed file does not count, because it has to wait for the new name.
+bool PathTable::is_deletion(const PendingRead& read) const {
+  return read.reported.is_removal && known_kind(read.request.path) != Kind::deleted &&
+         !read_of_new_name(read);
+}
+
+// Many deletions get bulk priority, so that an upload overtakes them. But they send no bytes, so
+// they come before the bursts of that priority, which may wait for the peers for minutes.
+PathTable::Slot PathTable::slot_of(const PendingRead& read) {
+  const bool comes_first = read.priority == Priority::bulk && read.group.starts_with('D');
+  return {read.priority, comes_first ? 0 : read.due_ms, read.ticket};
+}
+
 // Gives the read its priority, and enters it in the queue.
 //
-// A *group* is the small files, the large files or the single deletions of one directory. A
-// directory that has not been read yet is part of its parent's group, so that an unpacked tarball
-// is one group. An ordinary upload is among the first of its group, and so overtakes the reads in
-// *crowded* groups, which join the burst.
+// A *group* is the small files, the large files or the deletions of one directory. A directory that
+// has not been read yet is part of its parent's group, so that an unpacked tarball is one group. An
+// ordinary upload is among the first of its group, and so overtakes the reads in *crowded* groups,
+// which get bulk priority.
 void PathTable::enqueue(PendingRead& read) {
   const ReadRequest& request = read.request;
   bool is_crowded = false;
-  if (read.busy_reads == 0 && read.deletion != Deletion::mass &&
-      priority_of(read, false) != Priority::background) {
+  if (read.busy_reads == 0 && priority_of(read, false) != Priority::background) {
     const std::string_view directory = parent_path(request.path);
     const PendingRead* above = waiting(directory);
     read.group = is_large(request) ? "L" : "S";
-    if (read.deletion == Deletion::single) read.group = "D";
+    if (RULE(deletion_overtakes_burst, is_deletion(read))) read.group = "D";
     read.group +=
         above && !above->group.empty() ? std::string_view(above->group).substr(1) : directory;
-    is_crowded = ++groups_[read.group].reads > limits_.burst_reads;
+    is_crowded = ++groups_[read.group] > limits_.burst_reads;
   }
   // The old name of a renamed file waits for the new name. If that is in a burst, the old name
   // joins the burst, so that it does not clog the queue of ordinary uploads.
@@ -89,22 +102,17 @@ void PathTable::enqueue(PendingRead& read) {
     is_crowded |= renamed->priority == Priority::bulk;
   if (read.busy_reads == 0 && !request.moved_from.empty())
     renames_.emplace(request.moved_from, request.path);
-  mass_deletions_ += read.deletion == Deletion::mass;
   read.priority = priority_of(read, is_crowded);
-  if (!read.group.empty() && read.priority == Priority::bulk) ++groups_.at(read.group).in_burst;
   queue_.emplace(slot_of(read), &read);
 }
 
 void PathTable::dequeue(PendingRead& read) {
   const std::size_t erased = queue_.erase(slot_of(read));
   CHECK(erased == 1, read.request.path);
-  mass_deletions_ -= read.deletion == Deletion::mass;
   if (read.busy_reads == 0 && !read.request.moved_from.empty())
     renames_.erase(std::pair(read.request.moved_from, read.request.path));
   if (read.group.empty()) return;
-  const auto group = groups_.find(read.group);
-  group->second.in_burst -= read.priority == Priority::bulk;
-  if (--group->second.reads == 0) groups_.erase(group);
+  if (const auto group = groups_.find(read.group); --group->second == 0) groups_.erase(group);
   read.group.clear();
 }
 
@@ -151,46 +159,6 @@ void PathTable::pace(const std::string& path) {
   read.is_paced = true;
   enqueue(read);
   changes_.make_burst(path);
-}
-
-void PathTable::set_deletion(const std::string& path, Deletion deletion) {
-  const auto at = waiting_.find(path);
-  if (at == waiting_.end()) return;
-  PendingRead& read = at->second;
-  dequeue(read);
-  read.deletion = deletion;
-  read.is_paced = false;
-  enqueue(read);
-  if (deletion == Deletion::mass)
-    changes_.make_burst(path);
-  else if (RULE(slow_cleanup_waits_in_order, !may_overtake_neighbours(read)))
-    set_deletion(path, Deletion::mass);
-}
-
-// A job that converts the files of a directory one by one deletes too slowly for MassDeletions. So
-// only a few single deletions may overtake a burst in their own directory.
-bool PathTable::may_overtake_neighbours(const PendingRead& deletion) {
-  if (deletion.group.empty()) return true;
-  const auto writes = groups_.find("S" + deletion.group.substr(1));
-  const std::size_t few = limits_.burst_reads / 2;
-  return writes == groups_.end() || writes->second.in_burst <= few ||
-         ++writes->second.overtaken_by <= few;
-}
-
-std::set<std::string> PathTable::mass_deletions_below(const std::string& directory) const {
-  std::set<std::string> paths;
-  for (const auto& [path, read] : waiting_) {
-    if (read.deletion == Deletion::mass && is_at_or_below(path, directory)) paths.insert(path);
-  }
-  return paths;
-}
-
-void PathTable::release_deletion(const std::string& path) {
-  const auto at = waiting_.find(path);
-  if (at == waiting_.end() || at->second.deletion != Deletion::mass) return;
-  dequeue(at->second);
-  at->second.cause = ReadCause::visitor;
-  enqueue(at->second);
 }
 
 std::vector<const PendingRead*> PathTable::reads_below(const std::string& directory) const {

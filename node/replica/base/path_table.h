@@ -68,13 +68,6 @@ class PathTable {
   void leave_to_scan(const std::string& path);
   // Lowers the path's waiting read to bulk priority, because the peers cannot keep up.
   void pace(const std::string& path);
-  // Classifies the path's waiting read, if there is one.
-  void set_deletion(const std::string& path, Deletion deletion);
-  std::size_t count_mass_deletions() const { return mass_deletions_; }  // of the waiting reads
-  // Returns the paths at and below `directory` whose reads wait as a mass deletion.
-  std::set<std::string> mass_deletions_below(const std::string& directory) const;
-  // Lets the path's waiting read go first, if it is of a mass deletion.
-  void release_deletion(const std::string& path);
   // Orders a scan. Changes that add_change() has registered for `directory` end with that scan.
   void order_scan(const std::string& directory, const std::string& moved_from);
   void on(const ScansChanged& event);
@@ -190,18 +183,13 @@ class PathTable {
     ReportTime reported{};
     unsigned failed_reads = 0;
   };
-  struct Group {
-    std::size_t reads = 0;
-    std::size_t in_burst = 0;      // those of the reads that have bulk priority
-    std::size_t overtaken_by = 0;  // single deletions in its directory that have passed those
-  };
   using Waiting = std::map<std::string, PendingRead, std::less<>>;
   using ClaimsByPath = std::map<std::string, Claim, std::less<>>;
 
-  static Slot slot_of(const PendingRead& read) { return {read.priority, read.due_ms, read.ticket}; }
+  static Slot slot_of(const PendingRead& read);
   Kind known_kind(std::string_view path) const;
+  bool is_deletion(const PendingRead& read) const;
   void enqueue(PendingRead& read);
-  bool may_overtake_neighbours(const PendingRead& deletion);
   void dequeue(PendingRead& read);
   PendingRead take(Waiting::iterator at);
   void put_back(PendingRead read);
@@ -233,8 +221,8 @@ class PathTable {
   // At most one read waits for each path. The next three fields are indexes of these reads, and
   // enqueue() and dequeue() keep them in step.
   Waiting waiting_;
-  std::map<Slot, const PendingRead*> queue_;       // every waiting read, in the order of starting
-  std::unordered_map<std::string, Group> groups_;  // by PendingRead::group
+  std::map<Slot, const PendingRead*> queue_;  // every waiting read, in the order of starting
+  std::unordered_map<std::string, std::size_t> groups_;  // waiting reads by PendingRead::group
   // The old and new names of unread renames.
   std::set<std::pair<std::string, std::string>> renames_;
   ClaimsByPath claims_;  // bounded by the limit on the Applier's tasks and by has_capacity()
@@ -244,7 +232,7 @@ class PathTable {
   ReportTime last_report_;
   // The ordered scans that have not ended, by directory.
   std::map<std::string, ChangeTicket> scans_;
-  std::size_t running_reads_ = 0, publishing_ = 0, scan_backlog_ = 0, mass_deletions_ = 0;
+  std::size_t running_reads_ = 0, publishing_ = 0, scan_backlog_ = 0;
   std::map<Priority, std::uint64_t> read_ended_ms_;  // when each priority last made progress
   bool are_scans_running_ = false;
 };

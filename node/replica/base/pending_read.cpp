@@ -40,9 +40,7 @@ static void merge_due_time(PendingRead& read, const PendingRead& later) {
 void merge(PendingRead& read, PendingRead&& later) {
   merge_due_time(read, later);
   if (later.request.closed || later.request.whole || later.request.missing) read.busy_reads = 0;
-  const bool was_missing = read.request.missing;
   merge_request(read.request, std::move(later.request), later.cause);
-  if (was_missing && !read.request.missing) read.deletion = Deletion::none;
   read.cause = std::min(read.cause, later.cause);
   read.reported.merge(later.reported);
   read.is_of_scan |= later.is_of_scan;
@@ -58,7 +56,6 @@ Priority priority_of(const PendingRead& read, bool is_crowded) {
   // changed, and thousands of large files are read again. Nobody has written to them, so they must
   // not delay uploads.
   if (read.cause == ReadCause::retry && is_large(request)) return Priority::background;
-  if (read.deletion == Deletion::mass) return Priority::bulk;
   if (read.cause == ReadCause::backlog || read.is_paced || is_crowded) return Priority::bulk;
   return Priority::ordinary;
 }

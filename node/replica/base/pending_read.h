@@ -26,13 +26,6 @@ enum class Delay : std::uint8_t {
   backoff,   // a large file keeps growing; see ReadBackoff
 };
 
-// Whether a read is to publish a deletion that the watcher has reported; see MassDeletions.
-enum class Deletion : std::uint8_t {
-  none,
-  single,  // does not wait for a burst
-  mass,    // waits behind the files that were written before it, which may be its copies
-};
-
 // The next read of one path, which examines it for local changes. All requests since the path's
 // last read began are merged into one PendingRead.
 struct PendingRead {
@@ -57,7 +50,6 @@ struct PendingRead {
   Priority priority = Priority::ordinary;
   std::string group{};  // the group of similar reads that it counts towards, or ""
   ReportTime reported{};
-  Deletion deletion = Deletion::none;
 };
 
 // True if the file is known to be too large to be sent with its version.

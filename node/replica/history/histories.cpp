@@ -6,7 +6,7 @@
 
 namespace syncline::core {
 
-constexpr std::size_t kMaxRuns = 16, kMaxDeferredQueries = 256;
+constexpr std::size_t kMaxRuns = 16;
 constexpr std::string_view kRewindKey = "rewind";
 
 void Histories::add_folder(Tree& tree) {
@@ -80,7 +80,7 @@ Request Histories::ask(const NodeId& member, HistoryQuery query,
     return requests_.ask(member, std::move(query), kNever, std::move(handler));
   Request request = requests_.expect(member, kNever, std::move(handler));
   query.id = request.id();
-  answer_query(member, query);
+  on_query(member, query);
   return request;
 }
 
@@ -117,20 +117,16 @@ void Histories::deliver(const InternalEvent& event) {
 }
 
 void Histories::on_query(const NodeId& asker, const HistoryQuery& query) {
-  if (FolderHistory* history = find(query.folder)) history->deletions.begin(query);
-  answer_query(asker, query);
-}
-
-void Histories::answer_query(const NodeId& asker, const HistoryQuery& query) {
   const auto reply = [this, asker](HistoryPage page) {
     if (asker == env_.options.self) return requests_.on_answer(asker, std::move(page));
     if (peers_.greeted(asker)) env_.send(asker, Lane::control, std::move(page));
   };
   FolderHistory* history = find(query.folder);
-  if (!history) return reply({.id = query.id});
-  if (asker == env_.options.self || history->deletions.is_done_for(asker))
-    return history->answer(query, reply);
-  if (deferred_.size() < kMaxDeferredQueries) deferred_.emplace_back(asker, query);
+  if (history) {
+    history->answer(query, reply);
+  } else {
+    reply({.id = query.id});
+  }
 }
 
 void Histories::on_offer(const NodeId& peer, HistoryOffer offer) {
@@ -145,7 +141,6 @@ void Histories::on_link_up(const NodeId& peer) {
 }
 
 void Histories::on_link_down(const NodeId& peer) {
-  std::erase_if(deferred_, [&](const auto& query) { return query.first == peer; });
   for (auto& [id, history] : folders_) {
     history.sender.on_link_down(peer);
     history.receiver.on_link_down(peer);
@@ -172,12 +167,10 @@ void Histories::tick(bool trusts_clock) {
   resume();
   for (auto& [id, history] : folders_) {
     history.dates.tick();
-    history.deletions.tick();
     history.purges.tick(peers_);
     history.guard.tick(peers_);
     if (trusts_clock) history.retention.tick();
   }
-  for (const auto& [asker, query] : std::exchange(deferred_, {})) answer_query(asker, query);
   for (auto& [id, run] : runs_) run.tick();
   if (writing_ != 0 && runs_.at(writing_).view().over) end_writing();
 }

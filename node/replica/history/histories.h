@@ -42,7 +42,6 @@ class Histories {
  private:
   std::uint64_t add_run(HistoryOrder order, Hlc began, bool resumed);
   Request ask(const NodeId& member, HistoryQuery query, Requests::Handler<HistoryPage> handler);
-  void answer_query(const NodeId& asker, const HistoryQuery& query);
   void resume();
   void end_writing();
 
@@ -51,7 +50,6 @@ class Histories {
   Requests& requests_;
   std::map<FolderId, FolderHistory> folders_;
   std::map<std::uint64_t, Run> runs_;
-  std::vector<std::pair<NodeId, HistoryQuery>> deferred_;  // these wait for a DeletionFlush
   // The IDs of the latest run, and of the run that changes files (0 if there is none).
   std::uint64_t last_run_ = 0, writing_ = 0;
   bool resumed_ = false, trusts_clock_ = true;

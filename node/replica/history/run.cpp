@@ -70,7 +70,6 @@ Run::Run(FolderHistory& history, const Peers& peers, Requests& requests, Survey:
       pattern_(has_pattern(order) ? IgnoreRules::parse("- " + order.match) : IgnoreRules()),
       await_until_ms_(history.folder.now_ms() + kRequestTimeoutMs) {
   view_.order = order;
-  history.deletions.begin(query_of(order));
   if (order.what == Action::past) survey.live = Survey::Live::none;
   if (order.what == Action::check) survey.live = Survey::Live::with_tombstones;
   for (const auto& [node, peer] : peers) awaited_.merge(peer.vector);
@@ -89,7 +88,6 @@ void Run::on_link_up(const Peer& peer) {
 // the run would not undo a change that has not arrived yet.
 bool Run::may_go_on() {
   const FolderScope& folder = history_.folder;
-  if (!history_.deletions.is_done_for(folder.env.options.self)) return false;
   if (order.lists()) return true;
   return (folder.scanned || order.dry_run) && !(order.lists_all && view_.has_many_lines()) &&
          (folder.index.vector().covers(awaited_) || folder.now_ms() >= await_until_ms_) &&

@@ -109,25 +109,19 @@ void Survey::read_live() {
   if (!live_.ended) live_.after = page.back().first;
 }
 
-bool Survey::fill(const NodeId& member, Source& source) {
-  if (source.needs_page() && !source.is_asked) ask(member, source);
-  if (source.needs_page() && folder_.now_ms() >= source.deadline_ms) {
-    source.ended = true;
-    source.since_ms = 0;
-    absent_.push_back(member);
-  }
-  return !source.needs_page();
-}
-
 bool Survey::fill() {
-  const NodeId& self = folder_.env.options.self;
-  bool is_full = true;
-  for (auto& [member, source] : members_) is_full &= member == self || fill(member, source);
-  // The first query can make a peer send deletions (DeletionFlush), which our own pages must show.
-  have_peers_answered_ |= is_full;
-  if (!have_peers_answered_) return false;
   if (live_.needs_page()) read_live();
-  return fill(self, members_.at(self)) && !live_.needs_page() && is_full;
+  bool is_full = !live_.needs_page();
+  for (auto& [member, source] : members_) {
+    if (source.needs_page() && !source.is_asked) ask(member, source);
+    if (source.needs_page() && folder_.now_ms() >= source.deadline_ms) {
+      source.ended = true;
+      source.since_ms = 0;
+      absent_.push_back(member);
+    }
+    is_full &= !source.needs_page();
+  }
+  return is_full;
 }
 
 std::optional<std::uint64_t> Survey::since_ms() const {
@@ -139,7 +133,6 @@ std::optional<std::uint64_t> Survey::since_ms() const {
 }
 
 bool Survey::has_local_work() const {
-  if (!have_peers_answered_) return false;
   return live_.needs_page() || std::ranges::any_of(members_, [](const auto& member) {
            return member.second.needs_page() && !member.second.is_asked;
          });

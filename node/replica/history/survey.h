@@ -58,7 +58,6 @@ class Survey {
     std::uint64_t waited_ms = 0;      // the total time spent waiting for earlier pages
     bool needs_page() const { return page.empty() && !ended; }
   };
-  bool fill(const NodeId& member, Source& source);
   void ask(const NodeId& member, Source& source);
   void on_page(const NodeId& member, const HistoryPage& page);
   void read_live();
@@ -70,7 +69,6 @@ class Survey {
   const std::uint64_t timeout_ms_, total_timeout_ms_;
   std::map<NodeId, Source> members_;
   Source live_;  // its cursor `after` is a path, and not a history position
-  bool have_peers_answered_ = false;
   std::vector<NodeId> absent_;
   std::map<NodeId, HistoryView::SpaceEstimate> estimates_;
 };

@@ -29,15 +29,6 @@ bool BurstPacer::is_paced(const ReadRequest& request) const {
          sender_.window().is_full_for(folder_.id, request.path);
 }
 
-// True if the read is of a mass deletion, and an earlier upload still waits for a worker. The queue
-// keeps the order only within one priority.
-static bool would_overtake_upload(const PathTable& table, const PendingRead& read) {
-  if (read.deletion != Deletion::mass || read.priority != Priority::bulk) return false;
-  PathTable::Cursor cursor;
-  const PendingRead* upload = table.next_read(Priority::ordinary, cursor);
-  return RULE(mass_deletion_waits_for_uploads, upload && upload->ticket < read.ticket);
-}
-
 bool BurstPacer::may_overtake(const ReadRequest& request) {
   const auto& directory = folder_.peek(parent_of(request.path)).live;
   const bool is_new =
@@ -69,7 +60,7 @@ BurstPacer::Verdict BurstPacer::decide(Priority priority, const PendingRead& rea
   if (RULE(burst_is_paced, priority == Priority::ordinary && is_paced(request)) &&
       !RULE(upload_overtakes_burst_beside_it, may_overtake(request)))
     return Verdict::join_burst;
-  if (must_wait_for_peers(priority, request) || would_overtake_upload(folder_.table, read)) {
+  if (must_wait_for_peers(priority, request)) {
     retry_ms_ = folder_.now_ms() + kBackgroundPauseMs;
     return Verdict::wait;
   }

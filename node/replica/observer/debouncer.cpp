@@ -146,43 +146,12 @@ void Debouncer::on_entry(const WatchEvent& event) {
     mark(request_for(event), kAttributesMs);
   else
     mark(request_for(event), is_unclosed ? unclosed_delay_ms() : 0);
-  if (event.kind == EventKind::vanished) classify_deletion(event);
-  if (is_unclosed || event.kind == EventKind::arrived) classify_replacement(event);
   // Web requests on other servers wait for the changes that are registered below. They do not wait
   // for changes of attributes. Nor do they wait for an empty new file: that would have it read at
   // once, perhaps before its writer's open() has returned.
   if (event.kind == EventKind::attributes || (is_unclosed && event.file_bytes == 0U)) return;
   table_.add_change(event.path, size_of_event(event),
                     is_unclosed ? ChangeKind::link : ChangeKind::read);
-}
-
-// After `cp -a old new && rm -r old`, the deletions must not overtake the copies, or the peers
-// would have the files under neither name.
-void Debouncer::classify_deletion(const WatchEvent& event) {
-  const std::string& path = event.path;
-  // Neither a temporary file nor the node's own removal leads to a version.
-  if (!is_known_on_disk(path) || table_.step_of(path) == PathTable::Step::applying) return;
-  std::vector<std::string> mass = deletions_.add(path, env_.now.mono_ms);
-  if (mass.empty() && event.directory && has_mass_deletion_below(path)) mass.push_back(path);
-  if (!RULE(mass_deletion_waits_in_order, !mass.empty()))
-    return table_.set_deletion(path, Deletion::single);
-  for (const std::string& each : mass) {
-    const PendingRead* read = table_.waiting(each);
-    if (read && read->request.missing) table_.set_deletion(each, Deletion::mass);
-  }
-}
-
-// After `rm -r old; ln -s new old`, the link has to wait with the deletions.
-void Debouncer::classify_replacement(const WatchEvent& event) {
-  if (!event.directory && has_mass_deletion_below(event.path))
-    table_.set_deletion(event.path, Deletion::mass);
-}
-
-// If so, the read of a path that is no directory any more would publish all those deletions.
-bool Debouncer::has_mass_deletion_below(const std::string& path) const {
-  return std::ranges::any_of(table_.reads_below(path), [&](const PendingRead* read) {
-    return read->deletion == Deletion::mass && read->request.path != path;
-  });
 }
 
 void Debouncer::on_moved(const WatchEvent& event) {
@@ -200,7 +169,6 @@ void Debouncer::on_moved(const WatchEvent& event) {
   table_.add_change(event.path, size_of_event(event));
   // The old name is read after the new one, so its change counts as large if the file is large.
   table_.add_change(event.from, is_known ? size_of_event(event) : ChangeSize::small);
-  classify_replacement(event);
 }
 
 // Carries unread writes over to the new name after a rename, so that those files are hashed. A
@@ -341,9 +309,9 @@ void Debouncer::recheck_below(const std::string& directory) {
   std::erase(paths, directory);
   const auto known = env_.index.below(folder_, directory, "", env_.options.queues.rechecked_paths);
   for (const auto& [path, entry] : known) {
+    // A further report would take the date from a deletion that the watcher has reported already.
     const PendingRead* read = table_.waiting(path);
-    const bool keeps_its_turn = read && read->deletion == Deletion::mass;
-    if (is_on_disk(entry) && !keeps_its_turn) paths.push_back(path);
+    if (is_on_disk(entry) && !(read && read->reported.is_removal)) paths.push_back(path);
   }
   for (std::string& path : paths)
     on({EventKind::attributes, std::move(path), {}, false, false, {}});

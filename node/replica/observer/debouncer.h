@@ -5,7 +5,6 @@
 
 #include "node/replica/base/path_table.h"
 #include "node/replica/observer/directory_moves.h"
-#include "node/replica/observer/mass_deletions.h"
 #include "storage/watch/read_backoff.h"
 
 namespace syncline::core {
@@ -44,9 +43,6 @@ class Debouncer {
   bool backs_off(const WatchEvent& event);
   void on_modified(const WatchEvent& event);
   void on_entry(const WatchEvent& event);
-  void classify_deletion(const WatchEvent& event);
-  void classify_replacement(const WatchEvent& event);
-  bool has_mass_deletion_below(const std::string& path) const;
   void on_moved(const WatchEvent& event);
   void on_subtree(const WatchEvent& event);
   void on_directory_moved(const std::string& from, const std::string& to);
@@ -67,7 +63,6 @@ class Debouncer {
   PathTable& table_;
   ReadBackoff backoff_;
   DirectoryMoves moves_;
-  MassDeletions deletions_{(env_.options.queues.burst_reads + 1) / 2};
   std::deque<Scan> scans_;  // scans that wait for running jobs below their directory
   std::map<std::string, std::uint64_t> growing_ms_;  // when each growing file last changed
   // Whether file leases (F_SETLEASE) work, which tell if a file is open for writing. Assumed until

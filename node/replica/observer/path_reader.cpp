@@ -1,6 +1,5 @@
 #include "node/replica/observer/path_reader.h"
 
-#include "node/replica/api/unread_deletions.h"
 #include "node/replica/observer/inheritance.h"
 #include "protocol/rule.h"
 
@@ -17,18 +16,6 @@ void PathReader::start_reads() {
   debouncer.order_scans();
   pacer_.begin_step();
   for (const Priority priority : kPriorities) start_reads(priority);
-  save_unread_deletions();
-}
-
-// The number from before a restart or a pause stays until the scan has used it.
-void PathReader::save_unread_deletions() {
-  const std::size_t count = folder_.table.count_mass_deletions();
-  if (!folder_.scanned || std::exchange(saved_deletions_, count) == count) return;
-  const std::string key = unread_deletions_key(folder_.id);
-  if (count == 0 && folder_.env.load(key).empty()) return;
-  Writer out;
-  if (count > 0) out.varint(count);
-  folder_.env.save(key, out.take());
 }
 
 void PathReader::start_reads(Priority priority) {

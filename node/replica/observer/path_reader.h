@@ -37,7 +37,6 @@ class PathReader {
 
  private:
   void start_reads(Priority priority);
-  void save_unread_deletions();
   ReadOrder order_for(const std::string& path) const;
   bool is_stale_result(const PendingRead& read, const Observation& seen) const;
   void publish(const Observation& seen);
@@ -45,7 +44,6 @@ class PathReader {
   FolderScope& folder_;
   Observer& observer_;
   BurstPacer pacer_;
-  std::optional<std::size_t> saved_deletions_;  // nullopt until this run has saved the number
 };
 
 }  // namespace syncline::core

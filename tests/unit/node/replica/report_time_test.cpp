@@ -100,7 +100,7 @@ TEST_F(ReportTimeTest, ADeletionKeepsItsDateForMinutes) {
 // A peer's version that finds the file missing asks for a read, and so does a web request.
 TEST_F(ReportTimeTest, AWaitingDeletionKeepsItsDateIfThePathIsAskedFor) {
   farm_.machines[0].blind = false;
-  for (int n = 0; n < 40; ++n) farm_.upload(1, "old" + std::to_string(n), "old");
+  for (int n = 0; n < 400; ++n) farm_.upload(1, "old" + std::to_string(n), "old");
   farm_.advance(1000);
   farm_.machines[0].blind = true;
   std::vector<WatchEvent> events;
@@ -108,14 +108,14 @@ TEST_F(ReportTimeTest, AWaitingDeletionKeepsItsDateIfThePathIsAskedFor) {
     events.push_back({EventKind::closed_write, "new" + std::to_string(n), {}, false, false, {}});
     events.back().file_bytes = 200'000;
   }
-  for (int n = 0; n < 40; ++n) {
+  for (int n = 0; n < 400; ++n) {
     disk(0).app_remove("old" + std::to_string(n));
     events.push_back({EventKind::vanished, "old" + std::to_string(n), {}, false, false, {}});
   }
   farm_.feed(0, PathsChanged{1, events});
   farm_.advance(120'000);
-  write_on_peer("old39");
-  EXPECT_EQ(winner("old39"), "peer's");
+  write_on_peer("old399");
+  EXPECT_EQ(winner("old399"), "peer's");
 }
 
 TEST_F(ReportTimeTest, TheLastOfSeveralWritesCounts) {

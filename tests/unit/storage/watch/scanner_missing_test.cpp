@@ -122,23 +122,10 @@ TEST(Scanner, AMassDeleteIsRefused) {
   options.missing_percent = 100;
   EXPECT_THAT(world.scan(options).absent, SizeIs(126));
   options = world.options();
-  options.unread_deletions = 2;
-  EXPECT_THAT(world.scan(options).absent, SizeIs(126));
-  options = world.options();
   options.accept_deletions = true;
   EXPECT_THAT(world.scan(options).absent, SizeIs(126));
   world.marker_ok = false;
   EXPECT_EQ(world.scan().state, State::refused) << "the marker comes first";
-}
-
-TEST(Scanner, UnreadDeletionsDoNotHideTheLossOfTheOtherFiles) {
-  World world;
-  for (int i = 0; i < 300; ++i) world.write("f" + std::to_string(i));
-  world.learn_all();
-  for (int i = 1; i < 300; ++i) world.fs.app_remove("f" + std::to_string(i));
-  ScanOptions options = world.options();
-  options.unread_deletions = 180;
-  EXPECT_EQ(world.scan(options).state, State::missing);
 }
 
 TEST(Scanner, DirectoriesAreNoMassDelete) {
