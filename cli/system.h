@@ -9,6 +9,8 @@
 namespace syncline {
 
 bool user_is_root();
+// True for root, and with the capabilities to use other users' files.
+bool user_is_privileged();
 // Whether standard output is a terminal, or a regular file.
 bool writes_to_terminal();
 bool writes_to_file();

@@ -9,10 +9,12 @@
 #include <cstring>
 
 #include "cli/process.h"
+#include "storage/posix/privileges.h"
 
 namespace syncline {
 
 bool user_is_root() { return ::geteuid() == 0; }
+bool user_is_privileged() { return posix::read_privileges().reads_private_files; }
 bool writes_to_terminal() { return ::isatty(STDOUT_FILENO) == 1; }
 
 bool writes_to_public_file() {

@@ -13,6 +13,7 @@
 namespace syncline {
 
 bool user_is_root() { return win32::is_administrator(); }
+bool user_is_privileged() { return user_is_root(); }
 
 static bool is_console_stream(DWORD stream) {
   DWORD mode = 0;

@@ -191,7 +191,7 @@ int run_home(const char* home) { return run_node({home}); }
 
 int run_command(const CLI::App& app, Arguments& a) {
   if (!a.setup.folder.empty()) {
-    if (const Status good = check_folder_argument(a.setup.folder, running_as_root()); !good)
+    if (const Status good = check_folder_argument(a.setup.folder, running_privileged()); !good)
       return failed(good.error());
   }
   if (app.got_subcommand("try-disk")) return try_disk(a.setup.folder);

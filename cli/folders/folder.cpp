@@ -89,8 +89,16 @@ Result<PreviewReply> await_preview(const Context& context, const FolderPreviewRe
   }
 }
 
+// The node will open the directory, and it may have capabilities that its user's shell lacks.
+Status check_directory_for_node(const Context& context, const std::string& typed) {
+  if (user_is_privileged() || is_absolute_path(typed)) return check_folder_argument(typed, true);
+  return ask(context.home, StatusRequest{}).and_then([&](const StatusReply& node) {
+    return check_folder_argument(typed, node.privileged);
+  });
+}
+
 int run_folder_add(const Context& context, FolderAddRequest request, const LossOptions& options) {
-  if (const Status good = check_folder_argument(request.path, user_is_root()); !good)
+  if (const Status good = check_directory_for_node(context, request.path); !good)
     return failed(good.error());
   request.path = absolute_path(path_across_releases(request.path));
   warn_of_release(request.path);
@@ -157,7 +165,7 @@ void declare_folder_resume(Command resume) {
   const LossOptions& options = declare_loss_options(resume);
   resume.runs([&request, &options](const Context& context) {
     if (!request.history_from.empty()) {
-      if (const Status good = check_folder_argument(request.history_from, user_is_root()); !good)
+      if (const Status good = check_directory_for_node(context, request.history_from); !good)
         return failed(good.error());
       request.history_from = absolute_path(request.history_from);
     }

@@ -123,7 +123,7 @@ std::vector<std::string> synclined_words(const std::string& home, const SetupOpt
 
 // Has synclined make the home, starts the service if there is one, and prints what to do next.
 int set_up_node(const Context& context, SetupOptions setup) {
-  if (const Status good = check_folder_argument(setup.folder, user_is_root()); !good)
+  if (const Status good = check_folder_argument(setup.folder, user_is_privileged()); !good)
     return failed(good.error());
   setup.folder = path_across_releases(setup.folder);
   const std::string folder = absolute_path(setup.folder);

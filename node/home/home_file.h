@@ -63,6 +63,8 @@ class HomeLock {
 
 std::string host_name();  // empty if the machine has none
 bool running_as_root();
+// True for root, and with the capabilities to use other users' files.
+bool running_privileged();
 
 // Returns the numeric addresses of the interfaces that are up, except loopback and link-local ones.
 std::vector<std::string> interface_addresses(bool ipv4, bool ipv6);

@@ -20,6 +20,7 @@
 #include "node/home/home_file.h"
 #include "storage/disk/file_posix.h"
 #include "storage/posix/fd.h"
+#include "storage/posix/privileges.h"
 #include "storage/posix/trusted_path.h"
 
 namespace syncline {
@@ -242,6 +243,7 @@ std::string host_name() {
 }
 
 bool running_as_root() { return ::geteuid() == 0; }
+bool running_privileged() { return posix::read_privileges().reads_private_files; }
 
 std::vector<std::string> interface_addresses(bool ipv4, bool ipv6) {
   ifaddrs* first = nullptr;

@@ -156,6 +156,7 @@ std::string host_name() {
 }
 
 bool running_as_root() { return win32::is_administrator(); }
+bool running_privileged() { return running_as_root(); }
 
 std::vector<std::string> interface_addresses(bool ipv4, bool ipv6) {
   uv_interface_address_t* list = nullptr;

@@ -175,7 +175,7 @@ void fields(Io& io, T& v) {
       io("absent", v.absent, limits::members);
   io("fully_synced_copies", v.fully_synced_copies), io("persistent_copies", v.persistent_copies);
   io("barriers", v.barriers);
-  io("archive", v.archive);
+  io("archive", v.archive), io("privileged", v.privileged);
 }
 
 template <class Io, json::Is<FolderBehind> T>

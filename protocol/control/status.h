@@ -224,6 +224,7 @@ struct StatusReply {
   std::uint64_t persistent_copies = 0;  // those of them that are not ephemeral
   BarrierStatus barriers{};
   bool archive = false;
+  bool privileged = false;  // runs as root, or has the capabilities to use other users' files
   bool operator==(const StatusReply&) const = default;
 };
 

@@ -21,11 +21,11 @@
 #include "storage/disk/disk_probe.h"
 #include "storage/disk/file_posix.h"
 #include "storage/disk/file_system.h"
-#include "storage/disk/privileges.h"
 #include "storage/disk/quota_project_posix.h"
 #include "storage/disk/resolver_posix.h"
 #include "storage/disk/root_access.h"
 #include "storage/posix/foreign_mount.h"
+#include "storage/posix/privileges.h"
 #include "storage/posix/trusted_path.h"
 
 namespace syncline {

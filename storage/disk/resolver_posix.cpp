@@ -12,9 +12,9 @@
 #include <cerrno>
 
 #include "protocol/record.h"
-#include "storage/disk/privileges.h"
 #include "storage/posix/access.h"
 #include "storage/posix/foreign_mount.h"
+#include "storage/posix/privileges.h"
 
 namespace syncline::posix {
 namespace {

@@ -14,7 +14,7 @@ namespace {
 // A report is written on bad days, so its exit status says only that it was written.
 int run_doctor(const Context& context, RunDoctor doctor) {
   if (!doctor.folder.empty()) {
-    if (const Status good = check_folder_argument(doctor.folder, user_is_root()); !good)
+    if (const Status good = check_folder_argument(doctor.folder, user_is_privileged()); !good)
       return failed(good.error());
     doctor.folder = absolute_path(doctor.folder);
   }

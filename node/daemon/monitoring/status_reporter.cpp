@@ -190,6 +190,7 @@ void StatusReporter::add_peers(StatusReply& s) const {
   const auto views = driver_.replica().peers();
   s.ephemeral = home_.config.ephemeral;
   s.archive = home_.config.archive;
+  s.privileged = running_privileged();
   s.fully_synced = is_fully_synced_copy(driver_.replica().role());
   for (const Member& m : members_.all()) {
     if (m.node == home_.identity.node && !m.addresses.empty()) s.address = m.addresses.front();
