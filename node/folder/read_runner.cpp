@@ -182,7 +182,7 @@ void ReadRunner::finish(Batch& batch) {
 void ReadRunner::report(const ReadOrder& order, Observation seen, bool is_verified) {
   const ReadRequest& request = order.request;
   note_step_back(order.known, seen);
-  find_private_directory(seen);
+  find_closed_directory(seen);
   if (seen.state == State::busy) {
     spdlog::debug("{}: waits: {}", context_.options.shown(request.path),
                   text_of(PathReason::open_for_writing).name);
@@ -228,10 +228,15 @@ void ReadRunner::note_step_back(const DiskState& known, const Observation& seen)
 
 // This looks at the disk again, because the event of a chown that has opened the directory may have
 // passed already. Every later event reaches the replica after this observation.
-void ReadRunner::find_private_directory(Observation& seen) {
-  if (seen.problem_kind != ProblemKind::private_directory) return;
+void ReadRunner::find_closed_directory(Observation& seen) {
+  const bool is_private = seen.problem_kind == ProblemKind::private_directory;
+  if (!is_private && seen.problem_kind != ProblemKind::permission_denied) return;
   const auto folder = context_.options.slot->get();
-  if (folder) seen.private_directory = folder->fs->private_directory_at(seen.path);
+  if (!folder) return;
+  if (is_private)
+    seen.private_directory = folder->fs->private_directory_at(seen.path);
+  else if (seen.type == FileType::other)
+    seen.is_in_closed_directory = folder->fs->denies_search(parent_path(seen.path));
 }
 
 void ReadRunner::note_problem(const Observation& seen) {
@@ -249,7 +254,7 @@ Observation ReadRunner::on_problem(ScanProblem problem) {
   seen.problem = std::move(problem.reason);
   seen.problem_kind = problem.kind;
   if (problem.is_unlistable) seen.type = FileType::directory;
-  find_private_directory(seen);
+  find_closed_directory(seen);
   note_problem(seen);
   if (seen.path == kIgnoreFile) listener_.ignore_file_touched();
   return seen;

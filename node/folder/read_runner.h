@@ -68,7 +68,7 @@ class ReadRunner {
   void finish(Batch& batch);
   void report(const ReadOrder& order, Observation seen, bool is_verified);
   std::optional<std::uint64_t> removal_time(const std::string& path) const;
-  void find_private_directory(Observation& seen);
+  void find_closed_directory(Observation& seen);
   void note_problem(const Observation& seen);
   void note_step_back(const DiskState& known, const Observation& seen);
   void do_without_leases();

@@ -183,6 +183,8 @@ class FileSystem {
   // right. Where `directory` is missing or out of reach, the nearest one above it decides. A
   // read-only disk does not count.
   virtual bool is_locked_out_of(std::string_view /*directory*/) { return false; }
+  // True if this process lacks the search permission (`x`) for `directory`.
+  virtual bool denies_search(std::string_view /*directory*/) { return false; }
   // True if this process may give files to other users.
   virtual bool can_set_owner() const { return false; }
   // True if users can make hard links only to files that they may change (fs.protected_hardlinks).

@@ -97,6 +97,7 @@ class PosixFileSystem : public FileSystem {
   Result<DiskUsage> usage() override;
   Status check_root() override;
   bool is_locked_out_of(std::string_view directory) override;
+  bool denies_search(std::string_view directory) override;
   void interrupt() override { *interrupted_ = true; }
   void track_writes(std::weak_ptr<WriteTracker> tracker) override {
     const std::lock_guard lock(mutex_);
@@ -214,6 +215,12 @@ bool PosixFileSystem::is_locked_out_of(std::string_view directory) {
   if (!found || found->type != FileType::directory || !at) return false;
   if (::faccessat(at->fd(), at->c_name(), W_OK | X_OK, AT_EACCESS) == 0) return false;
   return errno == EPERM || (errno == EACCES && !is_own(*found));
+}
+
+bool PosixFileSystem::denies_search(std::string_view directory) {
+  const auto fd = paths_.open(directory, O_PATH | O_DIRECTORY, "look into");
+  if (!fd) return fd.error().cause == Error::Cause::permission;
+  return ::faccessat(fd->get(), ".", X_OK, AT_EACCESS) != 0 && errno == EACCES;
 }
 
 // A scan must tell a directory that locks this node out, such as lost+found, from a failing disk.

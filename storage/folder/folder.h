@@ -33,6 +33,8 @@ struct Observation {
   DiskState disk;
   // The type of a path that could not be read or listed. FileType::other if that is not known.
   FileType type = FileType::other;
+  // Set by the caller: the type is unknown because the path's directory lacks search permission.
+  bool is_in_closed_directory = false;
   // Set by the caller: an application closed the file after writing.
   bool written = false;
   // True if the system cannot tell whether an application is writing this file.

@@ -3,6 +3,7 @@ import datetime
 import os
 import pwd
 import shutil
+import signal
 import subprocess
 import sys
 
@@ -188,6 +189,74 @@ class Permissions(e2e_case.ClusterTest):
             ("good\n", 0o755, 0o755),
             ((second.folder / "there/a").read_text(), mode(second, "here"), mode(second, "there")),
         )
+
+    def join_as(self, user, *capabilities):
+        """Starts a second node as `user`. Returns it, and a function that runs its commands as that
+        user without the capabilities.
+        """
+        second = self.farm.new_node()
+        for name in ("synclined", "syncline"):
+            program = shutil.copy(self.farm.binaries / name, self.farm.directory)
+        self.give_to_site(second.folder)
+        second.home.mkdir(0o700)
+        shutil.chown(second.home, user)
+        shell = ["setpriv", f"--reuid={user}", f"--regid={user}", "--clear-groups"]
+        granted = ",".join(["-all", *(f"+{each}" for each in capabilities)])
+        service = [*shell, f"--inh-caps={granted}", f"--ambient-caps={granted}", "--pdeathsig=keep"]
+        home = ["--home", second.home]
+        subprocess.run(
+            [*service, program, "join", "-", second.folder, *home, *second._addresses()],
+            input=self.first.invite(),
+            text=True,
+            check=True,
+        )
+        second.process = second.host.popen([*service, program, "run", *home], stdout=sys.stderr)
+        second.wait_ready(self.deadline(60))
+
+        def run(*words, with_capabilities=False, **options):
+            command = [*(service if with_capabilities else shell), program, *words, *home]
+            return subprocess.run(command, capture_output=True, text=True, **options)
+
+        return second, run
+
+    def test_a_node_with_capabilities_takes_no_relative_directory(self):
+        _, run = self.join_as("daemon", "chown", "dac_override", "fowner", "fsetid", "lease")
+        decoy = self.farm.directory / "decoy"
+        decoy.mkdir()
+        for words, with_capabilities in (
+            (("folder", "add", "."), False),
+            (("folder", "resume", "--history-from", "."), False),
+            (("init", "."), True),
+            (("doctor", "."), True),
+        ):
+            done = run(*words, with_capabilities=with_capabilities, cwd=decoy)
+            self.assertIn("type the absolute path", done.stderr, words)
+        self.assertEqual([], os.listdir(decoy))
+
+    def test_a_node_without_capabilities_takes_a_relative_directory(self):
+        second, run = self.join_as("www-data")
+        media = second.folder.with_name("media")
+        media.mkdir()
+        self.give_to_site(media)
+        done = run("folder", "add", ".", cwd=media)
+        self.assertEqual(0, done.returncode, done.stderr)
+
+    def test_a_file_in_a_directory_without_search_permission_is_reported(self):
+        (self.first.folder / ".synclineignore").write_text(".*/\n")
+        (self.first.folder / "d").mkdir()
+        self.give_to_site(self.first.folder)
+        second, _ = self.join_as("www-data")
+        self.wait_equal()
+        second.process.send_signal(signal.SIGSTOP)
+        (second.folder / "d/.htaccess").write_text("Require all denied")
+        (second.folder / "d").chmod(0o644)
+        second.process.send_signal(signal.SIGCONT)
+        self.wait_for(lambda: "d/.htaccess" in second.cli("status").stdout, "it is reported")
+        self.assertEqual(1, second.cli("status", "--check").returncode)
+        for node in self.farm.nodes:
+            self.assertNotEqual(0, node.cli("wait", node.folder, "--strict").returncode)
+        (second.folder / "d").chmod(0o755)
+        self.wait_equal(also=(self.first.folder / "d/.htaccess").exists)
 
     def test_a_name_cannot_forge_a_log_line(self):
         folder = self.farm.directory / "x\nforged" / "media"

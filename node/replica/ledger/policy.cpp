@@ -30,8 +30,9 @@ bool Policy::ignores(const Observation& seen, const PathEntry& entry) const {
     if (seen.type != FileType::other)
       return rules->ignores(seen.path, seen.type == FileType::directory);
     // Another user's FUSE mount denies even a stat, and a rule for directories must cover it.
-    if (seen.state == State::failed && seen.problem_kind != ProblemKind::permission_denied)
-      return rules->ignores_both(seen.path);
+    const bool may_be_mount =
+        seen.problem_kind == ProblemKind::permission_denied && !seen.is_in_closed_directory;
+    if (seen.state == State::failed && !may_be_mount) return rules->ignores_both(seen.path);
   }
   return rules->ignores_either(seen.path);
 }
