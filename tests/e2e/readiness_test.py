@@ -497,6 +497,29 @@ class Health(e2e_case.ClusterTest):
             ["earlier", "later"], [(second.folder / name).read_text() for name in ("page", "loser")]
         )
 
+    @e2e_case.own_folders
+    def test_expected_failure_a_write_beside_a_full_index_is_dated_late(self):
+        """See tests/sim/KNOWN.md. If this is ever repaired, the later write will win."""
+        first, second = self.farm.nodes
+        (first.folder / "page").write_text("original")
+        self.wait_equal(30)
+        ballast = self.stop_the_second_index()
+        e2e_case.wait_until(
+            lambda: not any(peer["linked"] for peer in first.status()["peers"]),
+            "the other node misses it",
+            self.deadline(30),
+        )
+        (second.folder / "page").write_text("earlier")
+        (first.folder / "page").write_text("later")
+        e2e_case.wait_until(
+            lambda: first.json("history", "page")["versions"][0]["size"] == len("later"),
+            "the later write is published",
+            self.deadline(30),
+        )
+        ballast.unlink()
+        self.wait_equal(30, also=first.conflicts)
+        self.assertEqual("earlier", (first.folder / "page").read_text())
+
     def test_an_index_that_cannot_be_written(self):
         first = self.farm.nodes[0]
         index, aside = first.home / "index", first.home / "aside"

@@ -156,5 +156,28 @@ class RetiredFolder(e2e_case.ClusterTest):
         self.until((self.two.folder / "meanwhile").exists, "it is the same folder")
 
 
+class Split(e2e_case.ClusterTest):
+    nodes = 2
+    links_can_be_cut = True
+
+    def test_expected_failure_a_server_that_is_cut_off_retires_the_others_folder(self):
+        """See tests/sim/KNOWN.md. If this is ever repaired, web1 will stay in service."""
+        one, two = self.farm.nodes
+        self.farm.isolate(two)
+        media(one).mkdir()
+        (media(one) / "photo").write_text("photo")
+        one.command("folder", "add", media(one))
+        two.command("folder", "add", media(two))
+        two.command("folder", "remove", "media", "--force")
+        two.command("folder", "add", media(two).with_name("again"), "--name", "media")
+        self.farm.reunite(two)
+        e2e_case.wait_until(
+            lambda: "folder remove media" in one.cli("status").stdout and not one.ready(),
+            lambda: "web1 is out of service: " + one.cli("status").stdout,
+            self.deadline(60),
+        )
+        self.assertEqual("photo", (media(one) / "photo").read_text())
+
+
 if __name__ == "__main__":
     e2e_case.main()
