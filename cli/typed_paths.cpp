@@ -48,6 +48,24 @@ Status TypedPaths::resolve(std::string& path) {
   return {};
 }
 
+Result<LocateReply> TypedPaths::pin(std::string& folder, std::string& path) {
+  const auto target = resolve(path).and_then([&] {
+    return ask(home_, LocateRequest{folder, path});
+  });
+  if (!target && target.error().code == Error::Code::unsupported)
+    return fail(Error::Code::refused,
+                "the running Syncline is older than this command; run `syncline restart`, and try "
+                "again");
+  if (!target) return target;
+  folder = target->folder;
+  path = "./" + target->path;
+  return target;
+}
+
+std::string target_text(const std::string& folder, const std::string& path) {
+  return printable((path.empty() ? "the whole folder " : path + " in the folder ") + folder);
+}
+
 Status TypedPaths::resolve_copy(std::string& path) {
   return is_bare_name(path) ? Status{} : resolve(path);
 }

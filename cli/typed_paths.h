@@ -2,6 +2,7 @@
 #include <optional>
 
 #include "cli/command.h"
+#include "protocol/control/history.h"
 #include "protocol/control/status.h"
 
 namespace syncline {
@@ -26,6 +27,10 @@ class TypedPaths {
   Status resolve_copy(std::string& path);
   // The same for a path or a pattern. '*.jpg' matches at any depth below the current directory.
   Status resolve_pattern(std::string& pattern);
+  // Resolves `path` once and for all, for a command that destroys or undoes something: asks the
+  // node what it means, and replaces `folder` and `path` by a form that no symlink can redirect
+  // later.
+  Result<LocateReply> pin(std::string& folder, std::string& path);
 
  private:
   const FolderStatus* folder_around(const std::string& path) const;
@@ -33,6 +38,9 @@ class TypedPaths {
   const std::string home_, folder_;
   std::optional<std::vector<FolderStatus>> folders_;
 };
+
+// Returns "the whole folder uploads", or "2026/a.jpg in the folder uploads", ready for printing.
+std::string target_text(const std::string& folder, const std::string& path);
 
 inline bool has_wildcards(const std::string& path) {
   return path.find_first_of("*?[") != path.npos;

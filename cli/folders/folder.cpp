@@ -230,8 +230,11 @@ void declare_folder_revert(Command revert) {
   revert.option("--folder", request.folder, "the folder that PATH is in");
   const LossOptions& options = declare_loss_options(revert);
   revert.runs([&request, &options](const Context& context) {
-    if (const Status read = TypedPaths(context, request.folder).resolve(request.path); !read)
-      return failed(read.error());
+    if (!request.path.empty()) {
+      const auto target = TypedPaths(context, request.folder).pin(request.folder, request.path);
+      if (!target) return failed(target.error());
+      announce(context, "local changes of " + target_text(target->folder, target->path) + ":\n");
+    }
     return run_with_losses(context, {LossesRequest::Command::revert, request.folder, request.path},
                            options,
                            [&] { return ask_and_tell(context, request, render_reverted); });

@@ -6,6 +6,7 @@
 #include "cli/recover/run_rewind.h"
 #include "cli/table.h"
 #include "protocol/text/local_time.h"
+#include "protocol/text/native_path.h"
 
 namespace syncline {
 namespace {
@@ -37,13 +38,29 @@ std::string render_history(const HistoryReply& history) {
   return out + without_answer(history.absent);
 }
 
-int run_purge(const Context& context, const PurgeRequest& request, bool yes) {
+// Neither a symlink nor "." will do for that, because the site may have chosen where they lead.
+bool names_whole_folder(const std::string& typed, const LocateReply& target) {
+  std::string name = with_slashes(typed);
+  while (name.ends_with('/')) name.pop_back();
+  return name == target.folder || name == target.root;
+}
+
+int run_purge(const Context& context, PurgeRequest request, bool yes) {
+  const std::string typed = request.path;
+  const auto target = TypedPaths(context, request.folder).pin(request.folder, request.path);
+  if (!target) return failed(target.error());
+  const std::string text = target_text(target->folder, target->path);
+  if (target->path.empty() && !names_whole_folder(typed, *target))
+    return failed({Error::Code::invalid,
+                   fmt::format("{} leads to {}; name a path below {}, or that directory itself if "
+                               "you mean all files",
+                               shell_word(typed), text, shell_word(target->root))});
   if (!yes) {
-    const Status confirmed = confirm(fmt::format(
-        "Permanently erase the history of {} on all servers?", printable(request.path)));
+    const Status confirmed =
+        confirm(fmt::format("Permanently erase the history of {} on all servers?", text));
     if (!confirmed) return failed(confirmed.error());
   }
-  const auto reply = ask(context.home, request);
+  const auto reply = ask(context.home, request, 2 * kAnswerMs);  // the node waits twice
   if (!reply) return failed(reply.error());
   if (reply->absent.empty()) return tell(context, *reply, "erased on all servers\n");
   tell(context, *reply, order_line(*reply));
@@ -75,8 +92,6 @@ void add_history_command(Command above) {
   purge.option("PATH", request.path, kPathHelp).required();
   purge.flag("--yes", yes, "do not ask for confirmation");
   purge.runs([&request, &yes](const Context& context) {
-    if (const Status read = TypedPaths(context, request.folder).resolve(request.path); !read)
-      return failed(read.error());
     return run_purge(context, {request.folder, request.path}, yes);
   });
 }

@@ -96,6 +96,8 @@ Status confirm_surplus(const Context& context, const std::vector<Selection>& sel
   for (const Selection& each : selections) {
     if (each.surplus.empty()) continue;
     total.add(each.trial);
+    reasons += fmt::format("{} means {}\n", printable(each.request.path),
+                           target_text(each.trial.folder, each.trial.path));
     reasons += printable(each.request.path + ": " + each.surplus) + '\n';
   }
   if (reasons.empty()) return {};

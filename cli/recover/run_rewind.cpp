@@ -12,6 +12,7 @@
 #include "cli/recover/rewind_verification.h"
 #include "cli/system.h"
 #include "cli/table.h"
+#include "cli/typed_paths.h"
 #include "protocol/text/local_time.h"
 #include "protocol/text/plural.h"
 
@@ -59,11 +60,11 @@ static Status confirm_and_rewind(const Context& context, const RewindOptions& op
   RewindRequest request = options.request;
   request.all = request.dry_run;
   request.dry_run |= asks;
-  if (!context.json && request.to.ms > 0 && request.dry_run)
-    std::cout << printable(request.path) << " as it was at " << exact_local_time(request.to)
-              << ":\n";
   auto reply = follow_rewind(context, request);
   if (!reply) return tl::unexpected(reply.error());
+  if (!context.json && request.to.ms > 0 && request.dry_run)
+    std::cout << target_text(reply->folder, reply->path) << " as it was at "
+              << exact_local_time(request.to) << ":\n";
   const bool has_work = request.action == RewindRequest::Action::reject ||
                         !reply->changes.empty() || reply->directories > 0;
   const bool is_final = !options.request.dry_run && !(asks && has_work);
@@ -74,8 +75,11 @@ static Status confirm_and_rewind(const Context& context, const RewindOptions& op
   if (!checked) return checked;
   if (asks && has_work) {
     request.dry_run = false;
-    if (!reply->server.empty()) {  // the answer is about the alarm that was shown
-      request.folder = reply->folder;
+    // The answer is about the target or alarm that was shown, wherever the typed path leads by now.
+    request.folder = reply->folder;
+    if (reply->server.empty()) {
+      request.path = "./" + reply->path;
+    } else {
       request.server = reply->server;
       request.to = reply->since;
     }

@@ -204,7 +204,7 @@ Status confirm_drop(const Context& context, const ConflictIds& ids) {
     announce(
         context,
         fmt::format("The history is off, so {} of {} will be deleted for good on all servers.\n",
-                    counted(ids.size(), "losing version"), printable(c.path)));
+                    counted(ids.size(), "losing version"), target_text(c.folder, c.path)));
     return confirm("Continue?");
   }
   return {};

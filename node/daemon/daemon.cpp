@@ -380,6 +380,7 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
       [&](const HistoryRequest& r) { history_.list(r, answer); },
       [&](const DeletedRequest& r) { deleted_.list(r, answer); },
       [&](const RewindRequest& r) { history_.rewind(r, answer); },
+      [&](const LocateRequest& r) { answer(history_.locate(r)); },
       [&](const PurgeRequest& r) { history_.purge(r, answer); },
       [&](const ApproveRequest& r) { history_.approve(r, answer); },
       [&](const WaitRequest& r) { clients_.wait(r, answer); },

@@ -19,7 +19,7 @@ std::string_view request_name(const ControlRequest& request) {
       "folder_remove", "folder_pause",   "folder_resume", "history", "rewind",        "purge",
       "approve",       "folder_preview", "events",        "ui",      "deleted",       "keys",
       "key_issue",     "key_revoke",     "begin",         "explain", "folder_refill", "losses",
-      "hand_over"};
+      "hand_over",     "locate"};
   return words[request.index()];
 }
 
@@ -201,6 +201,7 @@ template Result<RewindReply> decode_reply(std::string_view);
 template Result<DeletedReply> decode_reply(std::string_view);
 template Result<ExplainReply> decode_reply(std::string_view);
 template Result<OrderReply> decode_reply(std::string_view);
+template Result<LocateReply> decode_reply(std::string_view);
 
 std::string json_text(const std::vector<DeletedEntry>& files) {
   std::string text;

@@ -367,13 +367,13 @@ using ControlRequest =
                  FolderPauseRequest, FolderResumeRequest, HistoryRequest, RewindRequest,
                  PurgeRequest, ApproveRequest, FolderPreviewRequest, EventsRequest, UiRequest,
                  DeletedRequest, KeysRequest, KeyIssueRequest, KeyRevokeRequest, BootstrapRequest,
-                 ExplainRequest, RefillRequest, LossesRequest, HandOverRequest>;
+                 ExplainRequest, RefillRequest, LossesRequest, HandOverRequest, LocateRequest>;
 using ControlReply =
     std::variant<Done, ConfigReply, StatusReply, ReadyReply, MembersReply, InviteReply,
                  ConflictsReply, ConflictShowReply, RestoreReply, WaitReply, RevertReply,
                  DrainReply, EvictReply, AddressReply, VerifyReply, FolderReply, HistoryReply,
                  RewindReply, OrderReply, PreviewReply, EventsReply, UiReply, DeletedReply,
-                 KeysReply, KeyReply, ExplainReply, RefillReply, LossesReply>;
+                 KeysReply, KeyReply, ExplainReply, RefillReply, LossesReply, LocateReply>;
 
 // Convert to and from lines without their newline. Decoding fails with Error::invalid, or with the
 // error that a reply carries. A reply above limits::control_reply_bytes is encoded as Error::full.

@@ -135,6 +135,18 @@ struct OrderReply {
   std::vector<std::string> archives{};  // other members that give up no version for this order
   bool operator==(const OrderReply&) const = default;
 };
+// The reply to LocateRequest.
+struct LocateReply {
+  std::string folder, root;  // the folder's name, and its configured path
+  std::string path;          // relative to the folder; "" for the whole folder
+  bool operator==(const LocateReply&) const = default;
+};
+// Tells what a command would take `path` for, so that it can be shown before a confirmation.
+struct LocateRequest {
+  using Reply = LocateReply;
+  std::string folder, path;
+  bool operator==(const LocateRequest&) const = default;
+};
 // Erases the past of `path` and of all below it. Error::not_found: this node knows no such path.
 // Error::refused: the order is given, but another member is an archive, and keeps the versions.
 struct PurgeRequest {

@@ -28,9 +28,14 @@ void fields(Io& io, T& v) {
   io("versions", v.versions, limits::history_listed);
 }
 template <class Io, class T>
-requires json::Is<T, HistoryRequest> || json::Is<T, PurgeRequest>
+requires json::Is<T, HistoryRequest> || json::Is<T, PurgeRequest> || json::Is<T, LocateRequest>
 void fields(Io& io, T& v) {
   io("folder", v.folder, limits::name_bytes), io("path", v.path, limits::control_path_bytes);
+}
+template <class Io, json::Is<LocateReply> T>
+void fields(Io& io, T& v) {
+  io("folder", v.folder), io("root", v.root, limits::control_path_bytes);
+  io("path", v.path, limits::control_path_bytes);
 }
 
 template <class Io, json::Is<DeletedEntry> T>

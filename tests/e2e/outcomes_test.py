@@ -159,6 +159,32 @@ class Purges(Outcomes):
         (self.one.folder / "d/secret").unlink()
         self.assert_purged()
 
+    def test_an_ignored_path_is_purged(self):
+        self.keep_in_the_history()
+        self.write(".synclineignore", b"/d/\n")
+        self.assert_purged()
+
+    def test_an_archive_that_is_behind_waits_for_the_deletion(self):
+        archive = self.farm.new_node()
+        archive.command(
+            "join", "-", archive.folder, "--archive", *archive._addresses(), input=self.one.invite()
+        )
+        archive.start()
+        self.two.command("cluster", "leave", "--yes")  # it would pass the deletion on
+        (self.one.folder / "d").mkdir()
+        (self.one.folder / "d/secret").write_bytes(SECRET)
+        self.until(lambda: self.copies(archive), "the archive has the file")
+        self.one.command("config", "set", "upload", "100 KiB/s")
+        for number in range(20):
+            (self.one.folder / f"import-{number}").write_bytes(os.urandom(30_000))
+        self.until(lambda: self.one.status()["totals"]["files"] > 5, "the import has begun")
+        (self.one.folder / "d/secret").unlink()
+        said = archive.command("history", "purge", "uploads/d/secret", "--yes")
+        self.assertEqual("erased on all servers\n", said)
+        self.assertEqual([], self.copies(self.one, archive))
+        self.until((archive.folder / "import-19").exists, "the import has ended")
+        self.assertEqual([], self.copies(self.one, archive))
+
     def test_a_removal_that_fails_is_reported_and_repeated_even_after_a_restart(self):
         thaw = self.freeze(os.path.dirname(self.keep_in_the_history()))
         self.assert_refused(self.purge(), 1, "not erased yet on web2 (it could not delete")

@@ -5,6 +5,7 @@ import time
 
 import e2e_case
 from farm import tree
+from terminal import Terminal
 
 REMOVAL_PAUSE_S = 2  # deletions that are further apart are not one `rm -r`
 FILES = ("logo.png", "a/logo.png", "a/deep/b.png", "a/shell.php", "b/logo.png", "b/only.txt")
@@ -78,6 +79,63 @@ class TypedPaths(e2e_case.ClusterTest):
         self.assertIn("b/only.txt", self.assert_asks("restore", "only.txt"))
         self.node.command("restore", "b", "--yes")
         self.assertEqual(set(FILES) - {"a/shell.php"}, self.those_with("old"))
+
+    def damage_and_plant_symlinks(self):
+        """Returns a time before the damage, and a directory of the site's outside the folder."""
+        before = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(milliseconds=1)
+        self.node.command("wait", "uploads")
+        self.write_all("new")
+        site = self.folder.with_name("site")
+        site.mkdir()
+        for name in ("ransom.bin", "uploads"):
+            (site / name).symlink_to(self.folder)
+        return before.isoformat(timespec="milliseconds"), site
+
+    def test_a_symlink_under_a_files_name_does_not_select_the_whole_folder(self):
+        before, site = self.damage_and_plant_symlinks()
+        for command in (
+            ("history", "purge"),
+            ("rewind", "--to", before),
+            ("restore", "--at", before),
+            ("restore", "--deleted-from", before),
+            ("folder", "revert"),
+        ):
+            for path in (f"{site}/ransom.bin", f"{site}/ransom.bin/", "ransom.bin", "ransom.bin/."):
+                with self.subTest(command=command, path=path):
+                    done = self.node.cli(*command, path, "--yes", cwd=site)
+                    self.assertNotEqual(0, done.returncode)
+                    self.assertIn("leads to the whole folder uploads", done.stderr)
+        self.assertEqual(set(FILES), self.those_with("new"))
+        self.node.command("wait", site / "ransom.bin")
+        self.node.command("rewind", site / "uploads", "--to", before, "--yes")
+        self.assertEqual(set(FILES), self.those_with("old"))
+
+    def test_a_whole_folder_is_purged_only_by_its_name_or_configured_path(self):
+        _, site = self.damage_and_plant_symlinks()
+        for path, cwd in ((site / "uploads", "/"), (".", site / "ransom.bin"), (".", "/")):
+            done = self.node.cli("history", "purge", path, "--yes", cwd=cwd)
+            self.assertNotEqual(0, done.returncode)
+            self.assertIn("leads to the whole folder uploads", done.stderr)
+        self.assertEqual(2, len(self.node.json("history", "logo.png")["versions"]))
+        for path in ("uploads", f"{self.folder}/"):
+            terminal = Terminal(self, self.node, "history", "purge", path)
+            self.assertIn("history of the whole folder uploads on", terminal.await_question())
+            self.assertEqual(0, terminal.answer("y").returncode)
+        self.assertEqual(1, len(self.node.json("history", "logo.png")["versions"]))
+
+    def test_the_answer_is_about_the_target_that_was_shown(self):
+        before, site = self.damage_and_plant_symlinks()
+        for command in (("rewind", "--to", before), ("history", "purge")):
+            (site / "dir").symlink_to(self.folder / "a")
+            terminal = Terminal(self, self.node, *command, site / "dir/logo.png")
+            self.assertIn("a/logo.png in the folder uploads", terminal.await_question())
+            (site / "dir").unlink()
+            (site / "dir").symlink_to(self.folder / "b")
+            self.assertEqual(0, terminal.answer("y").returncode)
+            (site / "dir").unlink()
+        self.assertEqual({"a/logo.png"}, self.those_with("old"))
+        self.assertEqual(1, len(self.node.json("history", "a/logo.png")["versions"]))
+        self.assertEqual(2, len(self.node.json("history", "b/logo.png")["versions"]))
 
 
 if __name__ == "__main__":

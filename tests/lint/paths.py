@@ -57,6 +57,7 @@ EXCEPTIONS = {
     ),
     "node/home/folder_owner.cpp": ("remove", "the state directory"),
     "node/home/home_folders.cpp": ("real_path", "only compared, to refuse folders that overlap"),
+    "node/daemon/folders/command_paths.cpp": ("real_path", "only its last name is compared"),
     "node/daemon/folders/folders.cpp": (
         "real_path",
         "the state directory, and typed paths that are only compared",

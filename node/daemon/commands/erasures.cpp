@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "node/daemon/monitoring/folder_copies.h"
+
 namespace syncline {
 namespace {
 
@@ -56,15 +58,52 @@ Erasures::Erasures(Loop& loop, WorkScheduler& scheduler, ReplicaDriver& driver,
   links_.on_erasure_message = std::bind_front(&Erasures::on_message, this);
 }
 
-void Erasures::confirm(ErasureQuery purge, ControlAnswer answer) {
-  Confirmation& open = confirmations_.emplace_back(
-      Confirmation{std::move(purge), std::move(answer), Clock::now() + kErasureTimeout});
-  open.remainders[members_.all().front().node];
-  // Another archive does not obey this purge, so it need not be asked.
+void Erasures::carry_out(FolderId folder, std::string path, Order order, ControlAnswer answer) {
+  WaitGoal goal{.who = WaitGoal::Who::connected,
+                .catches_up = true,
+                .whole_folder = path.empty(),
+                .precedes_purge = true};
   for (const NodeId& peer : members_.peers())
-    if (!traits_of(*members_.find(peer)).archive) open.remainders[peer];
-  driver_.post(Tick{});  // commits the order
+    if (links_.report_of(peer) && !syncs_folder(links_, peer, folder))
+      goal.declined.push_back(peer);
+  auto wait = driver_.replica().start_wait(folder, path, goal, current_time());
+  confirmations_.push_back({{folder, std::move(path), {}},
+                            std::move(answer),
+                            Clock::now() + kErasureTimeout,
+                            std::move(order),
+                            std::move(wait)});
+  driver_.post(Tick{});
   alarm_.set(Clock::now());
+}
+
+// A wait that fails does not keep the purge from being given, but only from being called complete.
+bool Erasures::has_wait_ended(Confirmation& open) {
+  const NodeId self = members_.all().front().node;
+  if (!open.wait) {
+    open.unsettled[self] = open.wait.error().message;
+    return true;
+  }
+  const WaitView view = driver_.replica().wait_state(*open.wait);
+  if (!view.over && Clock::now() < open.deadline) return false;
+  driver_.replica().end_wait(*open.wait);
+  for (const auto& members : {view.lacking, view.absent}) {
+    for (const NodeId& member : members)
+      open.unsettled[member] = "changes of this path may still be on their way from or to it";
+  }
+  if (!view.refusal.empty()) open.unsettled[self] = view.refusal;
+  return true;
+}
+
+Status Erasures::give_order(Confirmation& open) {
+  return std::exchange(open.order, {})().map([&](Hlc ordered) {
+    open.purge.ordered = ordered;
+    open.deadline = Clock::now() + kErasureTimeout;
+    open.remainders[members_.all().front().node];
+    // Another archive does not obey this purge, so it need not be asked.
+    for (const NodeId& peer : members_.peers())
+      if (!traits_of(*members_.find(peer)).archive) open.remainders[peer];
+    driver_.post(Tick{});  // commits the order
+  });
 }
 
 void Erasures::on_message(const NodeId& peer, const ErasureMessage& message) {
@@ -105,6 +144,12 @@ bool Erasures::ask_again(Confirmation& open) {
 
 void Erasures::poll() {
   confirmations_.remove_if([this](Confirmation& open) {
+    if (open.order) {
+      if (!has_wait_ended(open)) return false;
+      const Status given = give_order(open);
+      if (!given) open.answer(tl::unexpected(given.error()));
+      return !given;
+    }
     if (ask_again(open) && Clock::now() < open.deadline) return false;
     open.answer(outcome_of(open));
     return true;
@@ -116,6 +161,7 @@ Result<ControlReply> Erasures::outcome_of(const Confirmation& ended) const {
   std::vector<std::string> gaps, parts;
   for (const auto& [member, remainder] : ended.remainders) {
     std::string why = remainder ? remainder_text(*remainder) : "it has not answered";
+    if (why.empty() && ended.unsettled.contains(member)) why = ended.unsettled.at(member);
     if (std::ranges::count(ended.absent, member) > 0) why = "it is down";
     if (!why.empty()) gaps.push_back(fmt::format("{} ({})", members_.name_of(member), why));
   }

@@ -7,29 +7,37 @@
 
 namespace syncline {
 
-// Decides whether `syncline history purge` has succeeded. It asks every member, again and again,
-// what it still has of the purged contents, and answers that question for the peers. Loop thread.
+// Decides whether `syncline history purge` has succeeded. A purge covers only what was replaced
+// before it, so the members first exchange their changes of the path. Then every member is asked,
+// again and again, what it still has of the contents. Also answers that question. Loop thread.
 class Erasures {
  public:
   Erasures(Loop& loop, WorkScheduler& scheduler, ReplicaDriver& driver, const Members& members,
            const Folders& folders, Links& links);
 
-  // Answers within 20 seconds. The reply is an OrderReply if every member has erased the contents,
-  // apart from those that it lists as absent. Otherwise it is Error::refused, and names the
-  // members.
-  void confirm(ErasureQuery purge, ControlAnswer answer);
+  using Order = std::function<Result<Hlc>()>;  // gives the purge; see Replica::purge_history()
+
+  // Calls `order` within 20 seconds, and answers within another 20. The reply is an OrderReply if
+  // every member has erased the contents, apart from those that it lists as absent. Otherwise it is
+  // the error of `order`, or Error::refused, which names the members.
+  void carry_out(FolderId folder, std::string path, Order order, ControlAnswer answer);
 
  private:
   struct Confirmation {
     ErasureQuery purge;
     ControlAnswer answer;
     Clock::time_point deadline;
+    Order order;                 // empty once the purge is given
+    Result<std::uint64_t> wait;  // for the changes of the path; see Replica::start_wait()
+    std::map<NodeId, std::string> unsettled{};  // why that wait has not covered these members
     // The latest answer of each member that is asked; nullopt until the first one.
     std::map<NodeId, std::optional<Remainder>> remainders{};
     std::vector<NodeId> absent{};
   };
   void on_message(const NodeId& peer, const ErasureMessage& message);
   void poll();
+  bool has_wait_ended(Confirmation& open);
+  Status give_order(Confirmation& open);
   bool ask_again(Confirmation& open);
   Result<ControlReply> outcome_of(const Confirmation& ended) const;
 

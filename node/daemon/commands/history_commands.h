@@ -14,6 +14,7 @@ class HistoryCommands {
 
   void list(const HistoryRequest& request, ControlAnswer answer);
   void rewind(const RewindRequest& request, ControlAnswer answer);
+  Result<ControlReply> locate(const LocateRequest& request) const;
   void purge(const PurgeRequest& request, ControlAnswer answer);
   void approve(const ApproveRequest& request, ControlAnswer answer);
   // Answers the clients whose run is over, or who have waited long enough. Call every turn.

@@ -4,6 +4,7 @@
 
 #include <filesystem>
 
+#include "node/home/home_file.h"
 #include "node/home/home_folders.h"
 #include "protocol/text/native_path.h"
 #include "storage/index/history_table.h"
@@ -26,6 +27,18 @@ bool CommandPaths::is_known(const Folders::Location& place) const {
          !HistoryTable(driver_.index(), id).list(place.path, true, "", 1).empty();
 }
 
+// Compares only names, because the site can exchange a symlink between any two looks at the disk.
+static bool is_named_like(const std::string& path, const LocalFolder& folder) {
+  const auto last_name = [](const std::string& each) {
+    std::string name = each.substr(each.rfind('/') + 1);
+    if (kOnWindows)
+      for (char& c : name) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c | 0x20) : c;
+    return name;
+  };
+  const std::array names{folder.home.name, folder.path(), real_path(folder.path())};
+  return std::ranges::count(names, last_name(path), last_name) > 0;
+}
+
 Result<Folders::Location> CommandPaths::locate_absolute(const std::string& name,
                                                         const std::string& path) const {
   const auto inside = folders_.locate(name, path);
@@ -33,9 +46,15 @@ Result<Folders::Location> CommandPaths::locate_absolute(const std::string& name,
   const std::string directory = lasting_path(path);  // Windows finds none with a final slash
   for (const auto& f : folders_.all()) {
     std::error_code error;
-    if (!f->home.removing && (name.empty() || f->home.name == name) &&
-        std::filesystem::equivalent(directory, f->path(), error))
+    if (f->home.removing || (!name.empty() && f->home.name != name) ||
+        !std::filesystem::equivalent(directory, f->path(), error))
+      continue;
+    if (aliases_ == Aliases::any || is_named_like(directory, *f))
       return Folders::Location{f.get(), ""};
+    return fail(Error::Code::invalid,
+                fmt::format("{} leads to the whole folder {}; name a path below {}, or that "
+                            "directory itself if you mean all files",
+                            shell_word(path), f->home.name, shell_word(f->path())));
   }
   return inside;
 }

@@ -10,10 +10,17 @@ std::string literal_pattern(const std::string& path);
 // the folder's name; or relative to the folder `name` (empty: the first), which "./" enforces.
 class CommandPaths {
  public:
-  CommandPaths(ReplicaDriver& driver, const Folders& folders)
-      : driver_(driver), folders_(folders) {}
+  // Which absolute paths that lead to a folder's root, perhaps by a symlink, stand for the folder.
+  // `named_alike`: those that end in its name. A hacked site can turn the path of one of its files
+  // into such a symlink, so `any` is only for commands to which the whole folder does no harm.
+  enum class Aliases : std::uint8_t { named_alike, any };
 
-  // The path of a folder's root is "". Error::invalid: the path has two meanings, and both exist.
+  CommandPaths(ReplicaDriver& driver, const Folders& folders,
+               Aliases aliases = Aliases::named_alike)
+      : driver_(driver), folders_(folders), aliases_(aliases) {}
+
+  // The path of a folder's root is "". Error::invalid: the path has two meanings, and both exist,
+  // or it leads to a folder's root under another name.
   Result<Folders::Location> locate(const std::string& name, const std::string& path) const;
   // Like locate(), for programs: the first name of a relative path is never that of a folder.
   Result<Folders::Location> locate_literal(const std::string& name, const std::string& path) const;
@@ -38,6 +45,7 @@ class CommandPaths {
 
   ReplicaDriver& driver_;
   const Folders& folders_;
+  const Aliases aliases_;
 };
 
 }  // namespace syncline

@@ -43,7 +43,7 @@ bool ClientRequests::need_every_member() const {
 // A place without a path is a whole folder, and with the id 0 it is all folders.
 Result<ClientRequests::Place> ClientRequests::place_of(const WaitRequest& request) const {
   if (!request.path.empty()) {
-    const CommandPaths paths(driver_, folders_);
+    const CommandPaths paths(driver_, folders_, CommandPaths::Aliases::any);
     const auto place = request.typed ? paths.locate(request.folder, request.path)
                                      : paths.locate_literal(request.folder, request.path);
     return place.map([](const Folders::Location& found) {
@@ -135,7 +135,8 @@ Result<ClientRequests::Place> ClientRequests::target_of(const Place& symlink,
       (std::filesystem::path(folder.path()) / parent_path(symlink.second) / target)
           .lexically_normal()
           .generic_string();
-  const auto place = CommandPaths(driver_, folders_).locate_literal("", path);
+  const auto place =
+      CommandPaths(driver_, folders_, CommandPaths::Aliases::any).locate_literal("", path);
   if (place) return Place{place->folder->id(), place->path};
   return fail(Error::Code::refused,
               fmt::format("{} is a symlink to {}, which is not synced; to wait only for the "

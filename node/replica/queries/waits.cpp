@@ -14,11 +14,13 @@ bool Waits::needs_second_copy() const {
   return env_.options.ephemeral || gossip_.announcer.role.leaving;
 }
 
-std::string Waits::find_refusal(const FolderScope& folder, const std::string& path) const {
+std::string Waits::find_refusal(const FolderScope& folder, const std::string& path,
+                                const WaitGoal& goal) const {
   if (folder.stopped()) return "the folder is stopped: " + folder.stop_reason;
   if (!members_.departure().empty()) return members_.departure();
   if (!gossip_.clock.problem().empty()) return std::string(gossip_.clock.problem());
   if (std::string why = gossip_.exclusion(); !why.empty()) return why;
+  if (goal.precedes_purge) return {};
   if (needs_second_copy() && !gossip_.peers.any(stays))
     return "this server is ephemeral or leaving, and cannot reach a server that stays";
   if (path.empty()) return {};
@@ -40,7 +42,7 @@ Status Waits::check_start(const PathKey& key, const WaitGoal& goal) const {
     if (syncs && health_.readiness().state != Readiness::State::stopped) return {};
     return fail(Error::Code::refused, "this server does not sync: " + health_.readiness().reason);
   }
-  if (std::string why = tree ? find_refusal(tree->folder(), key.path) : ""; !why.empty())
+  if (std::string why = tree ? find_refusal(tree->folder(), key.path, goal) : ""; !why.empty())
     return fail(Error::Code::refused, std::move(why));
   const bool may_be_missing = goal.catches_up || goal.whole_folder;
   if (!tree || (!may_be_missing && !shows_version(tree->folder().peek(key.path))))
@@ -99,8 +101,9 @@ void Waits::advance_without_path(Wait& wait) {
   finish(wait);
 }
 
-static bool is_for_subtree(const Tree& tree, const std::string& path) {
-  return path.empty() || disk_kind(tree.folder().peek(path)) == Kind::directory;
+static bool is_for_subtree(const Tree& tree, const std::string& path, const WaitGoal& goal) {
+  return path.empty() || goal.precedes_purge ||
+         disk_kind(tree.folder().peek(path)) == Kind::directory;
 }
 
 // While this node catches up, the members are already asked for the version that is on this disk,
@@ -114,7 +117,7 @@ void Waits::advance_catch_up(Wait& wait, const Tree& tree) {
   if (!wait.subtree && shows_version(entry) && entry.disk->dot == wait.probe.dot) return;
   wait = {wait.id, wait.probe, wait.goal};
   wait.probe.dot = {};
-  if (!is_for_subtree(tree, wait.probe.path)) return;
+  if (!is_for_subtree(tree, wait.probe.path, wait.goal)) return;
   std::set<NodeId>& heard = wait.subtree.emplace(Subtree{}).heard.emplace();
   for (const auto& [node, peer] : gossip_.peers) {
     if (peer.role.archive || catch_up->has_complete_reply(node)) heard.insert(node);
@@ -128,7 +131,7 @@ void Waits::advance(Wait& wait) {
   Tree* tree = find_tree(trees_, probe.folder);
   if (!tree) return finish(wait);
   if (wait.catch_up) advance_catch_up(wait, *tree);
-  if (!wait.subtree && probe.dot.seq == 0 && is_for_subtree(*tree, probe.path))
+  if (!wait.subtree && probe.dot.seq == 0 && is_for_subtree(*tree, probe.path, wait.goal))
     wait.subtree.emplace(Subtree{});
   if (wait.subtree) return advance_subtree(wait, *tree);
   if (probe.dot.seq == 0) {

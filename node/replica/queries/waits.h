@@ -70,7 +70,8 @@ class Waits {
       return subtree ? subtree->step == Subtree::Step::asking : probe.dot.seq != 0;
     }
   };
-  std::string find_refusal(const FolderScope& folder, const std::string& path) const;
+  std::string find_refusal(const FolderScope& folder, const std::string& path,
+                           const WaitGoal& goal) const;
   std::set<NodeId> everybody(const Wait& wait) const;
   bool needs_second_copy() const;
   Status check_start(const PathKey& key, const WaitGoal& goal) const;

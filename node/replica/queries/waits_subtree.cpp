@@ -22,7 +22,7 @@ static std::string first_unsent(const FolderScope& folder, const std::string& di
 void Waits::advance_subtree(Wait& wait, Tree& tree) {
   Subtree& subtree = *wait.subtree;
   const FolderScope& folder = tree.folder();
-  wait.refusal = find_refusal(folder, wait.probe.path);
+  wait.refusal = find_refusal(folder, wait.probe.path, wait.goal);
   if (!wait.refusal.empty()) return finish(wait);
   if (subtree.step == Subtree::Step::starting && env_.now.mono_ms >= subtree.flush_ms) {
     subtree.step = Subtree::Step::flushing;
@@ -45,7 +45,8 @@ void Waits::on_flushed(Wait& wait, Coverage coverage) {
     subtree.flush_ms = env_.now.mono_ms + kFlushAgainMs;
     return;
   }
-  if (const std::string path = first_unsent(tree->folder(), wait.probe.path); !path.empty()) {
+  if (const std::string path = first_unsent(tree->folder(), wait.probe.path);
+      !path.empty() && !wait.goal.precedes_purge) {
     wait.refusal = env_.shown(wait.probe.folder, path) +
                    ": was changed on this server, but this folder is receive-only";
     return finish(wait);
@@ -69,7 +70,7 @@ bool Waits::has_checked_own_disk(Wait& wait, Tree& tree) {
     if (!subtree.own_check) subtree.own_check.emplace(env_, wait.probe.path, env_.index.vector());
     const auto differences = subtree.own_check->advance(tree);
     if (!differences) return false;
-    if (differences->any()) wait.never.insert(env_.options.self);
+    if (differences->any() && !wait.goal.precedes_purge) wait.never.insert(env_.options.self);
     if (differences->unsupported) wait.unsupported.insert(env_.options.self);
   }
   if (wait.probe.durable) wait.own_sync = durability_.request();
@@ -91,8 +92,8 @@ void Waits::on_settled(Wait& wait, const NodeId& peer, const Result<Settled>& an
   // This answer does not promise durability, so the wait ends in a timeout.
   if (wait.probe.durable && answer->what == What::applied) return;
   const std::optional<std::set<NodeId>>& heard = wait.subtree->heard;
-  const bool agrees = (answer->what == What::applied || answer->what == What::durable) &&
-                      (!heard || heard->contains(peer));
+  const bool is_applied = answer->what == What::applied || answer->what == What::durable;
+  const bool agrees = (is_applied || wait.goal.precedes_purge) && (!heard || heard->contains(peer));
   on_answer(wait, peer, ProbeAnswer{0, !agrees, answer->what == What::unsupported});
 }
 

@@ -57,6 +57,7 @@ TEST(ControlRequest, EveryRequestRoundTrips) {
   round_trip(KeyRevokeRequest{"3fa2"});
   round_trip(DeletedRequest{"media", "*.jpg", WallTime{5}, Bytes("\0\xff", 2), true});
   round_trip(PurgeRequest{"media", "a"});
+  round_trip(LocateRequest{"media", "a"});
   round_trip(ApproveRequest{"media"});
   round_trip(WaitRequest{"uploads", "a/b.jpg", {WaitFor::What::all, 0}, true, 1});
   round_trip(WaitRequest{"", "/srv/a", {WaitFor::What::majority, 0}, false, 0});
