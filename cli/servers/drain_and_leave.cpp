@@ -5,6 +5,7 @@
 #include "cli/commands.h"
 #include "cli/output.h"
 #include "cli/recover/losses.h"
+#include "cli/servers/members.h"
 #include "protocol/limits.h"
 #include "protocol/text/plural.h"
 
@@ -80,7 +81,10 @@ int run_leave(const Context& context, LeaveRequest request) {
       return failed(meant.error());
     request.abandons_changes = true;
   }
-  return tell_drained(context, ask(context.home, request));
+  const auto reply = ask(context.home, request);
+  const int exit_code = tell_drained(context, reply);
+  if (reply && reply->state == NodeState::stopped && !context.json) warn_of_balancer("this server");
+  return exit_code;
 }
 
 }  // namespace

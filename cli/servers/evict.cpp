@@ -4,6 +4,7 @@
 #include "cli/ask.h"
 #include "cli/commands.h"
 #include "cli/output.h"
+#include "cli/servers/members.h"
 
 namespace syncline {
 namespace {
@@ -12,12 +13,13 @@ int tell_evicted(const Context& context, const EvictReply& reply) {
   print(context.json ? json_text(reply) + "\n"
                      : fmt::format("{} is no longer in the cluster; its files stay on its disk\n",
                                    printable(reply.name)));
-  if (!context.json && !reply.open_keys.empty())
+  if (context.json) return kDone;
+  warn_of_balancer(reply.name);
+  if (!reply.open_keys.empty())
     fmt::print(stderr,
                "! It can rejoin with a key that is still valid. To prevent that, run `syncline key "
                "revoke ID` for: {}\n",
                printable(fmt::format("{}", fmt::join(reply.open_keys, " "))));
-  if (context.json) return kDone;
   if (!reply.awaited.empty())
     print(
         "It wrote the following files, which have not reached this server. If no other server has "

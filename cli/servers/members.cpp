@@ -17,6 +17,13 @@ bool is_former_member(const MembersReply& reply) {
   });
 }
 
+void warn_of_balancer(const std::string& server) {
+  fmt::print(stderr,
+             "! The load balancer must send no more requests to {}, because new uploads would stay "
+             "only there.\n",
+             printable(server));
+}
+
 std::string render_members(const MembersReply& reply) {
   const char* unconnected = is_former_member(reply) ? "none" : "DOWN";
   Table table({{"member", kLeft},

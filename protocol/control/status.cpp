@@ -26,7 +26,8 @@ std::string summary_of(const StatusReply& s) {
   const auto has_stall = [](const std::vector<ProblemStatus>& list) {
     return std::ranges::count(list, ProblemKind::stalled, &ProblemStatus::kind) > 0;
   };
-  bool unknown = has_stall(s.problems);
+  // Nor does a server that has left the cluster, which is stopped and lists no other servers.
+  bool unknown = has_stall(s.problems) || (s.state == NodeState::stopped && s.peers.empty());
   for (const PeerStatus& peer : s.peers) {
     ready += peer.ready;
     problems += peer.problem_count;

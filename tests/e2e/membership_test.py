@@ -2,8 +2,10 @@
 import json
 import os
 import shutil
+import subprocess
 
 import e2e_case
+from farm import manual
 
 
 class Membership(e2e_case.ClusterTest):
@@ -51,6 +53,7 @@ class Membership(e2e_case.ClusterTest):
             self.deadline(30),
         )
         self.assertNotRegex(former.command("status"), r"\bdown\b|no connection|invite")
+        self.assertNotIn("nothing behind", former.command("status"), "it may still take uploads")
         self.assertNotIn("DOWN", former.command("members"))
 
     def test_leave(self):
@@ -89,6 +92,35 @@ class Membership(e2e_case.ClusterTest):
         fourth.wait_ready(self.deadline(30))
         self.assertEqual("x", (fourth.folder / "still two").read_text())
         self.assertRegex(second.command("history", "upload-1"), r" web3 \([0-9a-f]{16}\) ")
+
+    def test_leave_and_evict_warn_of_the_load_balancer(self):
+        first, _, third = self.farm.nodes
+        third.command("drain")  # as the manual advises
+        warning = "The load balancer must send no more requests to "
+        self.assertIn(warning + "this server", third.cli("cluster", "leave").stderr)
+        self.assertIn(warning + "web2", first.cli("cluster", "evict", "web2").stderr)
+
+    def test_the_manuals_command_lists_what_only_the_old_folder_has(self):
+        first, _, third = self.farm.nodes
+        for name in ("same.jpg", "changed here.jpg", "changed there.jpg"):
+            (first.folder / name).write_text("old")
+        first.command("wait", ".", "--strict")
+        third.command("cluster", "leave")
+        (third.folder / "2026").mkdir()
+        (third.folder / "2026/late.jpg").write_text("new")
+        (first.folder / "theirs.jpg").write_text("new")
+        for file in (third.folder / "changed here.jpg", first.folder / "changed there.jpg"):
+            file.write_text("new")
+            os.utime(file, (0, file.stat().st_mtime + 60))
+        ((_, command, _),) = manual.steps("cli/manual/servers.md", "Reset a server")
+        command = command.replace("/srv/uploads.old", str(third.folder))
+        command = command.replace("/srv/uploads", str(first.folder))
+        listed = subprocess.check_output(command, shell=True, text=True).splitlines()
+        self.assertEqual(
+            {"2026/", "2026/late.jpg", "changed here.jpg"},
+            {line.split(" ", 1)[1] for line in listed},
+        )
+        self.assertFalse((first.folder / "2026").exists())
 
     def test_evict_one_that_runs(self):
         first, second, third = self.farm.nodes
