@@ -144,11 +144,12 @@ struct HttpServer::Impl final : HttpListener::Site {
     return !token.empty() && same_secret(token, options.token);
   }
 
-  // A web server passes the health checks on for any visitor. nginx adds no X-Forwarded-For by
-  // itself, so its lines ask with `?brief=1`.
+  // A web server passes the health checks on for any visitor, and not always with X-Forwarded-For.
+  // So its lines add a query. The visitor can append to that, which is why it is not parsed.
   bool gets_details(Request request) const {
+    const std::string query = request.target.substr(request.path().size());
     return is_local(request.client) && !request.headers.contains("x-forwarded-for") &&
-           !request.parameter("brief");
+           (query.empty() || query == "?peek");
   }
 
   // Returns whether the request may be answered. Otherwise the response says why not.

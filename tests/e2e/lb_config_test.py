@@ -174,7 +174,7 @@ class Printed(e2e_case.ClusterTest):
             "http://syncline/{R:0}", balancer.find(".//globalRules/rule/action").get("url")
         )
         self.assertEqual(
-            ["readyz", "healthz"],
+            ["readyz?brief=1", "healthz?brief=1"],
             [
                 a.get("url").rpartition("/")[2]
                 for part in (app, checks)

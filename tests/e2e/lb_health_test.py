@@ -7,7 +7,9 @@ drains a server, which only a working health check takes out.
 import contextlib
 import http.client
 import http.server
+import os
 import re
+import tempfile
 import threading
 
 import e2e_case
@@ -75,6 +77,29 @@ LOOKALIKES = (
     "/admin/..%2fsyncline-readyz%0a",
     "/admin/syncline-readyz",
 )
+# Sites that keep every answer for ten minutes, in the directory CACHE.
+CACHING_SITES = (
+    (
+        "nginx",
+        "proxy_cache_path CACHE keys_zone=site:1m;\n" + NGINX,
+        "proxy_cache site; proxy_cache_valid any 10m;",
+    ),
+    (
+        "apache",
+        "LoadModule cache_module /usr/lib/apache2/modules/mod_cache.so\n"
+        "LoadModule cache_disk_module /usr/lib/apache2/modules/mod_cache_disk.so\n" + APACHE,
+        "CacheRoot CACHE\nCacheEnable disk /\nHeader always set Cache-Control max-age=600",
+    ),
+)
+# Caddy removes X-Forwarded-For from a request that it gets through a Unix socket.
+CADDY_BEHIND_A_SOCKET = """http://www.example.com:{port} {{
+    bind {host}
+    reverse_proxy unix/@site-{port}
+}}
+http://:1 {{
+    bind unix/@site-{port}
+    import syncline-checks.caddy
+}}"""
 NGINX_WITH_CAPTURES = r"""server {{ listen {address}; server_name ~^(www\.)?(.+)$;
     include snippets/syncline-checks.conf; location / {{ return 200 $2; }} }}"""
 
@@ -271,10 +296,10 @@ class Health(Farm):
         e2e_case.wait_until(is_ready, server.log, self.deadline(30))
         return server
 
-    def ask_first_node(self, path, method="GET", headers=None):
+    def ask_first_node(self, path, method="GET", headers=None, body=None):
         address = self.farm.nodes[0].host.address
         with contextlib.closing(http.client.HTTPConnection(address, self.web_port, 30)) as web:
-            web.request(method, path, headers={"Host": SITE, **(headers or {})})
+            web.request(method, path, body, {"Host": SITE, **(headers or {})})
             answer = web.getresponse()
             return answer.status, answer.read()
 
@@ -306,6 +331,52 @@ class Health(Farm):
             self.assertEqual(413, self.ask_first_node(path, "POST", too_large)[0], path)
         self.assertEqual(set(), application.requests)
 
+    def test_nginx_mirrors_no_check_to_a_guarded_application(self):
+        application, url = self.start_backend()
+        site = f"""deny all; mirror /copy; location = /public {{ allow all; }}
+            location = /copy {{ internal; proxy_pass {url}$request_uri; }}"""
+        self.serve_on_first_node("nginx", NGINX, site)
+        for path in ("/admin", "/syncline-readyz?id=1", "/syncline-healthz?id=1", "/public"):
+            self.ask_first_node(path)
+        e2e_case.wait_until(
+            lambda: any(path == "/public" for _, path in application.requests),
+            "it mirrors",
+            self.deadline(30),
+        )
+        self.assertEqual(["/public"], [path for _, path in application.requests])
+
+    def test_no_cache_of_the_site_answers_a_check(self):
+        first = self.farm.nodes[0]
+        for kind, site, rule in CACHING_SITES:
+            with self.subTest(kind), tempfile.TemporaryDirectory() as cache:
+                os.chmod(cache, 0o777)
+                server = self.serve_on_first_node(
+                    kind, site.replace("CACHE", cache), rule.replace("CACHE", cache)
+                )
+                try:
+                    for path in ("/syncline-readyz?id=1", "/syncline-healthz?id=1"):
+                        self.assertNotEqual(200, self.ask_first_node(path, body=bytes(200_000))[0])
+                        self.assertEqual(200, self.ask_first_node(path)[0], "after a visitor")
+                    first.command("drain")
+                    self.assertEqual(503, self.ask_first_node("/syncline-readyz")[0])
+                finally:
+                    server.stop()
+                    first.cli("resume")
+
+    def test_caddy_with_an_error_page_of_the_application_follows_the_advice(self):
+        if not installed("caddy"):
+            self.skipTest("needs caddy")
+        application, url = self.start_backend()
+        rule = f"""import syncline-checks.caddy
+            handle_errors {{
+                @pages not path /syncline-readyz /syncline-healthz
+                reverse_proxy @pages {url}
+            }}"""
+        self.serve_on_first_node("caddy", CADDY_WITH_LOGIN, rule)
+        self.farm.nodes[0].kill9()
+        self.assertEqual(502, self.ask_first_node("/syncline-readyz?id=1")[0])
+        self.assertEqual(set(), application.requests)
+
     def test_caddy_lets_no_check_through_to_a_guarded_application(self):
         if not installed("caddy"):
             self.skipTest("needs caddy")
@@ -335,9 +406,51 @@ class Health(Farm):
         self.assertEqual((200, b"ready\n"), self.ask_first_node("/syncline-readyz"))
         self.assertEqual((200, b"start page"), self.ask_first_node("/missing"))
 
-    def test_apache_gets_no_details_for_a_visitor(self):
-        self.serve_on_first_node("apache", APACHE, "ProxyAddHeaders Off")
-        self.assertEqual((200, b"ready\n"), self.ask_first_node("/syncline-readyz"))
+    def test_a_visitor_gets_no_details(self):
+        for kind, site, rule in (
+            ("nginx", NGINX, ""),
+            ("apache", APACHE, "ProxyAddHeaders Off"),
+            ("caddy", CADDY_BEHIND_A_SOCKET, ""),
+        ):
+            if not installed(kind):
+                continue
+            server = self.serve_on_first_node(kind, site, rule)
+            for query in ("", "?", "?%", "?%00", "?peek", "?brief=%", "?a&brief"):
+                with self.subTest(kind, query=query):
+                    answer = self.ask_first_node("/syncline-readyz" + query)
+                    self.assertEqual((200, b"ready\n"), answer)
+            server.stop()
+
+    def test_a_visitor_gets_no_details_through_the_lines_of_an_earlier_release(self):
+        first = self.farm.nodes[0]
+        for target in ("/readyz", "/readyz?peek"):
+            self.assertIn("uploads", str(first.http(target)[1]))
+        for query in ("%", "peek"):  # nginx appends the visitor's query to ours
+            self.assertNotIn("uploads", str(first.http("/readyz?brief=1?" + query)[1]))
+
+    def test_apache_rewrites_no_check_to_a_guarded_application(self):
+        application, url = self.start_backend()
+        rules = f"""RewriteEngine on
+            RewriteCond %{{HTTP:Upgrade}} websocket
+            RewriteRule .* {url}%{{REQUEST_URI}} [P]"""
+        conditional = f"<If \"-n req('Upgrade')\">\n{rules}\n</If>"
+        upgrade = {"Connection": "Upgrade", "Upgrade": "websocket"}
+        for inside, outside in (
+            (rules, ""),
+            (conditional, ""),
+            ("", conditional),
+            ("", f"<Proxy *>\n{rules}\n</Proxy>"),
+            (f"SetHandler proxy:{url}", ""),
+        ):
+            site = f"<Location />\nRequire all denied\n{inside}\n</Location>\n{outside}"
+            server = self.serve_on_first_node("apache", APACHE, site)
+            application.requests.clear()
+            with self.subTest(site):
+                self.assertEqual(403, self.ask_first_node("/admin", headers=upgrade)[0])
+                for path in ("/syncline-readyz?id=1", "/syncline-healthz?id=1"):
+                    self.assertEqual(200, self.ask_first_node(path, headers=upgrade)[0], path)
+                self.assertEqual(set(), application.requests)
+            server.stop()
 
     def test_apache_lets_no_check_through_to_a_guarded_application(self):
         application, url = self.start_backend()
