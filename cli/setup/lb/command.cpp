@@ -119,7 +119,7 @@ void declare_lb_print(Command command, LbProgram program) {
   command
       .repeated("--uri", o.uris,
                 "the URL prefix of a folder, or the script that sends its files "
-                "(default: guessed from its path); "
+                "(default: guessed from its path); repeat it if a folder has several; "
                 "without NAME, it selects only the first folder")
       .value_name("[NAME=]PREFIX");
   command

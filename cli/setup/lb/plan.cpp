@@ -102,6 +102,9 @@ Status check_words(const LbOptions& o) {
     for (const LbFolder& other : o.folders) {
       const bool is_script = !other.uri.ends_with('/');  // which may serve several folders
       if (&other == &f || is_script || !f.uri.starts_with(other.uri)) continue;
+      if (other.name == f.name)
+        return invalid(fmt::format("--uri {}: {} covers that already; leave one of them out", f.uri,
+                                   other.uri));
       return invalid(fmt::format(
           "{} and {} would both serve {}: say which prefix is whose with --uri NAME=/prefix/",
           other.name, f.name, f.uri));
@@ -125,70 +128,78 @@ Status check_words(const LbOptions& o) {
   return {};
 }
 
-// The values of one option: a bare "/uploads/", and each "NAME=/avatars/".
+// The values of one option by their folder: each "NAME=/avatars/", and a bare "/uploads/".
 struct Named {
-  std::string bare;
-  std::map<std::string, std::string> by_name;
+  bool has_bare = false;
+  std::map<std::string, std::vector<std::string>> by_name;
+
+  // Removes the folder's values, and returns them. Returns only `usual` if there are none.
+  std::vector<std::string> take(const std::string& name, const std::string& usual) {
+    auto found = by_name.extract(name);
+    return found ? std::move(found.mapped()) : std::vector{usual};
+  }
 };
-Result<Named> named(const std::vector<std::string>& values, std::string_view option) {
+Result<Named> named(const std::vector<std::string>& values, std::string_view option,
+                    const std::string& first_folder) {
   Named out;
   for (const std::string& value : values) {
+    if (value.empty()) continue;
     const std::size_t equals = value.find('=');
     const bool bare =
         equals == std::string::npos || equals == 0 || value.starts_with('/') || has_drive(value);
-    if (bare && !out.bare.empty())
+    if (bare && out.has_bare)
       return invalid(fmt::format("{} {}: name the folder, as in NAME={}", option, printable(value),
                                  printable(value)));
-    (bare ? out.bare : out.by_name[value.substr(0, equals)]) =
-        bare ? value : value.substr(equals + 1);
+    out.has_bare |= bare;
+    auto& known = out.by_name[bare ? first_folder : value.substr(0, equals)];
+    const std::string text = bare ? value : value.substr(equals + 1);
+    if (std::ranges::count(known, text) == 0) known.push_back(text);
   }
   return out;
 }
 
+// A folder that has several URLs is added once for each.
+void add_folder(LbPlan& plan, const FolderStatus& folder, const std::vector<std::string>& uris,
+                std::string path) {
+  while (path.size() > 1 && path.ends_with('/')) path.pop_back();
+  for (const std::string& uri : uris) {
+    if (uri.empty() && seems_secret(folder)) {
+      plan.secret_folders.push_back(folder.name);
+      continue;
+    }
+    LbFolder added{folder.name, uri, path, uri.empty()};
+    if (added.uri_is_guess) added.uri = guess_uri(added);
+    plan.options.folders.push_back(std::move(added));
+  }
+}
+
 Status choose_folders(LbPlan& plan, const StatusReply& status) {
+  if (status.folders.empty())
+    return invalid("this server has no folder; add one with: syncline folder add PATH");
   LbOptions& o = plan.options;
-  auto uris = named(o.uris, "--uri"), paths = named(o.paths, "--folder");
+  const std::string& first = first_upload_folder(status.folders)->name;
+  auto uris = named(o.uris, "--uri", first), paths = named(o.paths, "--folder", first);
   if (!uris) return tl::unexpected(uris.error());
   if (!paths) return tl::unexpected(paths.error());
-  const bool first_alone = !uris->bare.empty() || !paths->bare.empty();
-  const auto take = [](Named& from, const std::string& name, bool first, std::string usual) {
-    const auto at = from.by_name.find(name);
-    if (at != from.by_name.end()) {
-      usual = at->second;
-      from.by_name.erase(at);
-    } else if (first && !from.bare.empty()) {
-      usual = from.bare;
-    }
-    return usual;
-  };
-  std::vector<LbFolder> out;
+  o.folders.clear();
   for (const auto& folder : status.folders) {
-    const bool first = &folder == &*first_upload_folder(status.folders);
-    const bool is_named = uris->by_name.contains(folder.name) ||
-                          paths->by_name.contains(folder.name) || (first && first_alone);
+    const bool is_named =
+        uris->by_name.contains(folder.name) || paths->by_name.contains(folder.name);
     if (folder.disposable && is_named)
       return invalid(printable(folder.name) +
                      " is disposable, so its files are secret; give it no URL");
-    if (folder.disposable || (first_alone && !is_named)) continue;
-    out.push_back({folder.name, take(*uris, folder.name, first, ""),
-                   take(*paths, folder.name, first, folder.path)});
-    if (!out.back().uri.empty() || !seems_secret(folder)) continue;
-    out.pop_back();
-    plan.secret_folders.push_back(folder.name);
+    if (folder.disposable || ((uris->has_bare || paths->has_bare) && !is_named)) continue;
+    const std::vector<std::string> path = paths->take(folder.name, folder.path);
+    if (path.size() > 1)
+      return invalid(fmt::format("--folder {}: {} has the path {} already; give it only one",
+                                 printable(path[1]), printable(folder.name), printable(path[0])));
+    add_folder(plan, folder, uris->take(folder.name, ""), path[0]);
   }
-  if (status.folders.empty())
-    return invalid("this server has no folder; add one with: syncline folder add PATH");
   for (const Named* left : {&*uris, &*paths}) {
     if (!left->by_name.empty())
       return invalid(fmt::format("{}: this server has no such folder; see: syncline folder list",
                                  printable(left->by_name.begin()->first)));
   }
-  for (LbFolder& f : out) {
-    while (f.path.size() > 1 && f.path.ends_with('/')) f.path.pop_back();
-    f.uri_is_guess = f.uri.empty();
-    if (f.uri_is_guess) f.uri = guess_uri(f);
-  }
-  o.folders = std::move(out);
   return {};
 }
 
@@ -212,7 +223,9 @@ Result<std::map<std::string, Place>> places(const std::vector<std::string>& opti
     const bool with_port = address.has_value();
     if (!address) address = parse_address(where + ":0");
     if (!address || address->is_wildcard() || (with_port && address->port == 0)) return bad();
-    out[text.substr(0, equals)] = {address->host, address->port};
+    if (!out.emplace(text.substr(0, equals), Place{address->host, address->port}).second)
+      return invalid(fmt::format(
+          "--server {}: that server has an address already; give it only one", printable(text)));
   }
   return out;
 }

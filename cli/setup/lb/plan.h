@@ -23,7 +23,7 @@ std::optional<LbProgram> lb_program(std::string_view name);
 // or directly to the node.
 enum class LbChecks : std::uint8_t { app, node };
 
-// One synced folder as the site serves it.
+// One synced folder as the site serves it under one URL.
 struct LbFolder {
   std::string name;
   std::string uri;   // URL prefix: "/uploads/", or a script such as "/download.php"

@@ -80,9 +80,11 @@ std::vector<ServerGroup> group_servers(const LbPlan& plan) {
 
 // With a wrong path, fetch on miss would hand fresh uploads to the application without an error.
 void note_paths(const LbOptions& o, LbPart& part) {
-  for (const LbFolder& folder : o.folders)
-    part.notes.push_back(fmt::format(
-        "Only for servers that have {}. On any other, run `syncline lb` there.", folder.path));
+  for (const LbFolder& folder : o.folders) {
+    const std::string note = fmt::format(
+        "Only for servers that have {}. On any other, run `syncline lb` there.", folder.path);
+    if (std::ranges::count(part.notes, note) == 0) part.notes.push_back(note);
+  }
 }
 
 // Returns the names of the parts that the options ask for. No program has all of them.

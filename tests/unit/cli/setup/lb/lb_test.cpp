@@ -163,6 +163,22 @@ TEST(Lb, EveryFolderHasAPrefixAndAnOptionWithoutANameSelectsTheFirstFolder) {
               ElementsAre(HasSubstr("would both serve /uploads/small/")));
 }
 
+TEST(Lb, NoRepeatedOptionReplacesAnEarlierOne) {
+  using ::testing::ElementsAre;
+  LbOptions o;
+  o.uris = {"/media/", "uploads=/documents/", "uploads=/media/"};
+  EXPECT_THAT(shown(o),
+              ElementsAre("uploads /media/ /srv/uploads", "uploads /documents/ /srv/uploads"));
+  o.uris = {"avatars=/a/", "avatars=/a/small/"};
+  EXPECT_THAT(shown(o), ElementsAre(HasSubstr("--uri /a/small/: /a/ covers that already")));
+  o.uris = {};
+  o.paths = {"/srv/a", "uploads=/srv/b"};
+  EXPECT_THAT(shown(o), ElementsAre(HasSubstr("uploads has the path /srv/a already")));
+  o.paths = {};
+  o.servers = {"web1=10.0.0.7", "web1=10.0.0.8"};
+  EXPECT_THAT(shown(o), ElementsAre(HasSubstr("has an address already")));
+}
+
 TEST(Lb, OutputPinsNoHttpMethodAndHasNoUnfilledPlaceholder) {
   for (std::size_t i = 0; i < std::size(kLbPrograms); ++i) {
     for (const bool has_options : {false, true}) {
