@@ -9,6 +9,7 @@ import time
 import urllib.parse
 
 import e2e_case
+import terminal
 from examples_test import Example
 from farm.ports import free_port
 from farm.web_server import WebServer, parts_of
@@ -48,7 +49,7 @@ class LaggingBalancer(http.server.HTTPServer):
     def __init__(self, nodes):
         super().__init__(("127.0.0.1", free_port()), self.Handler)
         self.first, self.turns = nodes[0], itertools.cycle(nodes)
-        self.was_ready, self.reads_from = True, 0
+        self.was_ready, self.reads_from = True, 0  # which stays 0 without a drain
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
 
     def answer(self, path):
@@ -246,6 +247,20 @@ class LbCheck(e2e_case.ClusterTest):
         )
         self.assertIn("web1 got no request while it was drained", done.stdout, done.stderr)
         self.assertRegex(done.stdout, r"(?m)^ok +12 of 12 uploads were there")
+
+    def test_the_drain_is_announced_and_can_be_left_out(self):
+        balancer = LaggingBalancer(self.farm.nodes)
+        self.running.append(balancer)
+        first = self.farm.nodes[0]
+        words = ("lb", "check", f"http://127.0.0.1:{balancer.server_port}/uploads/", "--probes=2")
+        declined = terminal.Terminal(self, first, *words).answer("n")
+        self.assertRegex(declined.stderr, r"\AThis check may drain web1, which logs its users out")
+        for done in (declined, first.cli(*words, "--no-drain")):
+            self.assertEqual(0, done.returncode, done.stdout + done.stderr)
+            self.assertIn("cannot tell, because the drain was left out", done.stdout)
+            self.assertIn("2 of 2 uploads were there", done.stdout)
+        self.assertEqual(0, balancer.reads_from)
+        self.assertIn("while it was drained", terminal.confirmed(self, first, *words))
 
     def test_a_form_to_a_php_handler(self):
         node, port = self.farm.nodes[0], free_port()

@@ -271,8 +271,8 @@ class ExistingFarm(e2e_case.ClusterTest):
             text=True,
         )
         with check:
-            self.assertIn("Sending requests", check.stderr.readline())
-            self.assertIn("Draining web1", check.stderr.readline())
+            for step in ("may drain web1", "--no-drain", "Sending requests", "Draining web1"):
+                self.assertIn(step, check.stderr.readline())
             check.send_signal(signal.SIGINT)
             self.assertIn("interrupted", check.stderr.read())
         self.assert_nothing_is_left()

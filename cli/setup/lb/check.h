@@ -49,6 +49,7 @@ struct LbCheckOptions {
   std::vector<std::string> not_web_servers;  // members that the balancer need not use
   bool needs_barrier = false;                // a farm without the barrier fails the check
   bool needs_fetch_on_miss = false;
+  bool skips_drain = false;
   std::optional<LbMember> member;
 };
 

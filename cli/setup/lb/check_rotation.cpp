@@ -57,7 +57,7 @@ class RotationWatcher {
     seen_.follows_key = seen_.follows_key || one_key_reaches_one_server();
     seen_.may_hash_address = seen_.gets.nodes.size() == 1 && !seen_.follows_key && !has_our_cookie_;
     report(progress, LbStage::used_servers);
-    if (may_drain()) watch_a_drain();
+    if (!o_.skips_drain && may_drain()) watch_a_drain();
     report(progress, LbStage::drain);
     return std::move(seen_);
   }

@@ -91,6 +91,8 @@ void judge_drain(const LbCheckOptions& o, const LbRotation& seen, Diagnostics& o
                                         "ready and in use, so {} cannot be "
                                         "drained; check again when another server is ready",
                                         status.node)});
+  } else if (!without && o.skips_drain) {
+    out.push_back({unknown, "health checks: cannot tell, because the drain was left out"});
   } else if (!without) {
     out.push_back(
         {unknown,

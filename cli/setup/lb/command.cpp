@@ -22,6 +22,7 @@ struct PrintLb {
 struct CheckLb {
   LbCheckOptions options;
   std::string folder;  // name; empty: the node's first
+  bool yes = false;
 };
 
 int print_lb_parts(const Context& context, const PrintLb& print_lb) {
@@ -58,6 +59,17 @@ int print_lb_parts(const Context& context, const PrintLb& print_lb) {
   return kDone;
 }
 
+// Warns of the drain, and returns false if the user at a terminal declines it. Call this before
+// catch_interrupts(), or Ctrl-C would not end the question.
+bool accepts_drain(const StatusReply& status, bool asks) {
+  if (status.peers.empty() || status.state != NodeState::ready) return true;  // there will be none
+  fmt::print(stderr,
+             "This check may drain {}, which logs its users out if their sessions exist only "
+             "there.\nTo leave the drain out, add --no-drain.\n",
+             printable(status.node));
+  return !asks || !stream_for_questions() || confirm("Include the drain?").has_value();
+}
+
 int check_lb(const Context& context, const CheckLb& check) {
   LbCheckOptions options = check.options;
   if (const auto status = ask(context.home, StatusRequest{})) {  // else this is no member
@@ -71,6 +83,8 @@ int check_lb(const Context& context, const CheckLb& check) {
         {Error::Code::not_found,
          fmt::format("--folder {}: this server does not sync it; see: syncline folder list",
                      check.folder)});
+  if (options.member && !options.skips_drain)
+    options.skips_drain = !accepts_drain(options.member->status, !check.yes);
   catch_interrupts();
   std::size_t printed = 0;
   const auto seen = observe(options, [&](const LbObservation& so_far, LbStage ended) {
@@ -186,6 +200,9 @@ void declare_lb_check(Command command) {
       .repeated("--except", o.not_web_servers,
                 "the name of a server that is not meant to get requests; may be repeated")
       .value_name("NAME");
+  command.flag("--no-drain", o.skips_drain,
+               "do not drain this server, which leaves the health checks untested");
+  command.flag("--yes", lb.yes, "do not ask before this server is drained");
   command.flag("--barrier", o.needs_barrier, "fail unless the web servers use the barrier");
   command.flag("--fetch-on-miss", o.needs_fetch_on_miss,
                "fail unless this server uses fetch on miss");
