@@ -214,6 +214,14 @@ class Health(Farm):
         )
         self.wait_for_users({"web1"})
 
+    def test_haproxy_without_an_http_check_is_told_how_to_notice_a_dead_application(self):
+        self.start_applications()
+        self.follow_the_advice("haproxy", f"--site={SITE}")
+        changes = self.generate("haproxy")["parts"][0]["text"]
+        self.start_haproxy("plain", added(changes))
+        self.check_a_drain()
+        self.check_a_dead_application()
+
     def logs(self):
         return "".join(log.read_text() for log in self.farm.directory.glob("server-*/output.log"))
 

@@ -219,9 +219,16 @@ class OwnBalancer(Farm):
             f"--app-port={port or self.web_port}",
             *options,
         ]
-        for advice in re.findall(r"syncline (config set .*)", first.command(*command)):
+
+        def advised():
+            output = first.command(*command)
+            if "option httpchk" in before:
+                output = re.sub(r"If your backend lacks that option.*\n.*", "", output)
+            return re.findall(r"syncline (config set .*)", output)
+
+        for advice in advised():
             first.command(*advice.split())
-        self.assertNotIn("config set", first.command(*command), "that has been done")
+        self.assertEqual([], advised(), "that has been done")
         printed = first.json(*command)
         self.ready_urls = {
             name: re.search(r"http://\S+/readyz", part["text"])[0]

@@ -187,23 +187,39 @@ LbValues balancer_values(const LbPlan& plan) {
   return values;
 }
 
-// If the balancer has only one check, the nodes check the web server for it, provided that all
-// servers have that at the same port.
+// The setting health_port names one port for all servers.
+bool has_one_web_port(const LbPlan& plan) {
+  return std::ranges::all_of(plan.servers, [&](const LbServer& server) {
+    return server.port == plan.servers.front().port;
+  });
+}
+
+// If the balancer has only one check, the nodes check the web server for it.
 bool nodes_check_the_site(const LbPlan& plan) {
-  return !plan.options.keeps_own_check() &&
-         std::ranges::all_of(plan.servers, [&](const LbServer& server) {
-           return server.port == plan.servers.front().port;
-         });
+  return !plan.options.keeps_own_check() && has_one_web_port(plan);
+}
+
+std::string health_port_with_page(const LbPlan& plan) {
+  const std::uint16_t port = plan.servers.front().port;
+  return fmt::format("open+web:http://{}{}/", plan.options.site,
+                     port == 80 ? "" : fmt::format(":{}", port));
 }
 
 // Returns the value of health_port that suits the balancer. It names a page only if the site's name
 // is known, because many web servers hang up or answer 503 for any other name.
 std::string wanted_health_port(const LbPlan& plan) {
   const LbOptions& o = plan.options;
-  const std::uint16_t port = plan.servers.front().port;
   if (!nodes_check_the_site(plan)) return "open";
-  if (o.site.empty()) return o.checks == LbChecks::app ? "open" : fmt::format("open+web:{}", port);
-  return fmt::format("open+web:http://{}{}/", o.site, port == 80 ? "" : fmt::format(":{}", port));
+  if (!o.site.empty()) return health_port_with_page(plan);
+  return o.checks == LbChecks::app ? "open" : fmt::format("open+web:{}", plan.servers.front().port);
+}
+
+void advise_on_the_page(const LbOptions& o, std::vector<std::string>& lines) {
+  lines.push_back(
+      "Each server requests that URL from itself, so name a small page of your application.");
+  lines.push_back("That page must report a failure with 503, because the status 500 passes.");
+  if (o.checks == LbChecks::app)
+    lines.push_back("Then generate these files again, because the part `checks` changes with it.");
 }
 
 void advise_on_health_port(const LbPlan& plan, std::vector<std::string>& lines) {
@@ -222,11 +238,25 @@ void advise_on_health_port(const LbPlan& plan, std::vector<std::string>& lines) 
   else
     return;
   lines.push_back("    syncline config set health_port " + wanted);
-  if (wanted == "open" || o.site.empty()) return;
-  lines.push_back(
-      "Each server requests that URL from itself, so name a small page of your application.");
-  if (o.checks == LbChecks::app)
-    lines.push_back("Then generate these files again, because the part `checks` changes with it.");
+  if (wanted != "open" && !o.site.empty()) advise_on_the_page(o, lines);
+}
+
+// With affinity, a reload no longer takes a visitor away from a dead application. A plain `check`
+// of HAProxy does not notice one, and only the administrator knows which check the backend has.
+void advise_on_dead_application(const LbPlan& plan, std::vector<std::string>& lines) {
+  const LbOptions& o = plan.options;
+  if (!has_one_web_port(plan) || o.probes_application()) return;
+  if (o.keeps_own_check())
+    lines.push_back(
+        "Without `option httpchk`, a server whose application is dead keeps its visitors.");
+  if (o.site.empty()) {
+    lines.push_back("To notice a dead application behind a running web server, add: --site HOST");
+  } else if (o.keeps_own_check()) {
+    // The nodes request the page with plain HTTP, which such servers would refuse.
+    lines.push_back("If your backend lacks that option, and uses neither ssl nor send-proxy, run:");
+    lines.push_back("    syncline config set health_port " + health_port_with_page(plan));
+    advise_on_the_page(o, lines);
+  }
 }
 
 void advise_on_checks(const LbPlan& plan, std::vector<std::string>& lines) {
@@ -246,8 +276,7 @@ void advise_on_checks(const LbPlan& plan, std::vector<std::string>& lines) {
     lines.push_back("`checks` on each of them first.");
   }
   advise_on_health_port(plan, lines);
-  if (nodes_check_the_site(plan) && plan.options.site.empty() && !plan.options.probes_application())
-    lines.push_back("To notice a dead application behind a running web server, add: --site HOST");
+  advise_on_dead_application(plan, lines);
 }
 
 std::string_view oldest_version(LbProgram balancer) {
