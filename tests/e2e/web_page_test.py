@@ -14,6 +14,13 @@ from watching import WatchingTest, http_token, request
 
 SCREENSHOTS = e2e_case.BINARIES.parent / "screenshots"
 ATTACK = "console.log('attack')"
+PLACEHOLDER_FITS = """(() => {
+  const input = document.getElementById("rewind-path"), typed = input.value;
+  input.value = input.placeholder;
+  const fits = input.scrollWidth <= input.clientWidth;
+  input.value = typed;
+  return fits;
+})()"""
 
 
 def picture(blue):
@@ -193,6 +200,7 @@ class Page(WatchingTest):
         self.open(first.command("ui"))
         self.shows("#conflicts", "offer.txt")
         self.browser.choose("uploads/private/offer.txt")
+        self.shows("#conflicts button.primary", r"\AKeep both\Z")
         self.confirm("Keep both")
         self.shows("#toast", f"Restored as {copy}")
         self.until_everywhere(copy, b"of one user")
@@ -267,6 +275,7 @@ class Page(WatchingTest):
             self.assertEqual(
                 width, self.browser.screenshot(SCREENSHOTS / f"rewind-{width}.png", width)
             )
+            self.assertTrue(self.browser.value(PLACEHOLDER_FITS), width)
         self.confirm("Rewind now")
         for name in ("2026/a.jpg", "terms.txt"):
             self.until_everywhere(name, name.encode())
