@@ -266,8 +266,8 @@ void advise_on_checks(const LbPlan& plan, std::vector<std::string>& lines) {
     lines.push_back(
         plan.options.barrier || plan.options.fetch_on_miss
             ? "Some of them fail while Syncline is stopped there, unless you add --subrequest."
-            : "Add --subrequest if your application reads the synced files itself, as a wiki "
-              "does.");
+            : "Add --subrequest if your application reads the synced files itself, as for "
+              "thumbnails.");
     return;
   }
   if (plan.options.checks == LbChecks::app) {
