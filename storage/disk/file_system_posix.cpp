@@ -21,6 +21,7 @@
 #include "storage/disk/disk_probe.h"
 #include "storage/disk/file_posix.h"
 #include "storage/disk/file_system.h"
+#include "storage/disk/label_posix.h"
 #include "storage/disk/quota_project_posix.h"
 #include "storage/disk/resolver_posix.h"
 #include "storage/disk/root_access.h"
@@ -88,6 +89,8 @@ class PosixFileSystem : public FileSystem {
   Status set_attributes(std::string_view path, std::optional<std::uint32_t> mode,
                         std::optional<std::int64_t> mtime_ns) override;
   Status set_owner(std::string_view path, std::uint32_t uid, std::uint32_t gid) override;
+  Result<Bytes> label_at(std::string_view path) override;
+  Bytes relabel(std::string_view working_file, const Bytes& label) override;
   Status clone(std::string_view from, std::string_view to) override;
   Status reflink(std::string_view from, std::string_view to) override;
   Status sync_all() override;
@@ -142,6 +145,8 @@ class PosixFileSystem : public FileSystem {
       std::make_shared<std::atomic<bool>>(false);
   const posix::Privileges privileges_ = posix::read_privileges();
   const bool restricts_hard_links_ = read_protected_hardlinks();
+  // Under SELinux every entry has a label, so other systems need not ask again for each file.
+  const bool has_labels_ = !posix::read_label(paths_.root()).empty();
   std::atomic<bool> has_unsafe_path_ = false;
   std::int64_t time_grain_ns_ = 1;
   bool has_index_ = false;  // the node's home is on this disk
@@ -518,6 +523,18 @@ Status PosixFileSystem::set_owner(std::string_view path, std::uint32_t uid, std:
   if (::fchownat(fd->get(), "", uid, gid, AT_EMPTY_PATH) != 0)
     return os_error(errno, "set the owner of", path);
   return {};
+}
+
+Result<Bytes> PosixFileSystem::label_at(std::string_view path) {
+  if (!has_labels_) return {};
+  return place(path).map([](const Place& at) { return posix::read_label(at.fd()); });
+}
+
+// Only in the store, because in the tree an application could swap the entry for another one.
+Bytes PosixFileSystem::relabel(std::string_view working_file, const Bytes& label) {
+  if (label.empty() || !posix::is_private_path(working_file)) return {};
+  const auto entry = paths_.open(working_file, O_PATH, "label");
+  return entry ? posix::change_label(entry->get(), label) : Bytes();
 }
 
 Status PosixFileSystem::make_copy(std::string_view from, std::string_view to,

@@ -7,7 +7,6 @@
 #include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -72,14 +71,6 @@ bool can_rename_between(int a, int b) {
 bool takes_files_of(int root, int parent) {
   const auto project = enforced_project(parent);
   return can_rename_between(root, parent) && (!project || project == enforced_project(root));
-}
-
-// A file keeps the SELinux label of the directory in which it was made.
-void copy_label(int from, int to) {
-  constexpr const char* kLabel = "security.selinux";
-  char label[256];
-  const ssize_t size = ::fgetxattr(from, kLabel, label, sizeof label);
-  if (size > 0) (void)::fsetxattr(to, kLabel, label, static_cast<std::size_t>(size), 0);
 }
 
 bool is_store(int parent, const std::string& name) {
@@ -330,7 +321,6 @@ Result<Store> Store::open(int root, const PathEnd& walk, const std::string& root
         directory = open_subdirectory(outer.get(), site.inner);
         if (status_at(directory.get()).st_ino != status_at(inside.get()).st_ino) continue;
       }
-      copy_label(root, directory.get());
       return Store(std::move(site.parent), site.outer, std::move(outer), std::move(directory),
                    site.store_path());
     }

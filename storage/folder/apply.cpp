@@ -92,8 +92,18 @@ void PathWriter::apply_absent() {
   if (build(built, f_.owner_in(parent_path(r_.path)))) create(built);
 }
 
+// Gives the entry the SELinux label of its future directory. A rename would leave it the label of
+// staging, with which the web server may not use it. Fails if that directory cannot be opened.
+Status PathWriter::label(Built& built) {
+  return f_.fs.label_at(r_.path).map([&](const Bytes& wanted) {
+    Bytes former = f_.fs.relabel(built.at, wanted);
+    if (built.former_label.empty()) built.former_label = std::move(former);
+  });
+}
+
 void PathWriter::create(Built& built) {
-  if (occupy([&] { return f_.fs.rename_new(built.at, r_.path); })) {
+  const auto move_in = [&] { return f_.fs.rename_new(built.at, r_.path); };
+  if (occupy([&] { return label(built).and_then(move_in); })) {
     record_applied(built);
   } else {
     discard(built);
@@ -159,6 +169,7 @@ Status PathWriter::make_parent(const std::string& directory) {
     // Set the mode explicitly, because the umask may have removed bits.
     return f_.fs.set_attributes(at, local.mode, std::nullopt);
   });
+  if (done) done = f_.fs.label_at(directory).map([&](const Bytes& to) { f_.fs.relabel(at, to); });
   if (done) done = f_.fs.rename_new(at, directory);
   if (!done) (void)f_.fs.remove_directory(at);
   return done;

@@ -61,6 +61,7 @@ class PathWriter {
     // It was moved here from the old path of a rename, and goes back there if the apply fails.
     bool was_taken = false;
     bool needs_sync = false;  // it must be fsynced before it becomes visible
+    Bytes former_label;       // from before label(), for a taken file that goes back
   };
 
   void apply_present();
@@ -93,6 +94,7 @@ class PathWriter {
   bool finish_file(Built& built, const AttributePlan& plan);
   bool finish_other(Built& built, const AttributePlan& plan);
   void discard(Built& built);
+  Status label(Built& built);
   void create(Built& built);
   void create_directory_in_tree();
   // Calls `make` to put something at the vacant path, and makes missing parents for it.

@@ -34,6 +34,7 @@ bool PathWriter::take_file(Built& built) {
 // Moves the file back to its old path after a failed rename.
 void PathWriter::give_back(Built& built) {
   const std::string at = std::exchange(built.at, {});
+  f_.fs.relabel(at, built.former_label);
   if (f_.fs.rename_new(at, r_.moved()->path)) return note_given_back(built);
   // Another entry has taken the old path. RetiredFiles deletes the file, or saves it if it was
   // changed.
@@ -51,10 +52,19 @@ void PathWriter::note_given_back(const Built& built) {
   if (built.fingerprint.same_but_for_ctime(now->fingerprint)) out_.given_back = now->fingerprint;
 }
 
+// Leaves out the label's first field, which only tells which SELinux user has made the directory.
+static Bytes label_without_user(FileSystem& fs, std::string_view path) {
+  Bytes label = fs.label_at(path).value_or("");
+  return label.erase(0, label.find(':'));
+}
+
 // Renames a whole directory. If an application changes something in it between our check and the
 // rename, that change moves along with the directory, and so is not lost.
 void PathWriter::move_directory() {
   if (f_.fs.stat(r_.path)) return set(Outcome::changed);
+  // The entries would keep their SELinux labels. Moved one by one, they get that of the new place.
+  if (label_without_user(f_.fs, r_.moved()->path) != label_without_user(f_.fs, r_.path))
+    return set(Outcome::no_content);
   if (!is_all_known() || !f_.fs.rename_new(r_.moved()->path, r_.path))
     return set(Outcome::no_content);
   hold_.renew();  // drop the cached directory handles, which may include the old name

@@ -60,7 +60,7 @@ void PathWriter::swap_in(Built& built, Current& current) {
     return discard(built);
   }
   built.at = at;
-  const auto exchanged = f_.fs.exchange(at, r_.path);
+  const auto exchanged = label(built).and_then([&] { return f_.fs.exchange(at, r_.path); });
   // Some file systems, such as NFS, cannot exchange two entries atomically.
   if (RULE(swap_without_exchange, !exchanged && exchanged.error().code == Error::Code::unsupported))
     return swap_by_steps(built, current);

@@ -130,6 +130,7 @@ INDIRECT_EXCEPTIONS = {
         "reopens a descriptor; the Resolver finds mounts",
     ),
     "storage/disk/file_system_win32.cpp": ("proc", "defines path_to_open_root()"),
+    "storage/disk/label_posix.cpp": ("proc", "reaches the inode of a descriptor"),
     "storage/disk/resolver_posix.cpp": (
         "device",
         "finds subvolumes, besides the checks for mounts",
