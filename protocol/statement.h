@@ -5,25 +5,30 @@
 #include "protocol/key.h"
 #include "protocol/member.h"
 
-// The signed statements by which a revocation or an eviction holds on every node. MEMBERSHIP.md,
-// "Checkpoints", has the formats. All functions are thread-safe.
+// Whoever has a key can sign admissions for ever, and some node has always missed the news of its
+// revocation. So a member that revokes a key or evicts a node also signs a list of the members and
+// keys that remain, and every node checks its members against that list. This file encodes those
+// *statements*. Trust evaluates them, and MEMBERSHIP.md, "Checkpoints", has the formats. All
+// functions are thread-safe.
 namespace syncline {
 
-// Names a statement, a credential or a record by its hash.
+// The hash by which a statement refers to a credential, a key, a departure or another statement.
+// Each of these kinds is hashed with a label of its own, so one list can hold them all.
 using Mark = Hash128;
 
-inline constexpr std::size_t kMarksPerPage = 250;       // what fits into one value
+inline constexpr std::size_t kMarksPerPage = 250;       // so that a page fits into one record
 inline constexpr std::size_t kMarksPerList = 80;        // in each list of a checkpoint
 inline constexpr std::size_t kProofBytes = 512 * 1024;  // all statements of one message
 
-// Shows by which key a node was admitted. The fields are those of Member.
+// The proof that a node was admitted, and by which key. The fields are those of Member.
 struct Credential {
   NodeId node{}, admitted_by{};
   Signature64 admission{};
   bool operator==(const Credential&) const = default;
 };
 Credential credential_of(const Member& member);
-// True if the admission's signature is valid, and for a founder, which has none.
+// True if the admission's signature is valid. Also true for the cluster's founder, because nobody
+// has admitted that node, so there is no signature to check.
 bool verify(const Credential& credential, const ClusterId& cluster);
 
 Mark mark_of(const Credential& credential);
@@ -31,18 +36,22 @@ Mark mark_of_key(const NodeId& admitter);
 Mark mark_of_departure(const NodeId& node);
 Mark mark_of_statement(BytesView value);
 
-// A part of a checkpoint's lists. It needs no signature, because the checkpoint names its hash.
+// A part of a checkpoint's lists, which may be too long for one record. A page needs no signature,
+// because the signed checkpoint contains its hash.
 struct MarkPage {
   std::vector<Mark> marks;
 };
-// What a member knew when it revoked a key or evicted a node.
+// The members and keys that remain after a revocation or an eviction, as far as its signer knew. It
+// lists who stays, because nobody can list all nodes that a thief of the key may have admitted.
 struct Checkpoint {
   Credential signer;
   std::vector<Mark> follows;  // the checkpoints that it replaces
-  std::vector<Mark> stays;    // pages with the credentials and the keys that go on counting
-  std::vector<Mark> ends;     // pages with the keys that it closes, and with departures
+  std::vector<Mark> stays;    // pages with the credentials and the keys that remain valid
+  std::vector<Mark> ends;     // pages with the keys that admit nobody new, and with departures
 };
-// Says that `writer` has issued a key or written a departure. Both nodes must count.
+// Confirms that `writer` has issued a key or written a departure (`subject`), which an earlier
+// checkpoint could not list. It is valid only while both `signer` and `writer` are members, so that
+// an evicted intruder can neither issue keys nor evict others.
 struct Endorsement {
   Credential signer, writer;
   Mark subject;
@@ -55,14 +64,17 @@ Bytes encode_statement(const Statement& statement, const ClusterId& cluster, con
 // Verifies all signatures. Fails with Error::invalid, also for a kind of a later release.
 Result<Statement> decode_statement(BytesView value, const ClusterId& cluster);
 
-// The record of a key that says nothing of who has issued it. Without the tag, release 1.6 would
-// endorse the key for whoever has written the record.
+// Encodes a permanent key with a tag that keeps release 1.6 from endorsing it. That release takes
+// the writer of an untagged record for the key's issuer, but any member that holds a key writes its
+// record, even if an intruder has issued the key.
 Bytes encode_tagged_key(const ClusterKey& key);
 
-// A Proof is the message that carries statements ahead of all records.
+// A *Proof* is the first message on a connection. It carries statements, so that a node learns of
+// revocations and evictions before it accepts any record or file.
 bool is_proof(BytesView message);
 Bytes encode_proof(std::span<const Bytes> statements);  // leaves out what exceeds kProofBytes
-// Returns nothing of a malformed message. Does not look into the statements.
+// Returns an empty list if the message is malformed. The statements are not verified; use
+// decode_statement() for that.
 std::vector<Bytes> decode_proof(BytesView message);
 
 }  // namespace syncline

@@ -11,7 +11,9 @@ constexpr std::uint8_t kAwayFormat = 1;
 constexpr std::uint64_t kLinkTimeoutMs = 4'000;  // of silence, before a link is given up
 constexpr std::uint64_t kLookupValidMs = 15'000;
 constexpr std::uint64_t kReviewMs = 250;
-// A member that only this node cannot reach deletes the note. The two must not answer each other.
+// If only this node cannot reach a member, that member is alive, and deletes the AwayNote about
+// itself. The note is written again only after this long, or the two would undo each other's writes
+// without end.
 constexpr std::uint64_t kRepeatNoteMs = 3'600'000;
 
 std::string away_path(const NodeId& node) { return "away/" + to_hex(node); }
@@ -74,8 +76,9 @@ bool Absences::has_stopped(const NodeId& node) const {
   return is_absent(node) && watches_.at(node).note && watches_.at(node).note->is_own;
 }
 
-// A lookup that lacks this node is not about this farm, or not up to date. An address that a linked
-// member has now says nothing for the member that had it before.
+// Returns the members that DNS no longer lists. An answer that lacks this node's own address is
+// ignored, because it must be outdated or about another farm. An address that a connected member
+// uses has been reassigned, so it does not show that its former owner still exists.
 std::set<NodeId> Absences::unlisted(std::span<const Member> members, Now now) const {
   const auto has_one_of = [](const Member& member, const std::set<std::string>& addresses) {
     return std::ranges::any_of(member.addresses, [&](auto& a) { return addresses.contains(a); });
@@ -93,7 +96,8 @@ std::set<NodeId> Absences::unlisted(std::span<const Member> members, Now now) co
   return found;
 }
 
-// A note may be out of date after a start. So its member first gets the time to link.
+// Returns the members to forget. Just after a start, this node may have an AwayNote about a member
+// that has long returned, so each member first gets kUnlistedMs to connect.
 std::vector<NodeId> Absences::overdue(Now now) const {
   std::vector<std::pair<std::uint64_t, NodeId>> by_age;
   for (const auto& [node, watch] : watches_) {

@@ -10,8 +10,9 @@
 
 namespace syncline {
 
-// The value of "away/NODE". Newcomers learn from it whom not to wait for, and it keeps the time
-// across nodes that live for less than a day.
+// The replicated value "away/NODE", which says since when a member has been absent. It tells a new
+// node not to wait for that member. It is replicated because an absent member is forgotten after a
+// day, and no ephemeral node may live long enough to measure that by itself.
 struct AwayNote {
   std::uint64_t since_wall_ms = 0;
   bool is_own = false;  // the member wrote it, when it was told to stop

@@ -82,7 +82,8 @@ std::string newcomer_objection(const Member& m, const TokenId& id, const AdmitCo
   if (m.admitted_by != key.admitter || !verify_admission(m, c.cluster.cluster))
     return "the new server does not hold the key";
   if (!is_trusted(m, c)) return "this server has left or was evicted";
-  // A node with a permanent key asks again a second later.
+  // This node may have missed the key's revocation while it was down. Refusing costs little,
+  // because a node with a permanent key asks again a second later.
   if (!key.is_invitation() && c.is_starting) return kStarting;
   if (RULE(filling_node_admits_by_own_key,
            !key.is_invitation() && c.only_key && *c.only_key != key.admitter))
@@ -196,7 +197,8 @@ Admission admit(BytesView bytes, const Key32& link_key, const TokenId& token_id,
   if (const Member* known = with_either_key(caller, context.members))
     return {welcome(*known, context), std::nullopt, known->node, runs};
 
-  // With the Proof, a caller whose key is revoked stops, and joins nobody else by that key.
+  // A refused caller gets the Proof, too. If its key was revoked, it learns that from the Proof,
+  // and does not go on to a member that has missed the revocation.
   if (std::string reason = newcomer_objection(caller, token_id, context); !reason.empty())
     return {rejection(std::move(reason)).reply, std::nullopt, {}, runs};
   caller.addresses = reachable(caller.addresses, address);

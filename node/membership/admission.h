@@ -25,7 +25,9 @@ struct AdmitContext {
   const Keyring& keys;
   WallTime now;
   const Trust* trust = nullptr;  // null: there is no checkpoint
-  // Set while the node may know a permanent key, but not its revocation. Only this one admits then.
+  // Set while the node is not fully synced, because it may then have received a permanent key but
+  // not yet its revocation. The only permanent key that admits nodes meanwhile is this one, its
+  // own.
   std::optional<NodeId> only_key{};
   bool is_starting = false;  // it may be about to hear what happened while it was down
 };
@@ -68,8 +70,8 @@ struct JoinAttempt {
 // node, which only members know. Returns nullopt if that key has not arrived yet.
 std::optional<JoinAttempt> make_join_attempt(const std::optional<Token>& held,
                                              const AdmitContext& context);
-// True if the attempt's key is not known to be revoked. Only then a Proof from its answerer is
-// read.
+// True if the attempt's key is not known to be revoked. Otherwise the answer may come from a thief
+// of the key, so the Proof that comes with it must not be read.
 bool trusts_answerer(const JoinAttempt& attempt, const AdmitContext& context);
 // Returns the member that has answered, which may be this node. A stranger is believed only while
 // the key of the join request is open: former members can answer join requests with the keys that

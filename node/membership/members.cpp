@@ -99,7 +99,8 @@ void Members::put(const Departure& departure, Now now) {
 
 void Members::on(const Listening& event, Now now) {
   Member self = self_;
-  // A rebuilt index lacks the departure record.
+  // The state directory says that this node has left. A rebuilt index lacks the record from which
+  // the peers learn that, so it is written again.
   if (self.state != MemberState::joined &&
       !replica_->values("gone").contains(departure_path(self.node)))
     put({self.node, self.state, self.node}, now);
@@ -119,14 +120,16 @@ void Members::on(const Listening& event, Now now) {
 
 void Members::on(const Admitted& event, Now now) {
   put(member_path(event.member.node), encode_member(event.member), now);
-  // A count of members alone would open the invitation again when one of them is forgotten.
+  // An invitation is revoked at its last use. Its uses are counted among the known members, so it
+  // would otherwise become valid again when one of those is forgotten.
   const ClusterKey* key = keys_.find(event.member.admitted_by);
   if (key && std::ranges::count(members_, key->admitter, &Member::admitted_by) + 1 == key->uses)
     put(revocation_path(key->admitter), encode_revocation(key->admitter), now);
 }
 
-// A member's own record must not be overwritten: only that one can change its name and addresses.
-// But a member that was forgotten does not know that its record is deleted.
+// Only a member itself may change its name and addresses, so its record is normally left to it. The
+// exception is a member that was forgotten: it does not know that its record was deleted, and so
+// would never write it again.
 void Members::on(const Introduced& event, Now now) {
   const std::string path = member_path(event.member.node);
   const auto entry = index_->get(kClusterFolder, path);
@@ -212,7 +215,8 @@ void Members::on(const Evict& event, Now now) {
 bool Members::is_departure_known() const {
   if (!is_gone()) return false;
   if (index_->meta(kDepartureConfirmed)) return true;
-  // Two nodes that leave together may have told only each other. That counts only if nobody stays.
+  // A member that stays must have the departure, because two nodes that leave together could
+  // otherwise tell only each other. If nobody stays, any peer will do.
   const std::vector<NodeId> staying = peers();
   return std::ranges::any_of(replica_->peers(), [&](const PeerView& p) {
     return p.linked && p.behind == 0 && (staying.empty() || std::ranges::count(staying, p.node));
@@ -233,7 +237,9 @@ void Members::finish_leaving() {
   effects_.emplace_back(LogLine{false, "this server has left the cluster"});
 }
 
-// Peers may close their links before the departure record, or its acknowledgement, gets here.
+// A peer closes its connection as soon as it knows of a departure, so the record of an eviction, or
+// the acknowledgement of this node's leaving, may never arrive. The reason that the peer gives for
+// closing takes the place of either.
 void Members::on(const Disowned& event, Now now) {
   const Member* by = find(event.by);
   if (by && by->state == MemberState::evicted) return note_rival(event.by);

@@ -8,7 +8,8 @@
 
 namespace syncline {
 
-// Former members are listed so that people see them, and so that they can be told.
+// Former members stay in the list so that administrators see them, and so that one that connects
+// again can be told that it was evicted.
 constexpr std::size_t kMaxFormerMembers = 256;
 
 void Members::on(const LinkUp& event, Now) {
@@ -72,7 +73,8 @@ bool Members::is_record_deleted(const NodeId& node) const {
   return entry && entry->live && entry->live->content.kind == Kind::deleted;
 }
 
-// Any member can delete a record. That removes no persistent member, and none that is linked.
+// Forgets the members whose record was deleted. Persistent and connected members are kept, because
+// any member can delete a record, and a hostile one could otherwise remove servers that way.
 void Members::forget_deleted() {
   for (const Member& m : members_) {
     const bool may_go = m.ephemeral || m.state != MemberState::joined;
@@ -84,7 +86,9 @@ void Members::forget_deleted() {
   }
 }
 
-// Takes back what others have said of this node, and deletes the records that nobody needs.
+// Other members may have declared this node absent, or deleted its record. It is evidently running,
+// so it undoes both. Also deletes the AwayNotes of forgotten members, and the oldest former
+// members.
 void Members::tidy_records(const std::map<std::string, Bytes>& notes, Now now) {
   if (is_gone()) return;
   if (listening_ && is_record_deleted(options_.self)) on(Listening(*listening_), now);

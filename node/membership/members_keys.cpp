@@ -19,7 +19,8 @@ void Members::on(const RevokeKey& event, Now now) {
   put(revocation_path(event.admitter), encode_revocation(event.admitter), now);
 }
 
-// The index may have been rebuilt, even on all members.
+// Publishes the keys and statements from the state directory again. If the index has been rebuilt
+// on all members, these are the only copies, and a revocation would otherwise be lost.
 void Members::publish_kept_keys(Now now) {
   for (ClusterKey key : options_.keys) {
     if (std::exchange(key.revoked, false))

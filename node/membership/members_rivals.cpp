@@ -20,7 +20,9 @@ std::string Members::rivalry() const {
       name_of(*rivals_.begin()));
 }
 
-// An evicted intruder can say anything. So its word never stops a node that has other members.
+// A rival may be an evicted intruder, so its claim must not take a node out of service that still
+// has peers. A lone node gives way to several rivals. Between two lone nodes the IDs decide, so
+// that exactly one of them goes on serving users.
 bool Members::gives_way() const {
   if (rivals_.empty() || is_gone() || !peers().empty()) return false;
   return rivals_.size() > 1 || *rivals_.begin() < options_.self;

@@ -7,9 +7,11 @@
 
 namespace syncline {
 
-// Statements from a Proof are only in memory, so no disk limits them.
+// Statements from a Proof bypass the index and its limit on values, so they need a limit of their
+// own.
 constexpr std::size_t kMaxHeardStatements = 16'384;
-// A node that was down gets so long to link with a member, and to hear what it has missed.
+// After a start, the node admits nobody with a permanent key for this long, unless it connects to a
+// member sooner, because the key may have been revoked while it was down.
 constexpr std::uint64_t kListenFirstMs = 3'000;
 
 Trust::Standpoint Members::standpoint() const {
@@ -48,8 +50,9 @@ void Members::on(const Heard& event, Now) {
   if (heard_statements_ > before) effects_.emplace_back(MembersChanged{});
 }
 
-// Trust may know a statement only from a Proof, and then no member that is already linked gets it
-// from us. That goes for our own pages, too: they are unsigned, so anybody can send them first.
+// Writes the statement into the index unless it is there, even if Trust knows it already. Trust may
+// have it from a Proof, and members that are already connected get only what is in the index. That
+// also applies to this node's own pages, which are unsigned, so a peer may have sent them first.
 void Members::publish(const Bytes& statement, Now now) {
   const std::string path = statement_path(statement);
   const PathEntry* entry = index_->peek(kClusterFolder, path);
@@ -64,13 +67,15 @@ Mark Members::state(const Statement& statement, Now now) {
 }
 
 void Members::judge_statements(Now now) {
-  // The ruling that the home has kept comes first, so that it stays if the index holds a flood.
+  // At the start, first judge only the statements from the state directory. If a hostile member has
+  // flooded the index, Trust keeps its last ruling, and without this step it would have none.
   if (members_.empty()) trust_.judge(standpoint());
   const auto statements = replica_->values("trust");
   lacks_statements_ = statements.size() >= limits::values_of_a_kind;
   for (const auto& [path, value] : statements) trust_.add(value);
   if (trust_.judge(standpoint())) note_who_is_unaware();
-  // A node that joined too late for a checkpoint comes back with the next key.
+  // A checkpoint leaves out an honest node that had joined with the revoked key unknown to its
+  // signer. Once the key file has a valid key, the node admits itself again with that key.
   if (!held_ || !listening_ || trust_.accepts(credential_of(self_))) return;
   const Member renewed = with_admission(self_, *held_);
   if (!trust_.accepts(credential_of(renewed))) return;
@@ -93,7 +98,9 @@ NodeId Members::writer_at(const std::string& path) const {
   return replica_->node_of(actor);
 }
 
-// Returns the departures that count. Whatever an intruder has written, it evicts nobody.
+// Returns the valid departures. After a checkpoint, a departure that it does not cover must come
+// from a current member or from the departed node itself, or an evicted intruder could evict
+// others.
 std::vector<Departure> Members::departures(Now now) {
   std::vector<Departure> all;
   for (const auto& [path, value] : replica_->values("gone")) {
@@ -107,7 +114,8 @@ std::vector<Departure> Members::departures(Now now) {
     }
     all.push_back(*departure);
   }
-  // A Proof brings the checkpoint before the record.
+  // A checkpoint that came in a Proof arrives before the record of its eviction. The eviction
+  // applies at once, so that the evicted node gets no files in between.
   for (const Member& m : members_) {
     if (!trust_.heads().empty() && m.node != options_.self &&
         trust_.ruling().has_ended(mark_of_departure(m.node)) &&
@@ -117,8 +125,9 @@ std::vector<Departure> Members::departures(Now now) {
   return all;
 }
 
-// A node that is not fully synced evicts without a checkpoint. So we say who wrote a record that
-// nothing endorses, while that node is a known member. Returns whether the writer counts.
+// Returns whether the writer of a departure or a key is a valid member, and if so, signs an
+// endorsement of its record. A node that is not fully synced evicts without a checkpoint, so only
+// such an endorsement lets a node accept that eviction after its writer has been forgotten.
 bool Members::witness(const Mark& subject, const NodeId& writer, Now now) {
   const Member* member = find(writer);
   if (!member || member->state != MemberState::joined || !trust_.accepts(credential_of(*member)))
@@ -174,7 +183,9 @@ void Members::write_checkpoint(const NodeId& subject, Marks ends, Now now) {
       stays.insert(mark_of(credential_of(m)));
   }
   for (const Departure& departure : departures(now)) ends.insert(mark_of_departure(departure.node));
-  // Somebody may have used an invitation just before its end, at a member that is cut off.
+  // Somebody may have used an invitation just before it expired, at a member that is cut off.
+  // Ending the invitation would shut that newcomer out, so it stays listed until all members are
+  // heard.
   const bool ends_invitations = knows_every_member(subject);
   for (const auto& [admitter, key] : keys_.all()) {
     if (admitter == subject || !trust_.admits(admitter)) continue;
@@ -189,7 +200,8 @@ void Members::write_checkpoint(const NodeId& subject, Marks ends, Now now) {
         now);
 }
 
-// A revocation by a node that was not fully synced has no checkpoint yet.
+// A node that is not fully synced revokes a key without a checkpoint, which leaves the key's thief
+// able to sign admissions. So a node that knows all members writes the checkpoint later.
 void Members::complete_revocations(Now now) {
   if (!has_bare_revocation_ || !can_write_checkpoint() || !knows_every_member({})) return;
   write_checkpoint({}, {}, now);
@@ -207,8 +219,9 @@ void Members::report_forgotten(const NodeId& node) {
   effects_.emplace_back(Forgotten{node});
 }
 
-// A link may be dead without our knowing it yet. At the start there are no members, and the index
-// knows who was unaware.
+// After a new checkpoint, every member counts as unaware of it, even a connected one, because its
+// connection may already be dead. At the start, the list of members is still empty, so the flags
+// from the previous run stay as they are.
 void Members::note_who_is_unaware() {
   for (const Member& m : members_) {
     if (m.node == options_.self || m.state != MemberState::joined) continue;
@@ -226,7 +239,9 @@ void Members::note_who_is_aware() {
   }
 }
 
-// A member that has missed a checkpoint may be passing on the word of an intruder.
+// A member that has missed a checkpoint may have admitted an intruder, and may repeat the
+// intruder's claim that this node was evicted. The claim is doubted only if this node has better
+// knowledge: it has signed the checkpoint, or another member still accepts its connection.
 bool Members::may_be_deceived(const NodeId& member) const {
   const auto is_linked = [&](const NodeId& node) {
     return node != member && absences_.is_linked(node);

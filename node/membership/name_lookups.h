@@ -9,9 +9,9 @@
 
 namespace syncline {
 
-// What the lookups of the names in `discover` have told. Each name has its own pace, so a slow one
-// delays no other. "No such name" is an answer without addresses. A failed lookup says nothing.
-// Times are monotonic milliseconds. Does no I/O. Not thread-safe.
+// The results of the DNS lookups of the names in `discover`. Each name is looked up by itself, so
+// that a slow one delays no other. "No such name" is an answer without addresses. A failed lookup
+// says nothing. Times are monotonic milliseconds. Does no I/O. Not thread-safe.
 class NameLookups {
  public:
   using Addresses = std::set<std::string>;  // IP:PORT each

@@ -86,7 +86,8 @@ void Roster::take_own_record(Member& known, const MemberRecord& record, const Ke
   known.admission = changed.admission;
 }
 
-// A former member is listed in any case, so that it can be told.
+// A former member stays in the list although Trust rejects it, so that it can be told of its
+// eviction when it connects.
 bool Roster::is_excluded(const Member& member, const Trust& trust) const {
   return member.node != self_ && !departed_.contains(member.node) &&
          !trust.accepts(credential_of(member));
@@ -142,8 +143,9 @@ std::vector<Member> Roster::members() const {
   return all;
 }
 
-// A member can make keys and founders that bear no trace of it, and may hold any permanent key. So
-// only those are cleared whom invitations connect with this node's first inviter, avoiding `node`.
+// A hostile member can make keys and founders that do not name it, and may hold any permanent key.
+// So every member is suspect, unless a chain of invitations that does not pass through `node` leads
+// to it from the start of this node's own chain.
 std::vector<Member> Roster::admitted_by(const NodeId& node, const Keyring& keys) const {
   std::map<NodeId, NodeId> inviter_of;
   std::multimap<NodeId, NodeId> guests_of;

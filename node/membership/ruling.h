@@ -26,7 +26,8 @@ class Effort {
   std::size_t left_;
 };
 
-// A credential by the marks that decide whether it counts.
+// The three marks under which a checkpoint can mention a node: its credential, the key that
+// admitted it, and its departure. They are computed once, because each takes a hash.
 struct Holder {
   explicit Holder(const Credential& credential);
   Mark credential, key, departure;
@@ -38,8 +39,9 @@ struct Backing {
   Mark subject;
 };
 
-// Keys and departures that only void checkpoints have ended, each with the credentials that all of
-// those list. See trust_misled.cpp.
+// The keys and departures that only void checkpoints have ended. Each maps to the credentials that
+// all those checkpoints list, which are the only ones that such a key still admits.
+// trust_misled.cpp explains why a void checkpoint has this effect.
 using Closures = std::map<Mark, Marks>;
 
 // What one checkpoint says, together with the checkpoints that it follows.
@@ -53,20 +55,21 @@ struct Branch {
   bool accepts(const Backing& backing) const;
 };
 
-// Who and what counts under some checkpoints of which none follows another. Each of them must
-// agree. Without a checkpoint everything counts. Immutable.
+// Says which credentials, keys and departures are valid under a set of concurrent checkpoints. Each
+// checkpoint must agree, because each may know of an intruder that the others have missed. Without
+// a checkpoint, everything is valid. Immutable.
 class Ruling {
  public:
   Ruling() = default;
-  // Extends what stands in each branch by the endorsements that count.
+  // Adds the subjects of all valid endorsements to each branch.
   Ruling(std::vector<Branch> branches, std::span<const Backing> backings, Effort& effort);
 
   bool accepts(const Holder& holder) const;
   // True if a key or a departure is listed or endorsed, and not ended.
   bool stands(const Mark& subject) const;
-  // True if a checkpoint has closed the key, or has taken the departure in.
+  // True if a checkpoint lists the key or the departure among those that it ends.
   bool has_ended(const Mark& subject) const { return ended_.contains(subject); }
-  // True if only a void checkpoint has ended the subject, and that holds.
+  // True if the subject is among the Closures.
   bool has_closure(const Mark& subject) const;
   // True if a branch neither lists the subject, nor has ended it, nor has an endorsement for it.
   bool lacks(const Mark& subject) const;

@@ -60,7 +60,8 @@ bool Trust::has_signed_a_head(const NodeId& node) const {
       heads_, [&](const Mark& head) { return checkpoints_.at(head).signer.node == node; });
 }
 
-// Further statements only add endorsements, so a checkpoint stays founded.
+// A checkpoint is *founded* if all its pages have arrived, and its signer was a member under the
+// checkpoints that it follows. No later statement can undo that, so only the others are examined.
 void Trust::find_founded() {
   std::vector<Mark> next;
   std::multimap<Mark, Mark> followers;
@@ -185,7 +186,8 @@ Marks Trust::overruled_among(const Marks& heads) const {
   return overruled;
 }
 
-// A member that was deceived may have built on an intruder's checkpoint. So the whole past counts.
+// True if `judging` rejects the signer of any checkpoint that only `judged` builds on. Checking the
+// last signer is not enough, because an honest member may have followed an intruder's checkpoint.
 bool Trust::excludes(const Ruling& judging, const Ruling& judged) const {
   if (!effort_.spend(judged.branches().front().past.size())) return false;
   return std::ranges::any_of(judged.branches().front().past, [&](const Mark& mark) {
@@ -194,8 +196,9 @@ bool Trust::excludes(const Ruling& judging, const Ruling& judged) const {
   });
 }
 
-// The key file is the administrator's word. But a key that the rival has closed proves nothing:
-// that is the key which the intruder has.
+// Ranks one of two checkpoints that exclude each other's signers. The administrator has put the key
+// into the key file, so a checkpoint that alone knows this key is the administrator's. That does
+// not hold if the rival has revoked the key, because an intruder would know a revoked key, too.
 int Trust::closeness(const Ruling& ruling, const Ruling& rival) const {
   constexpr int kExcludesUs = 0, kKeepsUs = 1, kIssuedOurKey = 2;
   if (standpoint_->held_key) {

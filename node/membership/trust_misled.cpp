@@ -25,8 +25,9 @@ Marks Trust::misled_under(const Ruling& ruling) const {
   return misled;
 }
 
-// A departure stands only if a member has written it. So an intruder's eviction is not among these,
-// even if the misled member has believed it.
+// Only subjects that are valid under `ruling` are taken over. An eviction that an intruder has
+// written is not valid there, so it has no effect, even if the misled member has copied it into its
+// checkpoint.
 Closures Trust::closures_of(const Marks& misled, const Ruling& ruling) const {
   Closures closures;
   for (const Mark& mark : misled) {

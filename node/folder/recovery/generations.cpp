@@ -103,7 +103,9 @@ bool has_generation(const Marker& marker) {
 
 std::int64_t whole_seconds_of(std::int64_t ns) { return ns - ns % to_ns(std::chrono::seconds(1)); }
 
-// A restore sets a time that was outdated long before. A snapshot also brings back an old ctime.
+// A backup program sets the mtime back to what it has read a moment before, so that mtime was
+// current just before the marker's ctime. A restore sets one that had been outdated for long, and a
+// reverted snapshot has a ctime from before the last generation.
 bool is_reset_by_backup(const Marker& marker, const Generations& known) {
   const Fingerprint& found = marker.fingerprint;
   if (found.inode != known.inode || found.mtime_ns >= known.last_ns ||

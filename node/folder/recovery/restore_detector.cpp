@@ -93,8 +93,9 @@ std::uint64_t RestoreDetector::many_files() const {
                   remaining / kRemainingPerDeleted);
 }
 
-// A slow move goes on after the node has replaced the marker, and ends with an empty folder. A
-// cache flush or a cleanup job leaves the uploads.
+// A slow `mv` to another disk may go on deleting after the node has replaced the marker. A cleanup
+// job removes the marker, too, but it leaves most uploads, whereas a move empties the folder. So
+// only a nearly empty folder is reported.
 void RestoreDetector::report_if_emptied(std::uint64_t now_ms) {
   constexpr std::uint64_t kDeletedPerRemaining = 9;
   const std::uint64_t remaining = context_.index.counts(context_.options.id).files;
@@ -169,12 +170,15 @@ std::string RestoreDetector::problem(std::uint64_t now_ms) const {
       folder, time);
 }
 
-// A rewind on any server ends the report of a backup, as soon as it undoes a change from since the
-// restore. A report of deletions lasts until as many files are back, by whatever means.
+// Ends a report once the administrator has acted on it, which may happen on any server, and so
+// shows only in the versions. For a restored backup, the first version that a rewind has written is
+// enough. Deletions stay reported until as many files are back, because they can be restored one by
+// one.
 void RestoreDetector::on_entry(const PathEntry& was, const PathEntry& is) {
   if (!was.live || !is.live || was.live->dot == is.live->dot) return;
   const std::uint64_t was_ms = was.live->hlc.ms(), is_ms = is.live->hlc.ms();
-  // A peer's deletion leaves the disk only in a later step.
+  // Only local deletions belong to the series. They clear `disk` in the same change that brings the
+  // tombstone, whereas a peer's deletion is applied to the disk later.
   if (core::is_leaf_on_disk(was) && core::exists(was) && core::has_tombstone(is) && !is.disk &&
       !found_ms(*is.live)) {
     deletions_.add(arrival_ms(*was.live, is_ms), is_ms);
@@ -192,8 +196,9 @@ void RestoreDetector::on_entry(const PathEntry& was, const PathEntry& is) {
   if (is_back && --report_->missing_files == 0) report_.reset();
 }
 
-// A series ends only while the folder is open. Only a long one is saved, so that ordinary deletions
-// cost no further write.
+// A series must outlast a pause or a restart, because `folder resume --restored` may still have to
+// report it. So it expires only while the folder is open, and is saved in the index. A series that
+// is too short to be reported is not saved, so that ordinary deletions cost no further write.
 void RestoreDetector::save_deletions() {
   const auto folder = deletions_.empty() ? nullptr : context_.options.slot->get();
   if (folder && deletions_.has_taken_marker) report_if_emptied(disk_time_ms(*folder->fs));

@@ -29,7 +29,8 @@ class RestoreDetector {
   // Checks whether the marker is older than expected, and records a restore if so. Call it before
   // the node overwrites a marker.
   void on_marker(const Marker& marker);
-  // To be called when the marker is first missed. A scan will take a while to judge that.
+  // To be called when the marker is first missed. Keeps the series of deletions from expiring
+  // during the scan that decides whether the folder stops.
   void on_marker_missed(FileSystem& fs);
   // To be called when the node has replaced a missing marker, and the folder stays in service.
   // Cleanup jobs cause that, so the deletions are reported only once they leave hardly any files.

@@ -58,8 +58,10 @@ FileCounts compare_files(const Index& index, FileSystem& fs, FolderId id,
 // Judges by the files when the marker file is missing or was touched. A cleanup job that does this
 // leaves most files as they are, and makes none older; anything else may be a restore. Missing
 // files are fetched again instead of being deleted everywhere, because a backup without a marker
-// would lack the latest uploads in just the same way. But a marker whose time was cut still dates
-// the tree, and even a backup of that time would have all earlier files.
+// would lack the latest uploads in just the same way. The exception is a marker whose mtime a
+// backup program has only cut to whole seconds. It still shows how old the tree is, and even a
+// backup of that age would have every file that was written before. So if only such files are
+// missing, they were deleted.
 Result<TreeOrigin> origin_by_files(const Index& index, FileSystem& fs, FolderId id,
                                    const Result<Marker>& found, bool were_times_cut) {
   const FileCounts files = compare_files(index, fs, id, were_times_cut);
@@ -152,8 +154,9 @@ Result<TreeOrigin> tree_origin(Index& index, FileSystem& fs, const FolderOptions
   return origin;
 }
 
-// A `cp` that runs out of space leaves short files, whose mtimes are from the time of the copy. One
-// that was killed has never marked its end, but has written whole sectors, as an edit rarely does.
+// True if the file may be shorter than its version because the copy failed, and not because of an
+// edit. Such a file has an mtime from between the copy's start and its end. The end is unknown if
+// `cp` was killed, but the file's size is then a multiple of a sector, which is rare after an edit.
 static bool may_be_cut_short(const FileStat& found, const Content& version, std::int64_t begun_ns,
                              std::int64_t ended_ns) {
   constexpr std::uint64_t kSectorBytes = 512;
@@ -164,7 +167,8 @@ static bool may_be_cut_short(const FileStat& found, const Content& version, std:
 
 CopyLookup copy_lookup(TreeOrigin origin, std::shared_ptr<FileSystem> fs) {
   if (origin != TreeOrigin::copied) return {};
-  // A copy first makes its top directory, and last sets the attributes of that.
+  // A copy begins by creating its top directory, and ends by setting that directory's attributes.
+  // So the directory's birth time and ctime enclose the copy.
   const std::int64_t begun_ns = describe_root(*fs).value_or(RootDirectory{}).birth_ns;
   const auto root = fs->stat("");
   const std::int64_t ended_ns = root ? root->fingerprint.ctime_ns : INT64_MAX;

@@ -3,8 +3,9 @@
 
 namespace syncline::core {
 
-// Changes what the index says about one folder's disk. Besides Ledger::write() and accept(), which
-// bring new versions, these are the only changes of a PathEntry. ARCHITECTURE.md draws the states.
+// Changes what the index says about one folder's disk. The Ledger itself stores new versions,
+// erases old tombstones, and forgets the disk of a removed or replaced folder. ARCHITECTURE.md
+// draws the states.
 //
 // The *live* version of a path is the winner among its known versions. A *placeholder* is something
 // on the disk that belongs to no version. A *held* path is deliberately not synced.
@@ -18,8 +19,7 @@ class Transitions {
       : env_(env), index_(index), folder_(folder), policy_(policy) {}
 
   // ---- These record what a read or a failed attempt to write a version has found. They post no
-  // internal event, because
-  // the caller is still working on the path.
+  // internal event, because the caller is still working on the path.
 
   // Records that nothing is at the path, without publishing a deletion.
   PathEntry vacate(const std::string& path);

@@ -146,9 +146,10 @@ bool Forks::idle() const { return readings_.empty(); }
 void Forks::on_entries(const Peer& peer, const Entries& entries, bool caught_up) {
   const auto found = readings_.find({peer.node, entries.actor});
   if (found == readings_.end()) return;
-  // While a difference waits for its second check, the peer sends more of our log than we have
-  // written. That proves a fork. The second check would never run, because it waits until this node
-  // has caught up, and a node never merges entries of its own actor.
+  // A peer that has more of this run's log than this node has written proves a fork. If a
+  // difference is waiting for its second check, act on that proof now. The second check waits until
+  // this node has caught up, which would never happen, because a node does not merge entries of its
+  // own actor.
   if (RULE(own_future_ends_recheck,
            !found->second.suspects.empty() && entries.actor == env_.options.actor &&
                entries.upto > std::max(entries.after, ledger_.log.last_seq()))) {
@@ -194,7 +195,7 @@ void Forks::on_end_of_log(const Peer& peer, const Entries& entries, bool caught_
     const bool is_unverified = ledger_.unverified_dots.contains({entries.actor, seq_of(item)}) &&
                                !RULE(kept_version_counts_as_verified, is_in_history(item.entry));
     // Any other entry whose dot may have been used twice could be a forgotten upload that this node
-    // has overwritten without seeing it.
+    // has overwritten without seeing it. A needless conflict is better than losing that upload.
     if (RULE(unverified_entry_is_listed, is_unverified)) list_if_loser(item.entry);
   }
   if (reading.suspects.empty()) {
@@ -212,20 +213,23 @@ void Forks::on_end_of_log(const Peer& peer, const Entries& entries, bool caught_
   }
 }
 
-// True if this node has every version that the peer had when it first left an entry out. Any of
-// them may have overwritten that entry. The peer may not have announced them all, so it is asked
-// first.
+// A healthy peer drops an entry once a later version has overwritten it, so a missing entry is a
+// sign of a fork only if this node has all of the peer's versions. Returns whether it has. The
+// peer's last announcement may be outdated, so the first call only asks for its version vector.
 bool Forks::has_heard_all(const Peer& peer, Reading& reading) {
   if (RULE(peer_is_asked_before_repair, !std::exchange(reading.has_asked_vector, true))) {
     env_.send(peer.node, Lane::control, AskVector{});
     return false;
   }
-  // A node that refuses a log because of a wrong clock counts as caught up.
+  // `caught_up` does not prove this, because it leaves out the logs that this node refuses for
+  // their wrong clock.
   return !RULE(refused_log_delays_repair, !env_.index.vector().covers(peer.vector));
 }
 
-// Nothing proves a fork if the forgotten entries have all been overwritten. But an entry that has
-// differed in all checks would never reach one side. Leaves the suspects that need another check.
+// Publishes again the entries that still differ at their second check. If the forgotten entries
+// have all been overwritten, nothing proves the fork. But both version vectors cover these dots, so
+// the side that lacks such an entry would never ask for it. `reading.suspects` is kept if the check
+// has to be repeated.
 void Forks::repair_unproven(const Peer& peer, const Entries& theirs, Reading& reading) {
   std::vector<LogItem> items = differences(theirs);
   std::erase_if(items, [&](const LogItem& item) {
@@ -248,7 +252,8 @@ bool Forks::is_unknown(const Record& record) const {
   return !entry.live || newer(record, *entry.live);
 }
 
-// True if the record may be that of a session which has ended, and has left no trace on this node.
+// True if the record may be that of a session whose tombstone this node has erased. A healthy node
+// does not know such a record either, so it must not count as forgotten.
 bool Forks::may_have_ended(const Record& record) const {
   return RULE(ended_session_is_no_evidence, may_be_disposed(env_, record));
 }
@@ -299,8 +304,8 @@ std::vector<LogItem> Forks::only_theirs(const Entries& theirs) const {
     if (!conflict) return is_unknown(std::get<Record>(item));
     const Record& loser = conflict->loser;
     const auto known = env_.index.conflict(loser.folder, loser.path, loser.dot);
-    // Both branches of the fork have a conflict whose losing version has this dot, but with
-    // different contents.
+    // Conflicts are identified by their loser's dot. After a fork, two different losers can have
+    // the same dot, so the peer's conflict is new if the contents differ.
     if (RULE(twin_conflict_is_news, known && !same_data(known->loser.content, loser.content)))
       return true;
     return known ? conflict->resolved && !known->resolved
