@@ -112,7 +112,7 @@ INDIRECT_EXCEPTIONS = {
     "cli/typed_paths.cpp": ("cwd", "the node takes only paths inside its folders"),
     "node/check/disk_check.cpp": ("proc", "reopens a descriptor"),
     "node/folder/folder_runner.cpp": ("proc", "reopens a descriptor"),
-    "node/folder/recovery/set_aside.cpp": (
+    "storage/folder/set_aside.cpp": (
         "recursive-removal",
         "a directory that the node has just made",
     ),

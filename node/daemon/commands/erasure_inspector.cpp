@@ -2,9 +2,9 @@
 
 #include <filesystem>
 
-#include "node/folder/recovery/set_aside.h"
 #include "protocol/subtree.h"
 #include "storage/folder/names.h"
+#include "storage/folder/set_aside.h"
 #include "storage/index/history_table.h"
 
 namespace syncline {

@@ -5,13 +5,13 @@
 #include <spdlog/spdlog.h>
 
 #include "node/daemon/folders/command_paths.h"
-#include "node/folder/recovery/set_aside.h"
 #include "node/folder/recovery/tree_origin.h"
 #include "node/replica/base/entries.h"
 #include "protocol/text/plural.h"
 #include "storage/disk/attributes.h"
 #include "storage/folder/hash.h"
 #include "storage/folder/ignore_file.h"
+#include "storage/folder/set_aside.h"
 #include "storage/index/history_table.h"
 
 namespace syncline {

@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include "node/daemon/folders/unpublished.h"
-#include "node/folder/recovery/set_aside.h"
 #include "protocol/limits.h"
 #include "storage/folder/names.h"
+#include "storage/folder/set_aside.h"
 #include "storage/folder/version_files.h"
 
 namespace syncline {

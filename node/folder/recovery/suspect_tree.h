@@ -1,6 +1,6 @@
 #pragma once
 #include "node/folder/folder_context.h"
-#include "node/folder/recovery/set_aside.h"
+#include "storage/folder/set_aside.h"
 
 namespace syncline {
 

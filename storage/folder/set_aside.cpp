@@ -1,4 +1,4 @@
-#include "node/folder/recovery/set_aside.h"
+#include "storage/folder/set_aside.h"
 
 #include "protocol/text/native_path.h"
 #include "storage/folder/names.h"
