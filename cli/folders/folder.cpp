@@ -13,8 +13,8 @@
 #include "cli/table.h"
 #include "cli/typed_paths.h"
 #include "protocol/control/replacements.h"
+#include "protocol/folder_argument.h"
 #include "protocol/preview.h"
-#include "protocol/text/folder_argument.h"
 #include "protocol/text/local_time.h"
 #include "protocol/text/plural.h"
 

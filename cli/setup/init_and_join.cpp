@@ -14,9 +14,9 @@
 #include "cli/system.h"
 #include "cli/table.h"
 #include "protocol/address.h"
+#include "protocol/folder_argument.h"
 #include "protocol/limits.h"
 #include "protocol/member.h"
-#include "protocol/text/folder_argument.h"
 #include "protocol/text/local_time.h"
 
 namespace syncline {

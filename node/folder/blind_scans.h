@@ -1,5 +1,5 @@
 #pragma once
-#include "node/folder/folder_context.h"
+#include "node/folder/context/folder_context.h"
 
 namespace syncline {
 

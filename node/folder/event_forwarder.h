@@ -1,7 +1,7 @@
 #pragma once
 #include <vector>
 
-#include "node/folder/folder_context.h"
+#include "node/folder/context/folder_context.h"
 #include "storage/watch/removals.h"
 
 namespace syncline {

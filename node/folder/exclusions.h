@@ -1,7 +1,7 @@
 #pragma once
 #include <vector>
 
-#include "node/folder/folder_context.h"
+#include "node/folder/context/folder_context.h"
 #include "protocol/ignore.h"
 #include "storage/watch/watcher.h"
 

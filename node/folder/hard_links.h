@@ -1,7 +1,7 @@
 #pragma once
 #include <set>
 
-#include "node/folder/folder_context.h"
+#include "node/folder/context/folder_context.h"
 
 namespace syncline {
 

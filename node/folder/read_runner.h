@@ -3,7 +3,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/folder/folder_context.h"
+#include "node/folder/context/folder_context.h"
 #include "node/folder/hard_links.h"
 #include "node/folder/missed_changes.h"
 #include "node/folder/scan_meter.h"

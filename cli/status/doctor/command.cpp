@@ -6,7 +6,7 @@
 #include "cli/status/doctor/bug_report.h"
 #include "cli/status/doctor/doctor.h"
 #include "cli/system.h"
-#include "protocol/text/folder_argument.h"
+#include "protocol/folder_argument.h"
 
 namespace syncline {
 namespace {

@@ -1,5 +1,5 @@
 #pragma once
-#include "node/folder/folder_context.h"
+#include "node/folder/context/folder_context.h"
 #include "storage/folder/marker.h"
 
 // The mtime of a folder's *marker* file (.syncline/folder, which identifies the folder) is the

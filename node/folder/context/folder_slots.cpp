@@ -1,4 +1,4 @@
-#include "node/folder/folder_slots.h"
+#include "node/folder/context/folder_slots.h"
 
 #include <utility>
 

@@ -5,9 +5,9 @@
 #include <mutex>
 #include <string>
 
-#include "node/folder/folder_slots.h"
-#include "node/folder/life_cycle.h"
-#include "node/folder/unverified_subtrees.h"
+#include "node/folder/context/folder_slots.h"
+#include "node/folder/context/life_cycle.h"
+#include "node/folder/context/unverified_subtrees.h"
 #include "node/loop/scheduler.h"
 #include "node/replica/api/copy_lookup.h"
 #include "node/replica/api/events.h"
