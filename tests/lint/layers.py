@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
-"""Checks that each folder of the product includes only the folders that this table allows."""
+"""Checks that each folder of the product includes only the folders that this table allows, that
+those come before it, and that ARCHITECTURE.md lists the folders in the same order.
+"""
 import pathlib
 import re
 import sys
@@ -7,12 +9,21 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 STORAGE = ["storage/disk", "storage/kv", "storage/index", "storage/folder", "storage/watch"]
 
-# Every folder may also include protocol/, storage/posix/ and storage/win32/.
-# A sub-folder without a row counts as its parent.
+# Every folder that comes after one of these may include it, without naming it below.
+COMMON = [
+    "protocol/text",
+    "protocol",
+    "protocol/crypto",
+    "protocol/delta",
+    "protocol/control",
+    "storage/posix",
+    "storage/win32",
+]
+FOLDER = ["node/folder/context", "node/folder/recovery", "node/folder"]
+
+# The lowest layer comes first. A sub-folder without a row counts as its parent.
 MAY_INCLUDE = {
-    "protocol": [],
-    "storage/posix": [],
-    "storage/win32": [],
+    **{layer: [] for layer in COMMON},
     "storage/disk": [],
     "storage/kv": [],
     "storage/index": ["storage/kv", "storage/disk"],
@@ -24,21 +35,21 @@ MAY_INCLUDE = {
     "node/replica": ["storage/disk", "storage/index", "storage/folder", "storage/watch"],
     # No IO either: the simulator runs it.
     "node/membership": ["storage/index", "node/replica"],
-    "node/folder": [*STORAGE, "node/loop", "node/replica"],
+    **{layer: [*STORAGE, "node/loop", "node/replica", *FOLDER] for layer in FOLDER},
     "node/server": [*STORAGE, "node/loop"],
-    "node/relay": ["node/loop", "node/server"],
     "node/home": ["storage/disk", "storage/folder", "node/link", "node/replica", "node/membership"],
+    "node/relay": ["node/loop", "node/server"],
+    "node/check": ["storage/disk", "storage/watch", "node/loop"],
     "node/daemon": [
         *STORAGE,
         "node/loop",
         "node/link",
         "node/replica",
-        "node/folder",
+        *FOLDER,
         "node/membership",
         "node/server",
         "node/home",
     ],
-    "node/check": ["storage/disk", "storage/watch", "node/loop"],
     "node/main.cpp": [
         "node/check",
         "node/loop",
@@ -79,12 +90,27 @@ def points_up(file, included):
     parts = PARTS.get(file.parts[:2])
     if not parts or file.parts[:2] != included.parts[:2] or len(file.parts) == 3:
         return False
-    return included.parts[2] in parts[parts.index(file.parts[2]) + 1 :]
+    # The files directly in the folder own the parts, and so come after all of them.
+    return included.parts[2] not in parts[: parts.index(file.parts[2]) + 1]
 
 
 def layer_of(file):
     """Returns the row of the table that a file belongs to, or None."""
     return next((str(path) for path in (file, *file.parents) if str(path) in MAY_INCLUDE), None)
+
+
+def may_include(layer, other):
+    order = list(MAY_INCLUDE)
+    is_named = other in (layer, *COMMON, *MAY_INCLUDE[layer])
+    return is_named and order.index(other) <= order.index(layer)
+
+
+def differences_from_the_map():
+    rows = re.findall(r"(?m)^\| `([\w/]+)` \|", (ROOT / "ARCHITECTURE.md").read_text())
+    for names in (MAY_INCLUDE, *PARTS.values()):
+        folders = [name for name in names if "." not in name]
+        if [row for row in rows if row in folders] != folders:
+            yield f"ARCHITECTURE.md: a table must have these rows, in order: {', '.join(folders)}"
 
 
 def violations(file):
@@ -97,14 +123,7 @@ def violations(file):
         if not found:
             continue
         included = pathlib.Path(found[1])
-        allowed = layer_of(included) in (
-            layer,
-            "protocol",
-            "storage/posix",
-            "storage/win32",
-            *MAY_INCLUDE[layer],
-        )
-        if not allowed or points_up(file, included):
+        if not may_include(layer, layer_of(included)) or points_up(file, included):
             yield f"{file}:{number}: {file.parent} may not include {included}"
 
 
@@ -115,4 +134,5 @@ if __name__ == "__main__":
         for path in sorted((ROOT / top).rglob("*"))
         if path.suffix in (".h", ".cpp")
     ]
-    sys.exit("\n".join(line for file in files for line in violations(file)) or 0)
+    lines = [line for file in files for line in violations(file)]
+    sys.exit("\n".join([*lines, *differences_from_the_map()]) or 0)
