@@ -48,7 +48,9 @@ bool Trust::judge(const Standpoint& standpoint) {
 }
 
 bool Trust::accepts(const Credential& credential) const {
-  return heads_.empty() || !RULE(checkpoint_names_who_stays, !ruling_.accepts(Holder(credential)));
+  if (heads_.empty()) return true;
+  const bool is_shut_out = RULE(checkpoint_names_who_stays, !ruling_.accepts(Holder(credential)));
+  return !is_shut_out;
 }
 
 bool Trust::admits(const NodeId& admitter) const {

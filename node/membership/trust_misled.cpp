@@ -82,7 +82,8 @@ Marks Trust::founded_without(Marks dropped) const {
 // Narrows `heads` and their `ruling`. Returns the misled checkpoints that the ruling depends on.
 Marks Trust::uphold_misled(Marks& heads, Ruling& ruling) const {
   Marks misled = misled_under(ruling);
-  if (!RULE(misled_checkpoint_still_ends, !misled.empty())) return {};
+  const bool has_misled = RULE(misled_checkpoint_still_ends, !misled.empty());
+  if (!has_misled) return {};
   const Marks in_force = past_of(heads);
   Marks late;
   for (const Mark& mark : misled) late.merge(signed_too_late(mark, in_force));

@@ -105,8 +105,10 @@ void OtherVisitors::on_link_down(const NodeId& node) {
   }
   // The uploads of a drained server are safe, unless the connection was lost before its last
   // records arrived. Those records may describe a chunk of an upload.
-  if (server.drained_at &&
-      !RULE(unheard_drain_is_unverified, !env_.index.vector().covers(*server.drained_at)))
+  const bool lacks_last_records =
+      RULE(unheard_drain_is_unverified,
+           server.drained_at && !env_.index.vector().covers(*server.drained_at));
+  if (server.drained_at && !lacks_last_records)
     server.replicated_until_ms = now_ms + to_ms(kUploadUnverifiedFor);
   server.lost_ms = server.replicated_until_ms;
 }

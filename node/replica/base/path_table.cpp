@@ -48,9 +48,10 @@ void PathTable::mark(PendingRead read) {
   if (kept.is_of_scan || waiting_.size() <= limit) return;
   // After a crash, each interrupted apply asks for a read until it gets one, and a scan reads no
   // unchanged file. So those reads must all fit, or they would displace each other for ever.
-  if (!RULE(retries_fit_into_a_full_table,
-            kept.cause == ReadCause::retry && waiting_.size() <= limit + Budget::kMaxTasks))
-    collapse();
+  if (RULE(retries_fit_into_a_full_table,
+           kept.cause == ReadCause::retry && waiting_.size() <= limit + Budget::kMaxTasks))
+    return;
+  collapse();
 }
 
 void PathTable::mark(const std::string& path, ReadCause cause) {
@@ -144,7 +145,8 @@ void PathTable::collapse() {
     if (!at->second.callbacks.empty() || at->second.is_of_scan) continue;
     // A running job may enter a file in the index that has been deleted meanwhile. If the scan
     // passes before the job ends, it finds nothing missing, so the read has to stay.
-    if (!RULE(overflow_keeps_reads_of_claimed_paths, !claimed_below(at->first).empty())) take(at);
+    if (RULE(overflow_keeps_reads_of_claimed_paths, !claimed_below(at->first).empty())) continue;
+    take(at);
   }
   changes_ = ChangeQueue<Change>(SIZE_MAX);
   for (const ChangeSize size : kChangeSizes) changes_.overflow(size);

@@ -226,9 +226,10 @@ bool Run::is_writer(const ActorId& actor) const {
 // A reject can go back further than the history. The versions that other servers have replaced
 // since then have expired as usual, and the reject does not need them.
 bool Run::is_checked(const Record& change) const {
-  return !RULE(old_rejection_checks_only_its_writer,
-               !order.writer.is_zero() && order.at_ms < view_.since_ms.value_or(0) &&
-                   !is_writer(change.dot.actor) && !is_writer(origin_of(change).dot.actor));
+  const bool is_old_rejection = !order.writer.is_zero() && order.at_ms < view_.since_ms.value_or(0);
+  if (RULE(old_rejection_checks_only_its_writer, is_old_rejection))
+    return is_writer(change.dot.actor) || is_writer(origin_of(change).dot.actor);
+  return true;
 }
 
 // True if the reject should undo the change that replaced `version`. It goes back through the

@@ -41,7 +41,8 @@ static std::optional<Hlc> time_of_report(const FolderScope& folder,
   const Hlc time = changes_only_attributes(observation) ? report.of_any : report.of_data;
   const Hlc now = folder.ledger.clock.now();
   const bool is_clock_corrected = time > now || time.epoch() != now.epoch();
-  if (!RULE(change_is_dated_by_its_report, time != Hlc{}) || is_clock_corrected ||
+  const bool is_reported = RULE(change_is_dated_by_its_report, time != Hlc{});
+  if (!is_reported || is_clock_corrected ||
       RULE(unreported_change_is_dated_now, is_ahead_of_report(folder.table, observation, report)))
     return std::nullopt;
   return time;

@@ -118,7 +118,8 @@ void Forks::note_acknowledgements() {
 // True if this node has heard of every ordinary reason for which the peer may have dropped one of
 // our entries: a later version of the path, or the end of a session whose tombstone is gone.
 bool Forks::may_compare(const NodeId& peer, bool caught_up) const {
-  return caught_up && !RULE(roll_call_precedes_repair, roll_calls_.is_running(peer));
+  if (RULE(roll_call_precedes_repair, caught_up && roll_calls_.is_running(peer))) return false;
+  return caught_up;
 }
 
 void Forks::tick(bool caught_up) {
@@ -223,7 +224,8 @@ bool Forks::has_heard_all(const Peer& peer, Reading& reading) {
   }
   // `caught_up` does not prove this, because it leaves out the logs that this node refuses for
   // their wrong clock.
-  return !RULE(refused_log_delays_repair, !env_.index.vector().covers(peer.vector));
+  const bool is_behind = RULE(refused_log_delays_repair, !env_.index.vector().covers(peer.vector));
+  return !is_behind;
 }
 
 // Publishes again the entries that still differ at their second check. If the forgotten entries
@@ -231,10 +233,11 @@ bool Forks::has_heard_all(const Peer& peer, Reading& reading) {
 // the side that lacks such an entry would never ask for it. `reading.suspects` is kept if the check
 // has to be repeated.
 void Forks::repair_unproven(const Peer& peer, const Entries& theirs, Reading& reading) {
-  std::vector<LogItem> items = differences(theirs);
-  std::erase_if(items, [&](const LogItem& item) {
-    return !RULE(unproven_fork_is_mended, reading.suspects.contains(seq_in_log(item)));
-  });
+  std::vector<LogItem> items;
+  for (LogItem& item : differences(theirs)) {
+    if (RULE(unproven_fork_is_mended, reading.suspects.contains(seq_in_log(item))))
+      items.push_back(std::move(item));
+  }
   if (!items.empty() && !has_heard_all(peer, reading)) return;
   reading.suspects.clear();
   if (items.empty()) return;

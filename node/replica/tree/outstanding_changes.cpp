@@ -83,7 +83,8 @@ void OutstandingChanges::await_returned_writers() {
     const auto& [writer, paths] = entry;
     // Once the writer is back, barriers let its users' uploads continue on this server. The next
     // chunk of such an upload must not be appended to a missing or outdated file.
-    if (!RULE(returned_writer_is_awaited, peers_.greeted(writer) != nullptr)) return false;
+    const bool is_back = RULE(returned_writer_is_awaited, peers_.greeted(writer) != nullptr);
+    if (!is_back) return false;
     if (paths.size() == kMaxGivenUpOfAWriter) unapplied_.overflow(ChangeSize::large);
     for (const std::string& path : paths) {
       if (!lacks_data(path)) continue;
