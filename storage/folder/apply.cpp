@@ -59,50 +59,50 @@ bool PathWriter::give_up(const Error& error) {
 }
 
 ApplyResult PathWriter::run() {
-  if (!Folder::Impl::is_tree_path(r_.path) || r_.content.kind == Kind::value) {
+  if (!Folder::Impl::is_tree_path(request_.path) || request_.content.kind == Kind::value) {
     set(Outcome::unsupported, Folder::Impl::path_limits_text());
-  } else if (r_.content.hash == f_.marker_hash) {
+  } else if (request_.content.hash == folder_.marker_hash) {
     // Never create a copy of the marker file `.syncline/folder`, whose inode and mtime tell the
     // folder from a restored backup. The copy might be owned by the node's user, and an application
     // could then rename it over the real marker to fake a restore from a backup.
     set(Outcome::unsupported, "it is a copy of the folder's marker file; remove it");
-  } else if (r_.expect.present()) {
+  } else if (request_.expect.present()) {
     apply_present();
   } else {
     apply_absent();
   }
-  if (out_.outcome == Outcome::unsupported && Folder::Impl::is_tree_path(r_.path))
-    out_.name_taken = !f_.fs.check_spelling(r_.path);
+  if (out_.outcome == Outcome::unsupported && Folder::Impl::is_tree_path(request_.path))
+    out_.name_taken = !folder_.fs.check_spelling(request_.path);
   if (out_.outcome == Outcome::failed)
-    out_.locked_out = f_.fs.is_locked_out_of(parent_path(r_.path));
+    out_.locked_out = folder_.fs.is_locked_out_of(parent_path(request_.path));
   return std::move(out_);
 }
 
 void PathWriter::apply_absent() {
-  if (r_.moves_directory()) return move_directory();
-  if (r_.content.kind == Kind::deleted) {
-    const auto stat = f_.fs.stat(r_.path);
+  if (request_.moves_directory()) return move_directory();
+  if (request_.content.kind == Kind::deleted) {
+    const auto stat = folder_.fs.stat(request_.path);
     if (stat) return set(Outcome::changed);
     if (stat.error().code != Error::Code::not_found) return fail_with(stat.error());
     return set(Outcome::applied);
   }
-  if (r_.content.kind == Kind::directory && !f_.attributes.traits.stages_directories)
+  if (request_.content.kind == Kind::directory && !folder_.attributes.traits.stages_directories)
     return create_directory_in_tree();
   Built built;
-  if (build(built, f_.owner_in(parent_path(r_.path)))) create(built);
+  if (build(built, folder_.owner_in(parent_path(request_.path)))) create(built);
 }
 
 // Gives the entry the SELinux label of its future directory. A rename would leave it the label of
 // staging, with which the web server may not use it. Fails if that directory cannot be opened.
 Status PathWriter::label(Built& built) {
-  return f_.fs.label_at(r_.path).map([&](const Bytes& wanted) {
-    Bytes former = f_.fs.relabel(built.at, wanted);
+  return folder_.fs.label_at(request_.path).map([&](const Bytes& wanted) {
+    Bytes former = folder_.fs.relabel(built.at, wanted);
     if (built.former_label.empty()) built.former_label = std::move(former);
   });
 }
 
 void PathWriter::create(Built& built) {
-  const auto move_in = [&] { return f_.fs.rename_new(built.at, r_.path); };
+  const auto move_in = [&] { return folder_.fs.rename_new(built.at, request_.path); };
   if (occupy([&] { return label(built).and_then(move_in); })) {
     record_applied(built);
   } else {
@@ -112,8 +112,8 @@ void PathWriter::create(Built& built) {
 
 void PathWriter::create_directory_in_tree() {
   const std::uint32_t mode = default_mode(Kind::directory);
-  if (!occupy([&] { return f_.fs.make_directory(r_.path, mode); })) return;
-  out_.disk = {r_.content, {}, LocalAttributes{mode}};  // the next read takes the fingerprint
+  if (!occupy([&] { return folder_.fs.make_directory(request_.path, mode); })) return;
+  out_.disk = {request_.content, {}, LocalAttributes{mode}};  // the next read takes the fingerprint
   set(Outcome::applied);
 }
 
@@ -137,15 +137,15 @@ bool PathWriter::occupy(const std::function<Status()>& make) {
 // Creates the missing parents of the path. Sets the outcome and returns false if that fails.
 bool PathWriter::make_parents() {
   hold_.renew();  // drop the cached directory handles, as one may have been removed
-  for (std::size_t slash = r_.path.find('/'); slash != std::string::npos;
-       slash = r_.path.find('/', slash + 1)) {
-    const std::string directory = r_.path.substr(0, slash);
-    auto stat = f_.fs.stat(directory);
+  for (std::size_t slash = request_.path.find('/'); slash != std::string::npos;
+       slash = request_.path.find('/', slash + 1)) {
+    const std::string directory = request_.path.substr(0, slash);
+    auto stat = folder_.fs.stat(directory);
     if (!stat && stat.error().code == Error::Code::not_found) {
       const Status made = make_parent(directory);
       if (!made && made.error().code != Error::Code::exists) return give_up(made.error());
       if (made) out_.made_parents.push_back(directory);
-      stat = f_.fs.stat(directory);
+      stat = folder_.fs.stat(directory);
     }
     if (!stat) return give_up(stat.error());
     if (stat->type != FileType::directory)
@@ -158,20 +158,21 @@ bool PathWriter::make_parents() {
 // application could swap it for one of root's directories just before the chown, and gain that one.
 Status PathWriter::make_parent(const std::string& directory) {
   const Content content = implicit_directory();
-  if (!f_.attributes.traits.stages_directories)
-    return f_.fs.make_directory(directory, content.mode);
-  const std::string at = names::building(f_.staging.next_number());
-  Status done =
-      f_.fs.check_free_space(0).and_then([&] { return f_.fs.make_directory(at, content.mode); });
+  if (!folder_.attributes.traits.stages_directories)
+    return folder_.fs.make_directory(directory, content.mode);
+  const std::string at = names::building(folder_.staging.next_number());
+  Status done = folder_.fs.check_free_space(0).and_then(
+      [&] { return folder_.fs.make_directory(at, content.mode); });
   if (!done) return done;
-  const AttributePlan plan{f_.owner_in(parent_path(directory)), content.mode};
+  const AttributePlan plan{folder_.owner_in(parent_path(directory)), content.mode};
   done = set_metadata(at, Kind::directory, plan).and_then([&](const LocalAttributes& local) {
     // Set the mode explicitly, because the umask may have removed bits.
-    return f_.fs.set_attributes(at, local.mode, std::nullopt);
+    return folder_.fs.set_attributes(at, local.mode, std::nullopt);
   });
-  if (done) done = f_.fs.label_at(directory).map([&](const Bytes& to) { f_.fs.relabel(at, to); });
-  if (done) done = f_.fs.rename_new(at, directory);
-  if (!done) (void)f_.fs.remove_directory(at);
+  if (done)
+    done = folder_.fs.label_at(directory).map([&](const Bytes& to) { folder_.fs.relabel(at, to); });
+  if (done) done = folder_.fs.rename_new(at, directory);
+  if (!done) (void)folder_.fs.remove_directory(at);
   return done;
 }
 
@@ -182,7 +183,7 @@ bool hides_a_write(const Fingerprint& fingerprint) {
 // Gives a new directory its final mode, which denies its owner some access. It is no error if the
 // directory has been removed already, because the next read of the path will notice that.
 void PathWriter::set_narrow_mode() {
-  const Status narrowed = f_.fs.set_attributes(r_.path, out_.disk.local->mode, {});
+  const Status narrowed = folder_.fs.set_attributes(request_.path, out_.disk.local->mode, {});
   if (narrowed || narrowed.error().code == Error::Code::not_found) return;
   out_.lacks_mode = true;
   out_.problem = narrowed.error().message;
@@ -194,17 +195,17 @@ void PathWriter::set_narrow_mode() {
 void PathWriter::record_applied(Built& built) {
   out_.outcome = Outcome::applied;
   out_.problem.clear();
-  out_.disk.content = r_.content;
+  out_.disk.content = request_.content;
   out_.disk.local = built.local;
   // The directory was built with full rights for its owner, because renaming it needs them. A mode
   // without these rights, such as 0555, can be set only now.
-  if (r_.content.kind == Kind::directory &&
+  if (request_.content.kind == Kind::directory &&
       RULE(narrow_mode_is_set_last, (built.local->mode & 0700) != 0700))
     set_narrow_mode();
   // An application may have changed the entry already. In that case the fingerprint is marked as
   // racy (unreliable), which forces the path to be read again.
-  const auto stat = f_.fs.stat(r_.path);
-  const bool is_directory = r_.content.kind == Kind::directory;
+  const auto stat = folder_.fs.stat(request_.path);
+  const bool is_directory = request_.content.kind == Kind::directory;
   const bool is_ours = stat && (is_directory || stat->fingerprint.inode == built.fingerprint.inode);
   // Inode numbers are reused at once, so size and mtime are compared too.
   const bool touched = !is_ours || stat->fingerprint.size != built.fingerprint.size ||
@@ -217,19 +218,20 @@ void PathWriter::record_applied(Built& built) {
 void PathWriter::apply_present() {
   // To change a symlink's owner, replace the link by one that is built in staging. In the tree, an
   // application could swap it for something else just before the chown.
-  const bool chowns_link = r_.content.kind == Kind::symlink &&
-                           f_.attributes.traits.owners != Owners::off &&
-                           r_.content.metadata != r_.expect.content.metadata;
-  if (same_data(r_.content, r_.expect.content) && !chowns_link) return change_attributes();
-  if (r_.content.kind == Kind::deleted && r_.expect.content.kind == Kind::directory)
+  const bool chowns_link = request_.content.kind == Kind::symlink &&
+                           folder_.attributes.traits.owners != Owners::off &&
+                           request_.content.metadata != request_.expect.content.metadata;
+  if (same_data(request_.content, request_.expect.content) && !chowns_link)
+    return change_attributes();
+  if (request_.content.kind == Kind::deleted && request_.expect.content.kind == Kind::directory)
     return remove_directory();
-  if (!f_.retired.has_capacity())
+  if (!folder_.retired.has_capacity())
     return set(Outcome::busy, "too many replaced files are still open for writing");
   Current current;
   if (!stat_current(current)) return;
-  if (r_.content.kind == Kind::deleted) return remove_visible(current);
+  if (request_.content.kind == Kind::deleted) return remove_visible(current);
   if (current.stat.type == FileType::directory) {
-    const auto items = f_.fs.list(r_.path);
+    const auto items = folder_.fs.list(request_.path);
     if (!items) return fail_with(items.error());
     if (!items->empty()) return set(Outcome::not_empty);
   }
@@ -241,12 +243,12 @@ void PathWriter::apply_present() {
 // it is the entry's current owner, as it always is for the folder's root or if owners are not
 // synced. Returns nullopt if the node cannot set owners.
 std::optional<FileOwner> PathWriter::fallback_owner(const FileStat& current) {
-  if (!f_.fs.can_set_owner()) return std::nullopt;
+  if (!folder_.fs.can_set_owner()) return std::nullopt;
   const bool gets_owner =
-      f_.attributes.traits.owners != Owners::off && r_.path != kRootPath &&
-      (r_.content.kind == Kind::symlink || !metadata_of(r_.content).user.empty());
+      folder_.attributes.traits.owners != Owners::off && request_.path != kRootPath &&
+      (request_.content.kind == Kind::symlink || !metadata_of(request_.content).user.empty());
   return gets_owner || (current.uid == 0 && current.gid == kPlaceholderGroup)
-             ? f_.owner_in(parent_path(r_.path))
+             ? folder_.owner_in(parent_path(request_.path))
              : FileOwner{current.uid, current.gid};
 }
 
@@ -259,11 +261,11 @@ std::optional<FileOwner> PathWriter::fallback_owner(const FileStat& current) {
 // If the apply is not undoable and the new file was waiting in staging, the caller has already
 // fsynced it.
 bool PathWriter::may_tear(const FileStat& replaced) const {
-  if (r_.content.size == 0) return false;
+  if (request_.content.size == 0) return false;
   // Only the attributes change, so the new file is a fresh, unsynced copy of the visible one.
-  if (same_data(r_.content, r_.expect.content)) return true;
-  if (r_.undoable) return replaced.links > 1;
-  return !std::holds_alternative<FromStaging>(r_.source);
+  if (same_data(request_.content, request_.expect.content)) return true;
+  if (request_.undoable) return replaced.links > 1;
+  return !std::holds_alternative<FromStaging>(request_.source);
 }
 
 void PathWriter::replace(Current& current) {
@@ -274,15 +276,15 @@ void PathWriter::replace(Current& current) {
 
 bool PathWriter::stat_current(Current& current) {
   Result<FileStat> stat;
-  if (r_.expect.content.kind == Kind::file) {
+  if (request_.expect.content.kind == Kind::file) {
     // A file that cannot be opened cannot be watched for writers, but it can still be replaced.
-    if (auto file = f_.fs.open(r_.path)) current.file = *std::move(file);
+    if (auto file = folder_.fs.open(request_.path)) current.file = *std::move(file);
   }
-  stat = current.file ? current.file->stat() : f_.fs.stat(r_.path);
+  stat = current.file ? current.file->stat() : folder_.fs.stat(request_.path);
   if (!stat && stat.error().code == Error::Code::not_found) return give_up(Outcome::changed);
   if (!stat) return give_up(stat.error());
   current.stat = *stat;
-  if (!is_as_expected(current.stat, r_.expect, false)) return give_up(Outcome::changed);
+  if (!is_as_expected(current.stat, request_.expect, false)) return give_up(Outcome::changed);
   return true;
 }
 
@@ -294,21 +296,21 @@ bool PathWriter::guard(Current& current) {
   current.guarded = writer == false;
   const auto stat = current.file->stat();
   if (!stat) return give_up(stat.error());
-  if (!is_as_expected(*stat, r_.expect, false)) return give_up(Outcome::changed);
+  if (!is_as_expected(*stat, request_.expect, false)) return give_up(Outcome::changed);
   // The file was given an mtime in the future, and the clock has just reached it. A write at this
   // moment would leave the mtime unchanged and go unnoticed, so try again later.
-  const std::int64_t tick = f_.fs.timestamp_tick_ns(), mtime = stat->fingerprint.mtime_ns;
-  if (RULE(current_mtime_is_waited_out,
-           mtime - stat->fingerprint.ctime_ns >= tick && std::abs(f_.fs.now_ns() - mtime) < tick))
+  const std::int64_t tick = folder_.fs.timestamp_tick_ns(), mtime = stat->fingerprint.mtime_ns;
+  if (RULE(current_mtime_is_waited_out, mtime - stat->fingerprint.ctime_ns >= tick &&
+                                            std::abs(folder_.fs.now_ns() - mtime) < tick))
     return give_up(Outcome::busy, "it is being changed right now; trying again");
   return true;
 }
 
 void PathWriter::remove_directory() {
-  const auto stat = f_.fs.stat(r_.path);
+  const auto stat = folder_.fs.stat(request_.path);
   if (!stat && stat.error().code != Error::Code::not_found) return fail_with(stat.error());
-  if (!stat || !is_as_expected(*stat, r_.expect, false)) return set(Outcome::changed);
-  const auto removed = f_.fs.remove_directory(r_.path);
+  if (!stat || !is_as_expected(*stat, request_.expect, false)) return set(Outcome::changed);
+  const auto removed = folder_.fs.remove_directory(request_.path);
   if (removed) return set(Outcome::applied);
   if (removed.error().code == Error::Code::exists) return set(Outcome::not_empty);
   if (removed.error().code == Error::Code::not_found) return set(Outcome::changed);
@@ -324,11 +326,13 @@ static bool is_as_set(const FileStat& after, const DiskState& set) {
 }
 
 Result<AttributePlan> PathWriter::plan_in_place(const FileStat& current) {
-  auto plan = f_.attributes.plan(r_.content, fallback_owner(current), r_.path == kRootPath);
+  auto plan = folder_.attributes.plan(request_.content, fallback_owner(current),
+                                      request_.path == kRootPath);
   if (!plan) return plan;
-  if (r_.path != kRootPath && f_.fs.refuses_private_directories())
-    keep_enterable(*plan, r_.content);
-  const Metadata before = metadata_of(r_.expect.content), after = metadata_of(r_.content);
+  if (request_.path != kRootPath && folder_.fs.refuses_private_directories())
+    keep_enterable(*plan, request_.content);
+  const Metadata before = metadata_of(request_.expect.content),
+                 after = metadata_of(request_.content);
   const auto has_acls = [](const Metadata& m) { return !m.acl.empty() || !m.default_acl.empty(); };
   plan->keeps_acls = !has_acls(before) && !has_acls(after);
   plan->keeps_xattrs = before.xattrs.empty() && after.xattrs.empty();
@@ -338,31 +342,34 @@ Result<AttributePlan> PathWriter::plan_in_place(const FileStat& current) {
 // This function and the next change the owner, the ACLs and the extended attributes of the visible
 // entry. The caller sets the mode and the mtime.
 Result<LocalAttributes> PathWriter::change_metadata(File& file, FileStat stat) {
-  if (r_.expect.local && same_attributes(r_.content, r_.expect.content)) return *r_.expect.local;
+  if (request_.expect.local && same_attributes(request_.content, request_.expect.content))
+    return *request_.expect.local;
   const auto plan = plan_in_place(stat);
-  auto written = plan ? f_.attributes.write(file, stat, *plan, true) : tl::unexpected(plan.error());
+  auto written =
+      plan ? folder_.attributes.write(file, stat, *plan, true) : tl::unexpected(plan.error());
   if (!written) return tl::unexpected(written.error());
-  const LocalAttributes before = r_.expect.local.value_or(LocalAttributes{});
+  const LocalAttributes before = request_.expect.local.value_or(LocalAttributes{});
   if (plan->keeps_acls) written->local.acls = before.acls;
   if (plan->keeps_xattrs) written->local.xattrs = before.xattrs;
   return written->local;
 }
 
 Result<LocalAttributes> PathWriter::change_directory_metadata(const FileStat& stat) {
-  if (r_.expect.local && same_attributes(r_.content, r_.expect.content)) return *r_.expect.local;
-  if (!f_.attributes.traits.has_metadata())
+  if (request_.expect.local && same_attributes(request_.content, request_.expect.content))
+    return *request_.expect.local;
+  if (!folder_.attributes.traits.has_metadata())
     return plan_in_place(stat).map([&](const AttributePlan& plan) {
       return LocalAttributes{plan.mode, stat.uid, stat.gid};
     });
-  if (const Status reopened = reopen_directory(f_.fs, r_.path, stat); !reopened)
+  if (const Status reopened = reopen_directory(folder_.fs, request_.path, stat); !reopened)
     return tl::unexpected(reopened.error());
-  const auto directory = f_.fs.open_directory(r_.path);
+  const auto directory = folder_.fs.open_directory(request_.path);
   const auto opened = directory ? (*directory)->stat() : tl::unexpected(directory.error());
   if (!opened) return tl::unexpected(opened.error());
   if (opened->fingerprint.inode != stat.fingerprint.inode)
     return fail(Error::Code::not_found, "an application has swapped the directory");
   const auto local = change_metadata(**directory, *opened);
-  if (!local || local->uid != 0 || !f_.fs.can_set_owner()) return local;
+  if (!local || local->uid != 0 || !folder_.fs.can_set_owner()) return local;
   // Between its old mode and its new one, a directory that goes to root may be private to root. It
   // could not be opened again then.
   return (*directory)->set_attributes(local->mode, std::nullopt).map([&] { return *local; });
@@ -377,27 +384,28 @@ static bool is_somebody_elses(FileSystem& fs, const FileStat& entry) {
 }
 
 void PathWriter::change_attributes() {
-  if (r_.content.kind == Kind::file) return change_file_attributes();
-  const auto stat = f_.fs.stat(r_.path);
+  if (request_.content.kind == Kind::file) return change_file_attributes();
+  const auto stat = folder_.fs.stat(request_.path);
   if (!stat && stat.error().code != Error::Code::not_found) return fail_with(stat.error());
-  if (!stat || !is_as_expected(*stat, r_.expect, false)) return set(Outcome::changed);
-  const bool is_directory = r_.content.kind == Kind::directory;
+  if (!stat || !is_as_expected(*stat, request_.expect, false)) return set(Outcome::changed);
+  const bool is_directory = request_.content.kind == Kind::directory;
   auto local = is_directory ? change_directory_metadata(*stat) : local_attributes(*stat);
   Status changed = local.and_then([&](const LocalAttributes& wanted) {
-    if (!is_directory) return f_.fs.set_attributes(r_.path, std::nullopt, r_.content.mtime_ns);
-    if (r_.content == r_.expect.content) return Status{};
-    return f_.fs.set_attributes(r_.path, wanted.mode, std::nullopt);
+    if (!is_directory)
+      return folder_.fs.set_attributes(request_.path, std::nullopt, request_.content.mtime_ns);
+    if (request_.content == request_.expect.content) return Status{};
+    return folder_.fs.set_attributes(request_.path, wanted.mode, std::nullopt);
   });
   // The folder's root may belong to another user, as a container's volume often does. Its
   // attributes cannot be changed then, and that is not an error.
-  if (!changed && r_.path == kRootPath && is_somebody_elses(f_.fs, *stat)) {
-    local = r_.expect.local.value_or(local_attributes(*stat));
+  if (!changed && request_.path == kRootPath && is_somebody_elses(folder_.fs, *stat)) {
+    local = request_.expect.local.value_or(local_attributes(*stat));
     changed = {};
   }
   if (!changed && changed.error().code == Error::Code::not_found) return set(Outcome::changed);
   if (!changed) return fail_with(changed.error());
-  const auto after = f_.fs.stat(r_.path);
-  out_.disk = {r_.content, after ? after->fingerprint : Fingerprint{}, *local};
+  const auto after = folder_.fs.stat(request_.path);
+  out_.disk = {request_.content, after ? after->fingerprint : Fingerprint{}, *local};
   // If an application has replaced the entry meanwhile, force the path to be read again.
   if (after && after->fingerprint.inode != stat->fingerprint.inode) {
     out_.disk.fingerprint = stat->fingerprint;
@@ -406,9 +414,10 @@ void PathWriter::change_attributes() {
   // The inode number does not prove that the symlink is still ours, because an application's new
   // link may have reused it. So compare the mtime and the target, too.
   if (RULE(replaced_entry_is_noticed,
-           !is_directory && (out_.disk.fingerprint.mtime_ns !=
-                                 f_.attributes.traits.rounded(r_.content.mtime_ns) ||
-                             f_.fs.read_link(r_.path).value_or("") != r_.content.target)))
+           !is_directory &&
+               (out_.disk.fingerprint.mtime_ns !=
+                    folder_.attributes.traits.rounded(request_.content.mtime_ns) ||
+                folder_.fs.read_link(request_.path).value_or("") != request_.content.target)))
     out_.disk.fingerprint.make_racy();
   set(Outcome::applied);
 }
@@ -419,42 +428,43 @@ void PathWriter::change_attributes() {
 // Only files of the directory's owner are trusted then.
 bool PathWriter::may_have_other_names(const FileStat& stat) const {
   if (stat.links > 1) return true;
-  if (f_.fs.restricts_hard_links()) return false;
-  const auto owner = f_.owner_in(parent_path(r_.path));
+  if (folder_.fs.restricts_hard_links()) return false;
+  const auto owner = folder_.owner_in(parent_path(request_.path));
   return owner && (stat.uid == 0 || stat.uid != owner->uid);
 }
 
 void PathWriter::change_file_attributes() {
   Current current;
   if (!stat_current(current)) return;
-  if (r_.content == r_.expect.content) {
-    out_.disk = r_.expect;
+  if (request_.content == request_.expect.content) {
+    out_.disk = request_.expect;
     return set(Outcome::applied);
   }
   if (!current.file)
-    return set(Outcome::failed, fmt::format("cannot open '{}' to change its attributes", r_.path));
+    return set(Outcome::failed,
+               fmt::format("cannot open '{}' to change its attributes", request_.path));
   if (may_have_other_names(current.stat)) {
-    if (!f_.retired.has_capacity())
+    if (!folder_.retired.has_capacity())
       return set(Outcome::busy, "too many replaced files are still open for writing");
     return replace(current);
   }
   if (!guard(current)) return;
   const auto local = change_metadata(*current.file, current.stat);
   if (!local) return fail_with(local.error());
-  const Status changed = current.file->set_attributes(local->mode, r_.content.mtime_ns);
+  const Status changed = current.file->set_attributes(local->mode, request_.content.mtime_ns);
   if (!changed) return fail_with(changed.error());
   const auto after = current.file->stat();
   set(Outcome::applied);
-  out_.disk = {r_.content, after ? after->fingerprint : current.stat.fingerprint, *local};
+  out_.disk = {request_.content, after ? after->fingerprint : current.stat.fingerprint, *local};
   // Setting the mtime hides a write that came just before. If there may have been one, the next
   // read must hash the file.
   const bool may_be_written = !current.guarded || current.file->written_since_guard();
-  if (may_be_written) out_.disk.fingerprint.size = r_.content.size;
+  if (may_be_written) out_.disk.fingerprint.size = request_.content.size;
   // Force that read as well if an application has touched the file between our change and the stat,
   // or if the timestamps could hide a write.
-  if (RULE(write_during_chmod_is_noticed, may_be_written || !r_.expect.fingerprint.is_exact() ||
-                                              !after || !is_as_set(*after, out_.disk) ||
-                                              hides_a_write(after->fingerprint)))
+  if (RULE(write_during_chmod_is_noticed,
+           may_be_written || !request_.expect.fingerprint.is_exact() || !after ||
+               !is_as_set(*after, out_.disk) || hides_a_write(after->fingerprint)))
     out_.disk.fingerprint.make_racy();
 }
 

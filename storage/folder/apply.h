@@ -35,7 +35,7 @@ class PathWriter {
  public:
   // All arguments must outlive the PathWriter.
   PathWriter(Folder::Impl& folder, const ApplyRequest& request, FileSystem::Hold& hold)
-      : f_(folder), r_(made_safe(request)), hold_(hold) {}
+      : folder_(folder), request_(made_safe(request)), hold_(hold) {}
   ApplyResult run();
 
  private:
@@ -134,9 +134,9 @@ class PathWriter {
   bool give_up(Outcome outcome, std::string problem = {});
   bool give_up(const Error& error);
 
-  Folder::Impl& f_;
-  std::optional<ApplyRequest> safe_request_;  // declared before r_, which may refer to it
-  const ApplyRequest& r_;
+  Folder::Impl& folder_;
+  std::optional<ApplyRequest> safe_request_;  // declared before request_, which may refer to it
+  const ApplyRequest& request_;
   ApplyResult out_;
   FileSystem::Hold& hold_;
 };

@@ -36,23 +36,26 @@ std::optional<Folder::Impl::Owner> Folder::Impl::owner_in(std::string_view direc
 }
 
 bool PathWriter::build(Built& built, const std::optional<Folder::Impl::Owner>& owner) {
-  auto plan = f_.attributes.plan(r_.content, owner);
+  auto plan = folder_.attributes.plan(request_.content, owner);
   if (!plan) return give_up(plan.error());
-  if (r_.content.kind == Kind::directory && f_.fs.refuses_private_directories())
-    keep_enterable(*plan, r_.content);
-  const bool is_on_disk = r_.moved() || (r_.content.kind == Kind::file &&
-                                         std::holds_alternative<FromStaging>(r_.source) &&
-                                         !same_data(r_.content, r_.expect.content));
-  if (const Status space = is_on_disk ? Status{} : f_.fs.check_free_space(r_.content.size); !space)
+  if (request_.content.kind == Kind::directory && folder_.fs.refuses_private_directories())
+    keep_enterable(*plan, request_.content);
+  const bool is_on_disk =
+      request_.moved() || (request_.content.kind == Kind::file &&
+                           std::holds_alternative<FromStaging>(request_.source) &&
+                           !same_data(request_.content, request_.expect.content));
+  if (const Status space =
+          is_on_disk ? Status{} : folder_.fs.check_free_space(request_.content.size);
+      !space)
     return give_up(space.error());
   bool done = false;
-  if (r_.content.kind == Kind::file) {
+  if (request_.content.kind == Kind::file) {
     done = build_file(built) && finish_file(built, *plan);
   } else {
-    built.at = names::building(f_.staging.next_number());
-    const auto made = r_.content.kind == Kind::directory
-                          ? f_.fs.make_directory(built.at, r_.content.mode | 0700)
-                          : f_.fs.make_symlink(built.at, r_.content.target);
+    built.at = names::building(folder_.staging.next_number());
+    const auto made = request_.content.kind == Kind::directory
+                          ? folder_.fs.make_directory(built.at, request_.content.mode | 0700)
+                          : folder_.fs.make_symlink(built.at, request_.content.target);
     if (!made) return give_up(made.error());
     done = finish_other(built, *plan);
   }
@@ -61,27 +64,27 @@ bool PathWriter::build(Built& built, const std::optional<Folder::Impl::Owner>& o
 }
 
 bool PathWriter::build_file(Built& built) {
-  if (r_.moved()) return take_file(built);
-  if (const auto* bytes = std::get_if<SharedBytes>(&r_.source)) {
+  if (request_.moved()) return take_file(built);
+  if (const auto* bytes = std::get_if<SharedBytes>(&request_.source)) {
     // The bytes come straight from a peer's message, and that peer's file may have been corrupt.
-    if (RULE(payload_is_verified,
-             bytes->size() != r_.content.size || f_.key.hash(*bytes) != r_.content.hash))
+    if (RULE(payload_is_verified, bytes->size() != request_.content.size ||
+                                      folder_.key.hash(*bytes) != request_.content.hash))
       return give_up(Outcome::no_content);
-    built.at = names::building(f_.staging.next_number());
+    built.at = names::building(folder_.staging.next_number());
     // The node's user must be able to write the file. The final mode is set later, after the chown.
-    auto file = f_.fs.open_new(built.at, (r_.content.mode & 0777) | 0600);
+    auto file = folder_.fs.open_new(built.at, (request_.content.mode & 0777) | 0600);
     if (!file) return give_up(file.error());
     built.file = *std::move(file);
     auto written = bytes->empty()
                        ? Status{}
-                       : write_sparsely(*built.file, 0, *bytes, f_.attributes.traits.holes);
+                       : write_sparsely(*built.file, 0, *bytes, folder_.attributes.traits.holes);
     if (!written) return give_up(written.error());
     return true;
   }
-  if (same_data(r_.content, r_.expect.content)) return copy_visible_file(built);
-  built.at = names::staged(r_.content.hash);
+  if (same_data(request_.content, request_.expect.content)) return copy_visible_file(built);
+  built.at = names::staged(request_.content.hash);
   built.was_staged = true;
-  auto file = f_.fs.open(built.at);
+  auto file = folder_.fs.open(built.at);
   if (!file && file.error().code == Error::Code::not_found) {
     built.at.clear();
     return give_up(Outcome::no_content);
@@ -100,25 +103,26 @@ bool PathWriter::build_file(Built& built) {
 }
 
 bool PathWriter::copy_visible_file(Built& built) {
-  built.at = names::building(f_.staging.next_number());
-  auto file = f_.fs.clone(r_.path, built.at).and_then([&] { return f_.fs.open(built.at); });
+  built.at = names::building(folder_.staging.next_number());
+  auto file =
+      folder_.fs.clone(request_.path, built.at).and_then([&] { return folder_.fs.open(built.at); });
   if (!file && file.error().code == Error::Code::not_found) return give_up(Outcome::changed);
   if (!file) return give_up(file.error());
   built.file = *std::move(file);
-  const auto hashed = hash_file(*built.file, r_.content.size, f_.key);
+  const auto hashed = hash_file(*built.file, request_.content.size, folder_.key);
   if (!hashed) return give_up(hashed.error());
-  if (hashed->hash != r_.content.hash) return give_up(Outcome::changed);
+  if (hashed->hash != request_.content.hash) return give_up(Outcome::changed);
   return true;
 }
 
 // Sets all attributes of a file, and skips those that are right already.
 Result<FileStat> PathWriter::set_metadata(Built& built, const AttributePlan& plan) {
   File& file = *built.file;
-  if (Status timed = file.set_attributes(std::nullopt, r_.content.mtime_ns); !timed)
+  if (Status timed = file.set_attributes(std::nullopt, request_.content.mtime_ns); !timed)
     return tl::unexpected(timed.error());
   auto now = file.stat();
   if (!now) return now;
-  const auto written = f_.attributes.write(file, *now, plan, false);
+  const auto written = folder_.attributes.write(file, *now, plan, false);
   if (!written) return tl::unexpected(written.error());
   built.local = written->local;
   const bool is_set = now->mode == built.local->mode;
@@ -131,15 +135,15 @@ Result<FileStat> PathWriter::set_metadata(Built& built, const AttributePlan& pla
 // caller must not rely on `uid` and `gid` in the result.
 Result<LocalAttributes> PathWriter::set_metadata(const std::string& at, Kind kind,
                                                  const AttributePlan& plan) {
-  if (kind == Kind::symlink || !f_.attributes.traits.has_extended()) {
+  if (kind == Kind::symlink || !folder_.attributes.traits.has_extended()) {
     const Status owned =
-        plan.owner ? f_.fs.set_owner(at, plan.owner->uid, plan.owner->gid) : Status{};
+        plan.owner ? folder_.fs.set_owner(at, plan.owner->uid, plan.owner->gid) : Status{};
     return owned.map([&] { return LocalAttributes{plan.mode}; });
   }
-  const auto directory = f_.fs.open_directory(at);
+  const auto directory = folder_.fs.open_directory(at);
   auto stat = directory ? (*directory)->stat() : tl::unexpected(directory.error());
   if (!stat) return tl::unexpected(stat.error());
-  return f_.attributes.write(**directory, *stat, plan, false).map([](const auto& written) {
+  return folder_.attributes.write(**directory, *stat, plan, false).map([](const auto& written) {
     return written.local;
   });
 }
@@ -147,7 +151,7 @@ Result<LocalAttributes> PathWriter::set_metadata(const std::string& at, Kind kin
 bool PathWriter::finish_file(Built& built, const AttributePlan& plan) {
   // A file that is only being renamed already has the right attributes.
   Result<FileStat> stat = built.was_taken ? FileStat{} : set_metadata(built, plan);
-  if (stat && (f_.strict || built.needs_sync)) {
+  if (stat && (folder_.strict || built.needs_sync)) {
     if (Status synced = built.file->sync(); !synced) stat = tl::unexpected(synced.error());
     // Drop the cached directory handles, because directories may have been renamed during the slow
     // sync.
@@ -155,7 +159,7 @@ bool PathWriter::finish_file(Built& built, const AttributePlan& plan) {
   }
   if (stat && built.was_taken) stat = built.file->stat();
   if (!stat) return give_up(stat.error());
-  if (stat->fingerprint.size != r_.content.size) return give_up(Outcome::no_content);
+  if (stat->fingerprint.size != request_.content.size) return give_up(Outcome::no_content);
   built.fingerprint = stat->fingerprint;
   if (built.was_taken && built.file->guard_broken()) return give_up(Outcome::no_content);
   // Close the file in staging. In the tree, the file watcher would take the close for an
@@ -165,15 +169,15 @@ bool PathWriter::finish_file(Built& built, const AttributePlan& plan) {
 }
 
 bool PathWriter::finish_other(Built& built, const AttributePlan& plan) {
-  const auto local = set_metadata(built.at, r_.content.kind, plan);
+  const auto local = set_metadata(built.at, request_.content.kind, plan);
   if (!local) return give_up(local.error());
-  const bool is_directory = r_.content.kind == Kind::directory;
+  const bool is_directory = request_.content.kind == Kind::directory;
   // Renaming a directory needs the right to write to it.
-  const Status done = is_directory
-                          ? f_.fs.set_attributes(built.at, local->mode | 0700, std::nullopt)
-                          : f_.fs.set_attributes(built.at, std::nullopt, r_.content.mtime_ns);
+  const Status done =
+      is_directory ? folder_.fs.set_attributes(built.at, local->mode | 0700, std::nullopt)
+                   : folder_.fs.set_attributes(built.at, std::nullopt, request_.content.mtime_ns);
   if (!done) return give_up(done.error());
-  const auto stat = f_.fs.stat(built.at);
+  const auto stat = folder_.fs.stat(built.at);
   if (!stat) return give_up(stat.error());
   built.fingerprint = stat->fingerprint;
   built.local = {local->mode, stat->uid, stat->gid, local->acls, local->xattrs};
@@ -186,12 +190,12 @@ void PathWriter::discard(Built& built) {
   built.file.reset();
   if (built.at.empty()) return;
   if (built.was_staged) {
-    const std::string staged = names::staged(r_.content.hash);
-    if (built.at != staged) (void)f_.fs.replace(built.at, staged);
-  } else if (r_.content.kind == Kind::directory) {
-    (void)f_.fs.remove_directory(built.at);
+    const std::string staged = names::staged(request_.content.hash);
+    if (built.at != staged) (void)folder_.fs.replace(built.at, staged);
+  } else if (request_.content.kind == Kind::directory) {
+    (void)folder_.fs.remove_directory(built.at);
   } else {
-    (void)f_.fs.remove_file(built.at);
+    (void)folder_.fs.remove_file(built.at);
   }
   built.at.clear();
 }

@@ -25,7 +25,7 @@ namespace {
 class Cleaner {
  public:
   Cleaner(Folder::Impl& folder, const std::function<bool(const Hash128&)>& keep)
-      : f_(folder), keep_(keep) {}
+      : folder_(folder), keep_(keep) {}
 
   void clean(const std::vector<std::string>& items);  // takes the paths from Staging::list()
 
@@ -48,7 +48,7 @@ class Cleaner {
     return e.found.what == What::swap && e.stat.fingerprint.inode == e.found.swap.new_inode;
   }
 
-  Folder::Impl& f_;
+  Folder::Impl& folder_;
   const std::function<bool(const Hash128&)>& keep_;
   // Identifies the new entry of one apply by inode, hash and path, because an inode number alone
   // may have been reused.
@@ -65,8 +65,8 @@ void Cleaner::clean(const std::vector<std::string>& items) {
     const auto found = names::parse(at);
     if (!found) continue;
     const bool numbered = found->what == What::building || found->what == What::swap;
-    if (numbered && !f_.staging.is_from_earlier_run(found->swap.n)) continue;
-    const auto stat = f_.fs.stat(at);
+    if (numbered && !folder_.staging.is_from_earlier_run(found->swap.n)) continue;
+    const auto stat = folder_.fs.stat(at);
     if (!stat) continue;
     entries.push_back({at, *found, *stat});
     if (is_new(entries.back())) never_visible_.insert(new_version(found->swap));
@@ -84,20 +84,20 @@ void Cleaner::clean_one(const Entry& entry) {
     case What::swap:
       return is_new(entry) ? clean_new(entry) : clean_old(entry);
     case What::orphan_note:
-      return f_.retired.recall(entry.at);
+      return folder_.retired.recall(entry.at);
     default:
-      if (!keep_(entry.found.hash)) (void)f_.fs.remove_file(entry.at);
+      if (!keep_(entry.found.hash)) (void)folder_.fs.remove_file(entry.at);
   }
 }
 
 void Cleaner::clean_new(const Entry& entry) {
   const Hash128& hash = entry.found.swap.new_hash;
   if (entry.stat.type == FileType::directory) {
-    (void)f_.fs.remove_directory(entry.at);
+    (void)folder_.fs.remove_directory(entry.at);
   } else if (is_new(entry) && entry.stat.type == FileType::file && keep_(hash)) {
-    (void)f_.fs.replace(entry.at, names::part(hash));
+    (void)folder_.fs.replace(entry.at, names::part(hash));
   } else {
-    (void)f_.fs.remove_file(entry.at);
+    (void)folder_.fs.remove_file(entry.at);
   }
 }
 
@@ -106,39 +106,39 @@ void Cleaner::clean_old(const Entry& entry) {
   const names::Swap& swap = entry.found.swap;
   if (put_back(entry)) return;
   if (entry.stat.type == FileType::symlink) return clean_old_symlink(entry);
-  if (entry.stat.type == FileType::directory) return void(f_.fs.remove_directory(entry.at));
+  if (entry.stat.type == FileType::directory) return void(folder_.fs.remove_directory(entry.at));
   if (entry.stat.type != FileType::file) return;  // the site has planted a FIFO or a socket
-  if (entry.stat.links > 1) return void(f_.fs.remove_file(entry.at));
-  f_.retired.add({entry.at,
-                  swap.path,
-                  swap.old_hash,
-                  swap.new_hash,
-                  {},
-                  swap.keep_old,
-                  0,
-                  false,
-                  swap.to_history});
+  if (entry.stat.links > 1) return void(folder_.fs.remove_file(entry.at));
+  folder_.retired.add({entry.at,
+                       swap.path,
+                       swap.old_hash,
+                       swap.new_hash,
+                       {},
+                       swap.keep_old,
+                       0,
+                       false,
+                       swap.to_history});
 }
 
 void Cleaner::clean_old_symlink(const Entry& entry) {
   const names::Swap& swap = entry.found.swap;
-  const auto target = f_.fs.read_link(entry.at);
+  const auto target = folder_.fs.read_link(entry.at);
   if (!target) return;
   // This is the link that the apply meant to replace, so it must not be reported as an
   // application's write.
-  if (RULE(replaced_link_is_removed, f_.key.hash(*target) == swap.old_hash))
-    return void(f_.fs.remove_file(entry.at));
+  if (RULE(replaced_link_is_removed, folder_.key.hash(*target) == swap.old_hash))
+    return void(folder_.fs.remove_file(entry.at));
   // The link must keep its owner, or it would get that of its directory, who may be root. If the
   // owner cannot be looked up now, the link stays here for the next start.
   std::string problem;
-  auto disk = f_.attributes.read(entry.stat, nullptr, problem);
+  auto disk = folder_.attributes.read(entry.stat, nullptr, problem);
   if (!disk || target->empty() || target->size() > limits::symlink_target_bytes) return;
   disk->content.target = *target;
   disk->fingerprint = {};
-  f_.retired.report({swap.path, swap.old_hash, swap.new_hash, *std::move(disk)});
+  folder_.retired.report({swap.path, swap.old_hash, swap.new_hash, *std::move(disk)});
   // Keep the link for a while, in case the node is killed again before the report reaches the
   // index.
-  f_.retired.keep_note(entry.at);
+  folder_.retired.keep_note(entry.at);
 }
 
 // Moves an old entry back into the tree if the crash left its path empty, or if it is a directory
@@ -150,54 +150,55 @@ bool Cleaner::put_back(const Entry& entry) {
   // If both the old and the new entry are in staging, the crash came between the two renames of
   // PathWriter::swap_by_steps().
   const bool died_half_way = never_visible_.contains(new_version(swap));
-  if (died_half_way && f_.fs.rename_new(entry.at, swap.path)) return true;
+  if (died_half_way && folder_.fs.rename_new(entry.at, swap.path)) return true;
   if (!is_directory) return false;
-  if (f_.fs.remove_directory(entry.at) || f_.fs.rename_new(entry.at, swap.path)) return true;
-  const auto visible = f_.fs.stat(swap.path);
+  if (folder_.fs.remove_directory(entry.at) || folder_.fs.rename_new(entry.at, swap.path))
+    return true;
+  const auto visible = folder_.fs.stat(swap.path);
   if (!visible && visible.error().code != Error::Code::not_found) return false;
   // The directory cannot simply be exchanged back if an application has since replaced the path,
   // removed its parent, or filled the new directory. Its files are then moved one by one.
   const bool is_replaced = !visible || visible->fingerprint.inode != swap.new_inode;
   const auto since = !is_replaced && visible->type == FileType::directory
-                         ? f_.fs.list(swap.path)
+                         ? folder_.fs.list(swap.path)
                          : std::vector<DirectoryItem>{};
   if (is_replaced || (since && !since->empty())) {
     merge_into(entry.at, swap.path);
     return true;
   }
-  if (!f_.fs.exchange(entry.at, swap.path)) return false;
+  if (!folder_.fs.exchange(entry.at, swap.path)) return false;
   // this was the new version, which will be applied again
-  if (!f_.fs.remove_file(entry.at)) (void)f_.fs.remove_directory(entry.at);
+  if (!folder_.fs.remove_file(entry.at)) (void)folder_.fs.remove_directory(entry.at);
   return true;
 }
 
 // Moves the entries of the directory `from` in staging to `to` in the tree. A file that cannot be
 // moved, for example because its name is taken, is saved by keep_displaced().
 void Cleaner::merge_into(const std::string& from, const std::string& to) {
-  for (const DirectoryItem& item : f_.fs.list(from).value_or(std::vector<DirectoryItem>{})) {
+  for (const DirectoryItem& item : folder_.fs.list(from).value_or(std::vector<DirectoryItem>{})) {
     const std::string at = from + '/' + item.name, path = names::checked_path(to + '/' + item.name);
-    if (path.empty() || f_.fs.rename_new(at, path)) continue;
+    if (path.empty() || folder_.fs.rename_new(at, path)) continue;
     if (item.type == FileType::directory) {
       merge_into(at, path);
     } else {
       keep_displaced(at, path);
     }
   }
-  (void)f_.fs.remove_directory(from);
+  (void)folder_.fs.remove_directory(from);
 }
 
 // Saves the file, and reports it as an application's write that conflicts with the entry now at
 // `path`.
 void Cleaner::keep_displaced(const std::string& at, const std::string& path) {
-  const auto stat = f_.fs.stat(at);
+  const auto stat = folder_.fs.stat(at);
   const auto file = stat && stat->type == FileType::file
-                        ? f_.fs.open(at)
+                        ? folder_.fs.open(at)
                         : fail(Error::Code::unsupported, "no file");
-  const auto hashed = file ? hash_untrusted(f_.fs, **file, stat->fingerprint.size, f_.key)
+  const auto hashed = file ? hash_untrusted(folder_.fs, **file, stat->fingerprint.size, folder_.key)
                            : tl::unexpected(file.error());
   if (!hashed) return;
-  const OrphanedWrite orphan{path, {}, {}, f_.retired.describe(**file, *stat, hashed->hash)};
-  if (f_.retired.keep_orphan(at, orphan, stat->links)) f_.retired.report(orphan);
+  const OrphanedWrite orphan{path, {}, {}, folder_.retired.describe(**file, *stat, hashed->hash)};
+  if (folder_.retired.keep_orphan(at, orphan, stat->links)) folder_.retired.report(orphan);
 }
 
 }  // namespace

@@ -21,16 +21,18 @@ void PathWriter::retire(std::string at, const Hash128& known, const Fingerprint&
                         bool unguarded, bool keep) {
   // `by` is the version that is visible now: normally the new one, but the old one if the exchange
   // was undone and the new file is being retired.
-  const Hash128& by = known == r_.content.hash ? r_.expect.content.hash : r_.content.hash;
-  const bool to_history = r_.keep == Keep::in_history && known == r_.expect.content.hash &&
-                          at.starts_with(names::kStaging);
-  f_.retired.add({std::move(at), r_.path, known, by, fingerprint, keep, 0, unguarded, to_history});
+  const Hash128& by =
+      known == request_.content.hash ? request_.expect.content.hash : request_.content.hash;
+  const bool to_history = request_.keep == Keep::in_history &&
+                          known == request_.expect.content.hash && at.starts_with(names::kStaging);
+  folder_.retired.add(
+      {std::move(at), request_.path, known, by, fingerprint, keep, 0, unguarded, to_history});
 }
 
 void PathWriter::dispose(const std::string& at, const FileStat& old_stat, bool expected,
                          const Current& current, Built* built) {
-  const bool was_directory = r_.expect.content.kind == Kind::directory;
-  if (!expected && r_.yields && old_stat.type != FileType::directory && put_back(at, built)) {
+  const bool was_directory = request_.expect.content.kind == Kind::directory;
+  if (!expected && request_.yields && old_stat.type != FileType::directory && put_back(at, built)) {
     out_.disk = {};
     return set(Outcome::changed);
   }
@@ -39,7 +41,7 @@ void PathWriter::dispose(const std::string& at, const FileStat& old_stat, bool e
     return expected ? dispose_of_file(at, old_stat, current)
                     : dispose_of_displaced_file(at, current);
   // A non-empty directory or a special file cannot be kept in versions/, so it is put back.
-  const auto removed = old_stat.type == FileType::directory ? f_.fs.remove_directory(at)
+  const auto removed = old_stat.type == FileType::directory ? folder_.fs.remove_directory(at)
                                                             : fail(Error::Code::exists, "");
   if (removed) return;
   const DiskState placed = std::exchange(out_.disk, {});
@@ -50,7 +52,7 @@ void PathWriter::dispose(const std::string& at, const FileStat& old_stat, bool e
   set(Outcome::failed,
       fmt::format(
           "what was at '{}' is now at '{}' and could not be put back: restart Syncline to retry",
-          r_.path, at));
+          request_.path, at));
 }
 
 void PathWriter::dispose_of_symlink(const std::string& at, const FileStat& old_stat, bool expected,
@@ -58,7 +60,7 @@ void PathWriter::dispose_of_symlink(const std::string& at, const FileStat& old_s
   // An application has created this link just before the exchange, so report it as a displaced
   // write.
   if (RULE(unexpected_link_is_kept, !expected)) {
-    auto target = f_.fs.read_link(at);
+    auto target = folder_.fs.read_link(at);
     if (!target) {
       // After a disk error, put the link back, so that the next read of the path can try again.
       if (!put_back(at, built)) return;
@@ -66,18 +68,18 @@ void PathWriter::dispose_of_symlink(const std::string& at, const FileStat& old_s
       return set(Outcome::changed);
     }
     const bool failed_stat =
-        r_.expect.content.kind == Kind::symlink && *target == r_.expect.content.target;
-    if (failed_stat) return void(f_.fs.remove_file(at));
+        request_.expect.content.kind == Kind::symlink && *target == request_.expect.content.target;
+    if (failed_stat) return void(folder_.fs.remove_file(at));
     Content content = displaced_content(old_stat, nullptr, {}, std::move(*target));
     out_.displaced = DiskState{std::move(content), {}};
-    return f_.retired.keep_note(at);
+    return folder_.retired.keep_note(at);
   }
-  (void)f_.fs.remove_file(at);
+  (void)folder_.fs.remove_file(at);
 }
 
 void PathWriter::dispose_of_file(const std::string& at, const FileStat& old_stat,
                                  const Current& current) {
-  const Hash128& hash = r_.expect.content.hash;
+  const Hash128& hash = request_.expect.content.hash;
   const bool unguarded = !current.guarded;
   const std::string version = names::version(hash);
   // Set if a disk error keeps the file from being saved in versions/ now. RetiredFiles then does it
@@ -87,26 +89,27 @@ void PathWriter::dispose_of_file(const std::string& at, const FileStat& old_stat
   // application that has the file open but is not writing. Now that the file is in staging, we can
   // test for one without disturbing anybody.
   const auto has_no_writer = [&] {
-    const auto file = f_.fs.open(at);
+    const auto file = folder_.fs.open(at);
     return file && (*file)->open_for_writing() == false;
   };
-  if (r_.keep == Keep::for_conflict && !r_.undoable && old_stat.links == 1 && !unguarded &&
-      !current.file->guard_broken() && has_no_writer()) {
-    if (move_to_versions(f_.fs, at, hash))
+  if (request_.keep == Keep::for_conflict && !request_.undoable && old_stat.links == 1 &&
+      !unguarded && !current.file->guard_broken() && has_no_writer()) {
+    if (move_to_versions(folder_.fs, at, hash))
       return retire(version, hash, fingerprint_after_move(version, old_stat), false);
     unsaved = true;
-  } else if (r_.keep == Keep::for_conflict && !f_.fs.stat(version)) {
+  } else if (request_.keep == Keep::for_conflict && !folder_.fs.stat(version)) {
     // Copy the file instead of moving it, because an application may still write to it, or it must
     // stay in staging so that the apply can be undone after a power loss.
-    if (auto kept = f_.retired.copy_version(at, hash); !kept) {
+    if (auto kept = folder_.retired.copy_version(at, hash); !kept) {
       out_.problem = kept.error().message;
       unsaved = true;
     }
   }
   // A file with another hard link need not be watched, because a late write survives under that
   // name.
-  if (old_stat.links > 1 && (r_.keep != Keep::in_history || f_.history.copy_in(hash, at))) {
-    (void)f_.fs.remove_file(at);
+  if (old_stat.links > 1 &&
+      (request_.keep != Keep::in_history || folder_.history.copy_in(hash, at))) {
+    (void)folder_.fs.remove_file(at);
   } else {
     retire(at, hash, old_stat.fingerprint, unguarded, unsaved);
   }
@@ -116,17 +119,17 @@ Content PathWriter::displaced_content(const FileStat& stat, File* file, const Ha
                                       std::string target) {
   std::string problem;  // ignored here; the next read of the path reports it
   DiskState found =
-      f_.attributes.read(stat, file, problem).value_or(DiskState{content_of(stat), {}});
+      folder_.attributes.read(stat, file, problem).value_or(DiskState{content_of(stat), {}});
   found.content.hash = hash;
   found.content.target = std::move(target);
-  return inherit_attributes(found, r_.expect, f_.attributes.traits);
+  return inherit_attributes(found, request_.expect, folder_.attributes.traits);
 }
 
 // Returns the fingerprint (inode, size and timestamps) of a file that we have renamed to `at`,
 // which has changed its ctime. If anything else differs from `old_stat`, returns an unknown
 // fingerprint, so that the file is hashed again.
 Fingerprint PathWriter::fingerprint_after_move(const std::string& at, const FileStat& old_stat) {
-  const auto stat = f_.fs.stat(at);
+  const auto stat = folder_.fs.stat(at);
   if (!stat) return {};
   return old_stat.fingerprint.same_but_for_ctime(stat->fingerprint) ? stat->fingerprint
                                                                     : Fingerprint{};
@@ -135,23 +138,27 @@ Fingerprint PathWriter::fingerprint_after_move(const std::string& at, const File
 // Saves a file that is not the one that the index knows, because an application wrote to it, or
 // renamed another file over it, between our last stat and the exchange.
 void PathWriter::dispose_of_displaced_file(const std::string& at, const Current& current) {
-  auto file = f_.fs.open(at);
+  auto file = folder_.fs.open(at);
   const bool writer = file && (*file)->open_for_writing().value_or(false);
   const auto stat = file ? (*file)->stat() : tl::unexpected(file.error());
   if (!stat || writer)
-    return retire(at, r_.expect.content.hash, {}, !current.guarded, r_.keep == Keep::for_conflict);
-  const auto hashed = hash_untrusted(f_.fs, **file, stat->fingerprint.size, f_.key);
+    return retire(at, request_.expect.content.hash, {}, !current.guarded,
+                  request_.keep == Keep::for_conflict);
+  const auto hashed = hash_untrusted(folder_.fs, **file, stat->fingerprint.size, folder_.key);
   const auto after = (*file)->stat();
   const bool stable = hashed && after && after->fingerprint == stat->fingerprint;
   const Hash128 hash = stable ? hashed->hash : Hash128{};
   // The file is the expected one after all: the earlier check had an I/O error.
-  if (stable && is_as_expected(*stat, r_.expect, true) && hash == r_.expect.content.hash)
+  if (stable && is_as_expected(*stat, request_.expect, true) &&
+      hash == request_.expect.content.hash)
     return dispose_of_file(at, *stat, current);
   Content content = displaced_content(*stat, file->get(), hash);
   if (!stable ||
-      !f_.retired.keep_orphan(at, {r_.path, r_.expect.content.hash, r_.content.hash, {content, {}}},
-                              stat->links)) {
-    return retire(at, r_.expect.content.hash, {}, !current.guarded, r_.keep == Keep::for_conflict);
+      !folder_.retired.keep_orphan(
+          at, {request_.path, request_.expect.content.hash, request_.content.hash, {content, {}}},
+          stat->links)) {
+    return retire(at, request_.expect.content.hash, {}, !current.guarded,
+                  request_.keep == Keep::for_conflict);
   }
   const std::string version = names::version(hash);
   const Fingerprint fingerprint = fingerprint_after_move(version, *stat);

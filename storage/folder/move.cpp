@@ -12,21 +12,22 @@ namespace syncline {
 // visible again, it is moved back.
 bool PathWriter::take_file(Built& built) {
   // Check the new path first, so that the file is not moved away and back for nothing.
-  if (f_.fs.stat(r_.path)) return give_up(Outcome::changed);
+  if (folder_.fs.stat(request_.path)) return give_up(Outcome::changed);
   set(Outcome::no_content);
-  auto opened = f_.fs.open(r_.moved()->path);
+  auto opened = folder_.fs.open(request_.moved()->path);
   if (!opened || (*opened)->guard(File::Purpose::change) != false) return false;
   const auto stat = (*opened)->stat();
-  const bool known = stat && r_.moved()->disk.fingerprint.is_exact() &&
-                     is_as_expected(*stat, r_.moved()->disk, false);
-  if (!known || stat->links != 1 || r_.moved()->disk.content != r_.content) return false;
+  const bool known = stat && request_.moved()->disk.fingerprint.is_exact() &&
+                     is_as_expected(*stat, request_.moved()->disk, false);
+  if (!known || stat->links != 1 || request_.moved()->disk.content != request_.content)
+    return false;
   const std::string at = swap_name(stat->fingerprint.inode);
-  if (!f_.fs.rename_new(r_.moved()->path, at)) return false;
+  if (!folder_.fs.rename_new(request_.moved()->path, at)) return false;
   built.at = at;
   built.file = *std::move(opened);
   built.was_taken = true;
-  built.local = r_.moved()->disk.local;
-  const auto old_stat = f_.fs.stat(at);
+  built.local = request_.moved()->disk.local;
+  const auto old_stat = folder_.fs.stat(at);
   return old_stat && old_stat->fingerprint.inode ==
                          stat->fingerprint.inode;  // false if it was replaced meanwhile
 }
@@ -34,11 +35,12 @@ bool PathWriter::take_file(Built& built) {
 // Moves the file back to its old path after a failed rename.
 void PathWriter::give_back(Built& built) {
   const std::string at = std::exchange(built.at, {});
-  f_.fs.relabel(at, built.former_label);
-  if (f_.fs.rename_new(at, r_.moved()->path)) return note_given_back(built);
+  folder_.fs.relabel(at, built.former_label);
+  if (folder_.fs.rename_new(at, request_.moved()->path)) return note_given_back(built);
   // Another entry has taken the old path. RetiredFiles deletes the file, or saves it if it was
   // changed.
-  f_.retired.add({at, r_.moved()->path, r_.moved()->disk.content.hash, {}, {}, false, 0, false});
+  folder_.retired.add(
+      {at, request_.moved()->path, request_.moved()->disk.content.hash, {}, {}, false, 0, false});
 }
 
 // Moving the file away and back has changed its ctime. Report the new fingerprint (inode, size and
@@ -47,7 +49,7 @@ void PathWriter::note_given_back(const Built& built) {
   // finish_file() closes our handle once it has checked that no application has opened the file for
   // writing. If we still have the handle, the contents may have changed, so report nothing.
   if (built.file) return;
-  const auto now = f_.fs.stat(r_.moved()->path);
+  const auto now = folder_.fs.stat(request_.moved()->path);
   if (!now || now->fingerprint.ctime_ns == now->fingerprint.mtime_ns) return;
   if (built.fingerprint.same_but_for_ctime(now->fingerprint)) out_.given_back = now->fingerprint;
 }
@@ -61,18 +63,19 @@ static Bytes label_without_user(FileSystem& fs, std::string_view path) {
 // Renames a whole directory. If an application changes something in it between our check and the
 // rename, that change moves along with the directory, and so is not lost.
 void PathWriter::move_directory() {
-  if (f_.fs.stat(r_.path)) return set(Outcome::changed);
+  if (folder_.fs.stat(request_.path)) return set(Outcome::changed);
   // The entries would keep their SELinux labels. Moved one by one, they get that of the new place.
-  if (label_without_user(f_.fs, r_.moved()->path) != label_without_user(f_.fs, r_.path))
+  if (label_without_user(folder_.fs, request_.moved()->path) !=
+      label_without_user(folder_.fs, request_.path))
     return set(Outcome::no_content);
-  if (!is_all_known() || !f_.fs.rename_new(r_.moved()->path, r_.path))
+  if (!is_all_known() || !folder_.fs.rename_new(request_.moved()->path, request_.path))
     return set(Outcome::no_content);
   hold_.renew();  // drop the cached directory handles, which may include the old name
   set(Outcome::applied);
-  out_.disk.content = r_.content;
-  const auto stat = f_.fs.stat(r_.path);
+  out_.disk.content = request_.content;
+  const auto stat = folder_.fs.stat(request_.path);
   if (!stat || stat->type != FileType::directory) return;
-  out_.disk = {r_.moved()->disk.content, stat->fingerprint, r_.moved()->disk.local};
+  out_.disk = {request_.moved()->disk.content, stat->fingerprint, request_.moved()->disk.local};
 }
 
 // The most bytes that has_hash() may read for one rename of a directory.
@@ -82,29 +85,30 @@ constexpr std::uint64_t kHashedMax = 1 << 30;
 // (for example, it was taken in the same clock tick as a change), because a write may then have
 // left the size and the timestamps unchanged.
 bool PathWriter::has_hash(const KnownFile& known) {
-  const auto file = f_.fs.open(known.path);
-  const auto hashed = file ? hash_file(**file, known.disk.content.size, f_.key)
+  const auto file = folder_.fs.open(known.path);
+  const auto hashed = file ? hash_file(**file, known.disk.content.size, folder_.key)
                            : Result<HashedFile>(tl::unexpected(file.error()));
   return hashed && hashed->hash == known.disk.content.hash;
 }
 
 // Returns whether the directory holds exactly the entries of the request, all unchanged.
 bool PathWriter::is_all_known() {
-  const auto stat = f_.fs.stat(r_.moved()->path);
-  if (!stat || !is_as_expected(*stat, r_.moved()->disk, false)) return false;
-  std::map<std::string_view, std::vector<const KnownFile*>> directories{{r_.moved()->path, {}}};
-  for (const KnownFile& known : *std::get<MovedDirectory>(r_.source).inside) {
+  const auto stat = folder_.fs.stat(request_.moved()->path);
+  if (!stat || !is_as_expected(*stat, request_.moved()->disk, false)) return false;
+  std::map<std::string_view, std::vector<const KnownFile*>> directories{
+      {request_.moved()->path, {}}};
+  for (const KnownFile& known : *std::get<MovedDirectory>(request_.source).inside) {
     directories[parent_path(known.path)].push_back(&known);
     if (known.disk.content.kind == Kind::directory) directories.try_emplace(known.path);
   }
   std::uint64_t hashed_bytes = 0;
   for (const auto& [directory, all] : directories) {
-    const auto there = f_.fs.list(directory);
+    const auto there = folder_.fs.list(directory);
     if (!there || there->size() != all.size()) return false;
     std::vector<DirectoryItem> items;
     for (const KnownFile* known : all)
       items.push_back({known->path.substr(directory.size() + 1), FileType::other});
-    const auto stats = f_.fs.stat_many(directory, items);
+    const auto stats = folder_.fs.stat_many(directory, items);
     for (std::size_t i = 0; i < all.size(); ++i) {
       if (!stats[i] || !is_as_expected(*stats[i], all[i]->disk, false)) return false;
       if (all[i]->disk.content.kind != Kind::file || all[i]->disk.fingerprint.is_exact()) continue;

@@ -29,34 +29,34 @@ static Result<SharedBytes> read_own(FileSystem& fs, const std::string& name, std
 Result<SharedBytes> VersionFiles::read(const Hash128& hash, std::uint64_t offset,
                                        std::size_t size) {
   Result<SharedBytes> bytes;
-  for (const std::string& place : f_.history.places(hash)) {
-    bytes = read_own(f_.fs, place, offset, size);
+  for (const std::string& place : folder_.history.places(hash)) {
+    bytes = read_own(folder_.fs, place, offset, size);
     if (bytes || bytes.error().code != Error::Code::not_found) return bytes;
   }
-  const std::string unsaved = f_.retired.unsaved(hash);
-  return unsaved.empty() ? bytes : read_own(f_.fs, unsaved, offset, size);
+  const std::string unsaved = folder_.retired.unsaved(hash);
+  return unsaved.empty() ? bytes : read_own(folder_.fs, unsaved, offset, size);
 }
 
 bool VersionFiles::has(const Hash128& hash, bool verify) {
   const std::string name = folder_names::version(hash);
-  const auto stat = f_.fs.stat(name);
+  const auto stat = folder_.fs.stat(name);
   if (!stat || !verify) return stat.has_value();
-  const auto file = f_.fs.open(name);
-  const auto hashed = file ? hash_file(**file, stat->fingerprint.size, f_.key)
+  const auto file = folder_.fs.open(name);
+  const auto hashed = file ? hash_file(**file, stat->fingerprint.size, folder_.key)
                            : Result<HashedFile>(tl::unexpected(file.error()));
   if (hashed && hashed->hash == hash) return true;
-  if (hashed) (void)f_.fs.remove_file(name);
+  if (hashed) (void)folder_.fs.remove_file(name);
   return false;
 }
 
 Status VersionFiles::drop(const Hash128& hash) {
-  auto removed = f_.fs.remove_file(folder_names::version(hash));
+  auto removed = folder_.fs.remove_file(folder_names::version(hash));
   if (!removed && removed.error().code == Error::Code::not_found) return {};
   return removed;
 }
 
 Result<std::vector<Hash128>> VersionFiles::list() {
-  const auto items = f_.fs.list(folder_names::kVersions);
+  const auto items = folder_.fs.list(folder_names::kVersions);
   if (!items) return tl::unexpected(items.error());
   std::vector<Hash128> found;
   for (const DirectoryItem& item : *items) {
@@ -67,14 +67,14 @@ Result<std::vector<Hash128>> VersionFiles::list() {
 
 Status VersionFiles::stage(const Hash128& hash) {
   Status copied;
-  for (const std::string& place : f_.history.places(hash)) {
-    copied = f_.staging.copy_from(hash, std::nullopt, place);
+  for (const std::string& place : folder_.history.places(hash)) {
+    copied = folder_.staging.copy_from(hash, std::nullopt, place);
     if (copied || copied.error().code != Error::Code::not_found) break;
   }
   if (!copied && copied.error().code == Error::Code::invalid) {
     // These checks delete a corrupt copy, which would otherwise keep a good one from being stored.
     (void)has(hash, true);
-    (void)f_.history.verify(hash);
+    (void)folder_.history.verify(hash);
   }
   return copied;
 }
@@ -82,8 +82,8 @@ Status VersionFiles::stage(const Hash128& hash) {
 // If versions/ already has an intact copy, keeps that, because the file in staging/ has not been
 // fsynced yet.
 Status VersionFiles::take_staged(const Hash128& hash) {
-  return has(hash, true) ? f_.fs.remove_file(folder_names::staged(hash))
-                         : f_.staging.to_version(hash);
+  return has(hash, true) ? folder_.fs.remove_file(folder_names::staged(hash))
+                         : folder_.staging.to_version(hash);
 }
 
 }  // namespace syncline

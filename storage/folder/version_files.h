@@ -12,7 +12,7 @@ Status move_to_versions(FileSystem& fs, std::string_view from, const Hash128& ha
 // file for each hash. Thread-safe for different hashes. Calls block on the disk.
 class VersionFiles {
  public:
-  explicit VersionFiles(Folder::Impl& folder) : f_(folder) {}
+  explicit VersionFiles(Folder::Impl& folder) : folder_(folder) {}
 
   // Reads up to limits::message_bytes of a content in versions/ or history/.
   Result<SharedBytes> read(const Hash128& hash, std::uint64_t offset, std::size_t size);
@@ -29,7 +29,7 @@ class VersionFiles {
   Status stage(const Hash128& hash);
 
  private:
-  Folder::Impl& f_;
+  Folder::Impl& folder_;
 };
 
 }  // namespace syncline
