@@ -39,10 +39,12 @@ class DeletionOrderTest : public ::testing::Test {
   std::size_t unread(const std::string& directory) {
     return farm_.machines[0].replica->path_table(1)->reads_below(directory).size();
   }
-  // Ends the reads in the order in which they have begun, until none is left for the directory.
-  void read_until_published(const std::string& directory) {
-    while (unread(directory) > 0 && !farm_.machines[0].reads.empty()) farm_.read_once(0);
-    EXPECT_EQ(unread(directory), 0u);
+  // Ends the reads in the order in which they have begun, until the files of site/old are gone from
+  // the index.
+  void publish_deletions() {
+    const auto files = [this] { return farm_.machines[0].index->counts(1).files; };
+    while (files() > 2 * kFiles && !farm_.machines[0].reads.empty()) farm_.read_once(0);
+    EXPECT_EQ(files(), 2 * kFiles);
   }
   void delete_files(const std::string& prefix, std::size_t count) {
     for (std::size_t n = 0; n < count; ++n)
@@ -61,7 +63,7 @@ class DeletionOrderTest : public ::testing::Test {
 TEST_F(DeletionOrderTest, ManyDeletionsOvertakeABurst) {
   write_burst();
   delete_files("site/old/", kFiles);
-  read_until_published("site/old");
+  publish_deletions();
   EXPECT_GT(unread("site/new"), 100u);
 }
 
@@ -70,7 +72,7 @@ TEST_F(DeletionOrderTest, DeletionsOvertakeABurstIfTheirDirectoryIsMadeAgain) {
   delete_files("site/old/", kFiles);
   report_removal("site/old", true);
   farm_.feed(0, PathsChanged{1, {{EventKind::arrived, "site/old", {}, true, false, {}}}});
-  read_until_published("site/old");
+  publish_deletions();
   EXPECT_GT(unread("site/new"), 100u);
 }
 
