@@ -6,7 +6,6 @@
 #include "cli/recover/run_rewind.h"
 #include "cli/table.h"
 #include "protocol/text/local_time.h"
-#include "protocol/text/native_path.h"
 
 namespace syncline {
 namespace {
@@ -36,13 +35,6 @@ std::string render_history(const HistoryReply& history) {
              ? "no server keeps a history\n"
              : "the history reaches back to " + exact_local_time(history.since) + '\n';
   return out + without_answer(history.absent);
-}
-
-// Neither a symlink nor "." will do for that, because the site may have chosen where they lead.
-bool names_whole_folder(const std::string& typed, const LocateReply& target) {
-  std::string name = with_slashes(typed);
-  while (name.ends_with('/')) name.pop_back();
-  return name == target.folder || name == target.root;
 }
 
 int run_purge(const Context& context, PurgeRequest request, bool yes) {

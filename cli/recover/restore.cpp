@@ -11,6 +11,7 @@
 #include "cli/recover/selection.h"
 #include "protocol/control/rewind_change.h"
 #include "protocol/text/local_time.h"
+#include "protocol/text/native_path.h"
 
 namespace syncline {
 namespace {
@@ -69,6 +70,33 @@ Result<std::vector<Selection>> select_argument(const Context& context, const Rew
   return select_for_restore(context, request).map([](Selection one) { return std::vector{one}; });
 }
 
+// Replaces an absolute path by the one that it leads to now, so that the site cannot redirect it
+// between the question and the restore. Returns whether it has led to a folder's root by a detour.
+Result<bool> pin_absolute_path(TypedPaths& typed, RewindRequest& request) {
+  if (!is_absolute_path(request.path)) return false;
+  std::string folder = request.folder, path = request.path;
+  const auto target = typed.pin(folder, path);
+  if (!target && target.error().code == Error::Code::not_found) return false;  // such as "/*.jpg"
+  if (!target) return tl::unexpected(target.error());
+  const bool is_detour = target->path.empty() && !names_whole_folder(request.path, *target);
+  const bool has_slash = !target->path.empty() && request.path.ends_with('/');
+  request.path = target->root + '/' + target->path + (has_slash ? "/" : "");
+  return is_detour;
+}
+
+Result<std::vector<Selection>> select_typed(const Context& context, TypedPaths& typed,
+                                            RewindRequest request, const DeletionFilter& filter) {
+  const auto is_detour = typed.resolve_pattern(request.path)
+                             .and_then([&] { return typed.resolve_copy(request.as); })
+                             .and_then([&] { return pin_absolute_path(typed, request); });
+  if (!is_detour) return tl::unexpected(is_detour.error());
+  auto selections = select_argument(context, request, filter);
+  if (selections && *is_detour) {
+    for (Selection& each : *selections) each.surplus = "a symlink has led to the whole folder";
+  }
+  return selections;
+}
+
 // An earlier argument may bring back all that a later one selects, as in `restore d d/a.jpg`. So
 // what each selects is found out before the first one changes anything.
 std::vector<Selection> select_all(const Context& context, const RestoreOptions& options,
@@ -78,10 +106,7 @@ std::vector<Selection> select_all(const Context& context, const RestoreOptions& 
   for (const std::string& path : options.paths) {
     RewindRequest request = options.request;
     request.path = path;
-    auto selection =
-        typed.resolve_pattern(request.path)
-            .and_then([&] { return typed.resolve_copy(request.as); })
-            .and_then([&] { return select_argument(context, request, options.deletions); });
+    const auto selection = select_typed(context, typed, request, options.deletions);
     if (selection)
       usable.insert(usable.end(), selection->begin(), selection->end());
     else
@@ -96,9 +121,9 @@ Status confirm_surplus(const Context& context, const std::vector<Selection>& sel
   for (const Selection& each : selections) {
     if (each.surplus.empty()) continue;
     total.add(each.trial);
-    reasons += fmt::format("{} means {}\n", printable(each.request.path),
-                           target_text(each.trial.folder, each.trial.path));
-    reasons += printable(each.request.path + ": " + each.surplus) + '\n';
+    reasons +=
+        fmt::format("{} ({}): {}\n", printable(each.request.path),
+                    target_text(each.trial.folder, each.trial.path), printable(each.surplus));
   }
   if (reasons.empty()) return {};
   tell(context, total.sum(), render_rewind(total.sum(), true) + reasons);

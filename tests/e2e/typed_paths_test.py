@@ -106,7 +106,9 @@ class TypedPaths(e2e_case.ClusterTest):
                     self.assertNotEqual(0, done.returncode)
                     self.assertIn("leads to the whole folder uploads", done.stderr)
         self.assertEqual(set(FILES), self.those_with("new"))
-        self.node.command("wait", site / "ransom.bin")
+        for harmless in ("wait", "deleted"):
+            self.node.command(harmless, site / "ransom.bin")
+        self.assertIn("whole folder", self.assert_asks("restore", site / "uploads", "--at", before))
         self.node.command("rewind", site / "uploads", "--to", before, "--yes")
         self.assertEqual(set(FILES), self.those_with("old"))
 
@@ -136,6 +138,23 @@ class TypedPaths(e2e_case.ClusterTest):
         self.assertEqual({"a/logo.png"}, self.those_with("old"))
         self.assertEqual(1, len(self.node.json("history", "a/logo.png")["versions"]))
         self.assertEqual(2, len(self.node.json("history", "b/logo.png")["versions"]))
+
+    def test_a_restore_applies_to_the_target_that_was_shown(self):
+        _, site = self.damage_and_plant_symlinks()
+        self.remove("a/deep/b.png")
+        time.sleep(REMOVAL_PAUSE_S + 0.1)
+        (self.folder / "b/deep").mkdir()
+        for name in ("a/deep/c.png", "b/deep/c.png"):
+            (self.folder / name).write_text("third")
+        self.wait_equal()
+        self.remove("a/deep/c.png", "b/deep/c.png")
+        (site / "dir").symlink_to(self.folder / "a")
+        terminal = Terminal(self, self.node, "restore", site / "dir/deep")
+        self.assertIn("a/deep in the folder uploads", terminal.await_question())
+        (site / "dir").unlink()
+        (site / "dir").symlink_to(self.folder / "b")
+        self.assertEqual(0, terminal.answer("y").returncode)
+        self.assertEqual({"a/deep/c.png"}, self.those_with("third"))
 
 
 if __name__ == "__main__":

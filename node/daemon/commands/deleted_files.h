@@ -38,7 +38,7 @@ class DeletedFiles {
   ReplicaDriver& driver_;
   const Members& members_;
   const Folders& folders_;
-  const CommandPaths paths_{driver_, folders_};
+  const CommandPaths paths_{driver_, folders_, CommandPaths::Aliases::any};
   std::vector<Client> clients_;  // at most one for each run of the replica
 };
 
