@@ -443,12 +443,15 @@ class Health(Farm):
             RewriteRule .* {url}%{{REQUEST_URI}} [P]"""
         conditional = f"<If \"-n req('Upgrade')\">\n{rules}\n</If>"
         upgrade = {"Connection": "Upgrade", "Upgrade": "websocket"}
-        for inside, outside in (
-            (rules, ""),
-            (conditional, ""),
-            ("", conditional),
-            ("", f"<Proxy *>\n{rules}\n</Proxy>"),
-            (f"SetHandler proxy:{url}", ""),
+        nested = f'<If "true">\n{conditional}\n</If>'
+        for inside, outside, status in (
+            (rules, "", 200),
+            (conditional, "", 200),
+            ("", conditional, 200),
+            ("", nested, 200),
+            ("", f'<If "true">\n<If "true">\n{nested}\n</If>\n</If>', 403),
+            ("", f"<Proxy *>\n{rules}\n</Proxy>", 200),
+            (f"SetHandler proxy:{url}", "", 200),
         ):
             site = f"<Location />\nRequire all denied\n{inside}\n</Location>\n{outside}"
             server = self.serve_on_first_node("apache", APACHE, site)
@@ -456,7 +459,7 @@ class Health(Farm):
             with self.subTest(site):
                 self.assertEqual(403, self.ask_first_node("/admin", headers=upgrade)[0])
                 for path in ("/syncline-readyz?id=1", "/syncline-healthz?id=1"):
-                    self.assertEqual(200, self.ask_first_node(path, headers=upgrade)[0], path)
+                    self.assertEqual(status, self.ask_first_node(path, headers=upgrade)[0], path)
                 self.assertEqual(set(), application.requests)
             server.stop()
 

@@ -57,7 +57,7 @@ TEST(WebServerParts, ByDefaultAWebServerNeedsNoConfiguration) {
     plan.options.checks = LbChecks::app;
     EXPECT_THAT(names_of(plan), ElementsAre("checks"));
     if (program != LbProgram::nginx && program != LbProgram::apache) continue;
-    EXPECT_LE(lines_of(plan), program == LbProgram::nginx ? 18u : 19u);
+    EXPECT_LE(lines_of(plan), program == LbProgram::nginx ? 18u : 22u);
   }
 }
 
