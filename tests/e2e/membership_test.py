@@ -117,7 +117,7 @@ class Membership(e2e_case.ClusterTest):
         command = command.replace("/srv/uploads", str(first.folder))
         listed = subprocess.check_output(command, shell=True, text=True).splitlines()
         self.assertEqual(
-            {"2026/", "2026/late.jpg", "changed here.jpg"},
+            {"2026/", "2026/late.jpg", "changed here.jpg", "changed there.jpg"},
             {line.split(" ", 1)[1] for line in listed},
         )
         self.assertFalse((first.folder / "2026").exists())
