@@ -144,9 +144,13 @@ class FileSystem {
   // Returns the SELinux label of the directory that holds `path`, or "" on a disk without labels.
   // Under a Hold, that is the very directory into which a rename to `path` then leads.
   virtual Result<Bytes> label_at(std::string_view /*path*/) { return {}; }
-  // Gives a working file the `label`, unless that is "" or the file has other names. Returns the
+  // Gives a working file the `label`, unless that is "". The entry must be a directory, or have the
+  // number `inode` and no other name, because another name may lie outside the folder. Returns the
   // former label, or "" if nothing was changed, as when the policy forbids it.
-  virtual Bytes relabel(std::string_view /*working_file*/, const Bytes& /*label*/) { return {}; }
+  virtual Bytes relabel(std::string_view /*working_file*/, std::uint64_t /*inode*/,
+                        const Bytes& /*label*/) {
+    return {};
+  }
   // Copies a file to the new name `to`, sharing blocks where possible.
   virtual Status clone(std::string_view from, std::string_view to) = 0;
   // Like clone(), but never copies data: fails with Error::unsupported unless the two files can

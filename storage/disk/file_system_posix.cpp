@@ -90,7 +90,7 @@ class PosixFileSystem : public FileSystem {
                         std::optional<std::int64_t> mtime_ns) override;
   Status set_owner(std::string_view path, std::uint32_t uid, std::uint32_t gid) override;
   Result<Bytes> label_at(std::string_view path) override;
-  Bytes relabel(std::string_view working_file, const Bytes& label) override;
+  Bytes relabel(std::string_view working_file, std::uint64_t inode, const Bytes& label) override;
   Status clone(std::string_view from, std::string_view to) override;
   Status reflink(std::string_view from, std::string_view to) override;
   Status sync_all() override;
@@ -531,10 +531,14 @@ Result<Bytes> PosixFileSystem::label_at(std::string_view path) {
 }
 
 // Only in the store, because in the tree an application could swap the entry for another one.
-Bytes PosixFileSystem::relabel(std::string_view working_file, const Bytes& label) {
+Bytes PosixFileSystem::relabel(std::string_view working_file, std::uint64_t inode,
+                               const Bytes& label) {
   if (label.empty() || !posix::is_private_path(working_file)) return {};
   const auto entry = paths_.open(working_file, O_PATH, "label");
-  return entry ? posix::change_label(entry->get(), label) : Bytes();
+  struct stat raw;
+  if (!entry || ::fstat(entry->get(), &raw) != 0) return {};
+  const bool is_ours = S_ISDIR(raw.st_mode) || (raw.st_ino == inode && raw.st_nlink == 1);
+  return is_ours ? posix::change_label(entry->get(), label) : Bytes();
 }
 
 Status PosixFileSystem::make_copy(std::string_view from, std::string_view to,

@@ -1,6 +1,5 @@
 #include "storage/disk/label_posix.h"
 
-#include <sys/stat.h>
 #include <sys/xattr.h>
 
 #include <array>
@@ -20,8 +19,6 @@ Bytes read_label(int fd) {
 }
 
 Bytes change_label(int fd, const Bytes& label) {
-  struct stat entry;
-  if (::fstat(fd, &entry) != 0 || (!S_ISDIR(entry.st_mode) && entry.st_nlink > 1)) return {};
   const Bytes former = read_label(fd);
   // A policy that forbids relabelling would log each attempt, even one that changes nothing.
   if (former == label) return {};

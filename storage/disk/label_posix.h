@@ -8,8 +8,7 @@ namespace syncline::posix {
 // Returns "" if the entry has no label, or if it cannot be read.
 Bytes read_label(int fd);
 
-// Returns the former label, or "" if nothing was changed. Leaves out a file with several names,
-// because one of them may be outside the folder.
+// Returns the former label, or "" if nothing was changed.
 Bytes change_label(int fd, const Bytes& label);
 
 }  // namespace syncline::posix

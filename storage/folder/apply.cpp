@@ -96,7 +96,7 @@ void PathWriter::apply_absent() {
 // staging, with which the web server may not use it. Fails if that directory cannot be opened.
 Status PathWriter::label(Built& built) {
   return folder_.fs.label_at(request_.path).map([&](const Bytes& wanted) {
-    Bytes former = folder_.fs.relabel(built.at, wanted);
+    Bytes former = folder_.fs.relabel(built.at, built.fingerprint.inode, wanted);
     if (built.former_label.empty()) built.former_label = std::move(former);
   });
 }
@@ -170,7 +170,8 @@ Status PathWriter::make_parent(const std::string& directory) {
     return folder_.fs.set_attributes(at, local.mode, std::nullopt);
   });
   if (done)
-    done = folder_.fs.label_at(directory).map([&](const Bytes& to) { folder_.fs.relabel(at, to); });
+    done =
+        folder_.fs.label_at(directory).map([&](const Bytes& to) { folder_.fs.relabel(at, 0, to); });
   if (done) done = folder_.fs.rename_new(at, directory);
   if (!done) (void)folder_.fs.remove_directory(at);
   return done;

@@ -101,7 +101,8 @@ Status build_marker(FileSystem& fs, const std::string& at, const Folder::Identit
   const auto file = write_marker_file(fs, at + "/folder", identity);
   if (!file) return tl::unexpected(file.error());
   const Bytes label = fs.label_at(kOwnDirectory).value_or("");
-  for (const char* name : {"/folder", ""}) fs.relabel(at + name, label);
+  const std::uint64_t inode = (*file)->stat().value_or(FileStat{}).fingerprint.inode;
+  for (const char* name : {"/folder", ""}) fs.relabel(at + name, inode, label);
   Status done = (*file)->set_attributes(0644, mtime_ns);
   if (const auto site = site_owner(fs)) {
     if (done) done = (*file)->set_owner(site->uid, site->gid);

@@ -35,7 +35,7 @@ bool PathWriter::take_file(Built& built) {
 // Moves the file back to its old path after a failed rename.
 void PathWriter::give_back(Built& built) {
   const std::string at = std::exchange(built.at, {});
-  folder_.fs.relabel(at, built.former_label);
+  folder_.fs.relabel(at, built.fingerprint.inode, built.former_label);
   if (folder_.fs.rename_new(at, request_.moved()->path)) return note_given_back(built);
   // Another entry has taken the old path. RetiredFiles deletes the file, or saves it if it was
   // changed.

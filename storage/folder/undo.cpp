@@ -87,6 +87,8 @@ bool undo_path(Folder::Impl& folder, const std::string& path, std::uint64_t know
   // must not return to the synced folder, where those would be replicated.
   if (RULE(sealed_file_stays_in_the_store, HistoryFiles::is_sealed(old->stat))) return false;
   const std::string at = old->at;  // a copy, because vacate() invalidates `old`
+  // A file that was being renamed may have got the SELinux label of its new directory already.
+  if (old->was_moving()) folder.fs.relabel(at, known, folder.fs.label_at(path).value_or(""));
   return vacate(folder, path, files) && folder.fs.rename_new(at, path);
 }
 

@@ -134,6 +134,18 @@ TEST_F(FolderLabels, ADirectoryThatIsPutBackAfterACrashKeepsItsLabel) {
   EXPECT_EQ(label(swap.path), kOwn);
 }
 
+TEST_F(FolderLabels, AFileWhoseRenameIsUndoneAfterAPowerLossLosesTheNewLabel) {
+  folder_names::Swap swap;
+  swap.path = "index.php";
+  swap.new_inode = write_own(swap.path).fingerprint.inode;
+  swap.undoable = true;
+  set_label(swap.path, kWritable);
+  std::filesystem::rename(at(swap.path), at(folder_names::swap(swap)));
+  restart();
+  EXPECT_EQ(folder->undo_forgotten([&](const std::string&) { return swap.new_inode; }), 1u);
+  EXPECT_EQ(label(swap.path), kReadOnly);
+}
+
 TEST_F(FolderLabels, TheTargetOfASymlinkKeepsItsLabel) {
   write_own("prize");
   ASSERT_EQ(put("uploads/link", symlink(at("prize"))).outcome, Outcome::applied);
@@ -141,15 +153,16 @@ TEST_F(FolderLabels, TheTargetOfASymlinkKeepsItsLabel) {
   EXPECT_EQ(label("prize"), kOwn);
 }
 
-TEST_F(FolderLabels, OnlyAWorkingFileWithOneNameIsRelabelled) {
-  write_own("prize");
-  fs_->relabel("prize", kWritable);
+TEST_F(FolderLabels, OnlyTheExpectedWorkingFileWithOneNameIsRelabelled) {
+  const std::uint64_t inode = write_own("prize").fingerprint.inode;
+  fs_->relabel("prize", inode, kWritable);
   EXPECT_EQ(label("prize"), kOwn);
   world->link("prize", ".syncline/staging/planted");
-  fs_->relabel(".syncline/staging/planted", kWritable);
+  fs_->relabel(".syncline/staging/planted", inode, kWritable);
   EXPECT_EQ(label("prize"), kOwn);
   world->remove("prize");
-  EXPECT_EQ(fs_->relabel(".syncline/staging/planted", kWritable), kOwn);
+  EXPECT_EQ(fs_->relabel(".syncline/staging/planted", inode + 1, kWritable), "");
+  EXPECT_EQ(fs_->relabel(".syncline/staging/planted", inode, kWritable), kOwn);
 }
 
 }  // namespace
