@@ -28,6 +28,7 @@ CHECKS = {
     "upgrade-from-1.7.0": f"{SOAK} --upgrade-from 1.7.0",
     "portable": "scripts/test portable",
     "kubernetes": "FOLDER_MB=200 scripts/test kubernetes",
+    "selinux": "scripts/test selinux",
     "sanitizers": "scripts/test check --short",
     "sanitized-unit-tests": "scripts/test sanitized",
     "fuzz": "scripts/test fuzz --minutes 3",

@@ -15,6 +15,7 @@ import threading
 
 import project
 import containers
+import emulator
 import image
 import images
 from farm.cluster import die_with_parent, wait_until
@@ -229,52 +230,13 @@ class Kubernetes:
         shutil.copy(shutil.which("kubelet"), root / "usr/bin")
         shutil.copy(project.IMAGE_FILE, root / "images")
         self._write_busybox_image(root / "images/busybox.tar")
-        (kernel,) = (root / "boot").glob("vmlinuz-*")
-        # The package's own initrd has the drivers for this machine's disk, not for qemu's.
-        project.run(
-            "chroot",
-            root,
-            "mktirfs",
-            "-o",
-            "/initrd",
-            "-m",
-            "no",
-            "-M",
-            "no",
-            "--include-modules=virtio_pci,virtio_blk",
-            kernel.name.removeprefix("vmlinuz-"),
-        )
-        kernel.rename(self._directory / "kernel")
-        (root / "initrd").rename(self._directory / "initrd")
-        project.run("mkfs.ext4", "-q", "-d", root, self._directory / "disk", "20G")
-        shutil.rmtree(root)
+        emulator.make_disk(root, self._directory)
 
     def _start_node(self, number):
         tap = f"node{number}"
-        project.run("ip", "tuntap", "add", tap, "mode", "tap")
-        project.run("ip", "link", "set", tap, "master", "farm", "up")
+        emulator.add_tap(tap)
         project.run("ip", "route", "add", f"10.26.{number}.0/24", "via", f"10.23.0.{number}")
-        self._spawn(
-            "qemu-system-x86_64",
-            "-accel",
-            "tcg",
-            "-m",
-            "2G",
-            "-nographic",
-            "-no-reboot",
-            "-kernel",
-            "kernel",
-            "-initrd",
-            "initrd",
-            "-append",
-            "root=/dev/vda init=/init console=ttyS0 quiet panic=-1 mitigations=off "
-            f"number={number}",
-            "-drive",
-            "file=disk,format=raw,if=virtio,snapshot=on",
-            "-nic",
-            f"tap,ifname={tap},script=no,downscript=no,model=virtio,mac={_mac(number)}",
-            log=tap,
-        )
+        self._spawn(*emulator.command(tap, _mac(number), f"init=/init number={number}"), log=tap)
 
     def _start_control_plane(self):
         self._spawn("etcd", "--data-dir=etcd", "--unsafe-no-fsync")

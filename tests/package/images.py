@@ -106,6 +106,16 @@ def kubernetes_node():
     )
 
 
+def selinux_server():
+    """Returns the root of a Debian 12 with a kernel, Debian's SELinux policy, Apache and PHP."""
+    return _cached(
+        "selinux",
+        lambda root: _run_quietly("cp", "-a", minimal(DEBIAN_12), root),
+        "linux-image-cloud-amd64 tiny-initramfs kmod udev openssh-server selinux-policy-default "
+        "policycoreutils-python-utils apache2 libapache2-mod-php",
+    )
+
+
 if __name__ == "__main__":  # before the tests, which have no way out of their network
     minimal(DEBIAN_13)
     web_server()
