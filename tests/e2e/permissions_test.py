@@ -245,6 +245,7 @@ class Permissions(e2e_case.ClusterTest):
         (self.first.folder / ".synclineignore").write_text(".*/\n")
         (self.first.folder / "d").mkdir()
         self.give_to_site(self.first.folder)
+        self.first.command("wait", self.first.folder)  # a later version of d would open it again
         second, _ = self.join_as("www-data")
         self.wait_equal()
         second.process.send_signal(signal.SIGSTOP)
