@@ -164,7 +164,16 @@ class Purges(Outcomes):
         self.write(".synclineignore", b"/d/\n")
         self.assert_purged()
 
-    def test_an_archive_that_is_behind_waits_for_the_deletion(self):
+    def test_a_video_on_its_way_into_the_directory_does_not_matter(self):
+        self.keep_in_the_history()
+        self.one.command("config", "set", "upload", "100 KiB/s")
+        (self.one.folder / "d/video").write_bytes(os.urandom(20_000_000))
+        self.until(lambda: self.two.status()["transfers"], "the download has begun")
+        self.one.command("history", "purge", "uploads/d", "--yes")
+        self.assertEqual([], self.copies(self.one, self.two))
+
+    def add_archive_on_a_slow_line(self):
+        """Returns an archive that has d/secret, and whose only peer is web1."""
         archive = self.farm.new_node()
         archive.command(
             "join", "-", archive.folder, "--archive", *archive._addresses(), input=self.one.invite()
@@ -173,17 +182,44 @@ class Purges(Outcomes):
         self.two.command("cluster", "leave", "--yes")  # it would pass the deletion on
         (self.one.folder / "d").mkdir()
         (self.one.folder / "d/secret").write_bytes(SECRET)
-        self.until(lambda: self.copies(archive), "the archive has the file")
+        self.until((archive.folder / "d/secret").exists, "the archive has the file")
         self.one.command("config", "set", "upload", "100 KiB/s")
+        return archive
+
+    def fill_the_line(self):
         for number in range(20):
-            (self.one.folder / f"import-{number}").write_bytes(os.urandom(30_000))
-        self.until(lambda: self.one.status()["totals"]["files"] > 5, "the import has begun")
-        (self.one.folder / "d/secret").unlink()
+            (self.one.folder / f"a-{number}").write_bytes(os.urandom(30_000))
+
+    def assert_purged_on(self, archive):
         said = archive.command("history", "purge", "uploads/d/secret", "--yes")
         self.assertEqual("erased on all servers\n", said)
         self.assertEqual([], self.copies(self.one, archive))
-        self.until((archive.folder / "import-19").exists, "the import has ended")
+        self.until(lambda: len(list(archive.folder.glob("a-*"))) == 20, "the import has ended")
         self.assertEqual([], self.copies(self.one, archive))
+
+    def test_an_archive_that_is_behind_waits_for_the_deletion(self):
+        archive = self.add_archive_on_a_slow_line()
+        self.fill_the_line()
+        self.until(lambda: self.one.status()["totals"]["files"] > 5, "the import has begun")
+        (self.one.folder / "d/secret").unlink()
+        self.assert_purged_on(archive)
+
+    def test_an_archive_waits_for_a_deletion_that_a_first_scan_has_yet_to_find(self):
+        needs.program("strace")
+        archive = self.add_archive_on_a_slow_line()
+        self.one.stop()
+        self.until(lambda: not archive.status()["peers"][0]["linked"], "web1 is gone")
+        self.fill_the_line()
+        (self.one.folder / "d/secret").unlink()
+        slow_listing = ["-P", self.one.folder, "-e", "inject=getdents64:delay_enter=2s"]
+        self.one.process = self.one.host.popen(
+            ["strace", "-Df", "--seccomp-bpf", "-o", os.devnull, "-e", "trace=getdents64"]
+            + [*slow_listing, self.farm.binaries / "syncline", "run", "--home", self.one.home],
+            stderr=subprocess.DEVNULL,
+            env=os.environ | {"ASAN_OPTIONS": "detect_leaks=0"},  # that check fails under strace
+        )
+        self.until(lambda: archive.status()["peers"][0]["linked"], "web1 is back")
+        self.assert_purged_on(archive)
 
     def test_a_removal_that_fails_is_reported_and_repeated_even_after_a_restart(self):
         thaw = self.freeze(os.path.dirname(self.keep_in_the_history()))

@@ -58,7 +58,7 @@ Erasures::Erasures(Loop& loop, WorkScheduler& scheduler, ReplicaDriver& driver,
   links_.on_erasure_message = std::bind_front(&Erasures::on_message, this);
 }
 
-void Erasures::carry_out(FolderId folder, std::string path, Order order, ControlAnswer answer) {
+Result<std::uint64_t> Erasures::start_wait(FolderId folder, const std::string& path) {
   WaitGoal goal{.who = WaitGoal::Who::connected,
                 .catches_up = true,
                 .whole_folder = path.empty(),
@@ -67,12 +67,17 @@ void Erasures::carry_out(FolderId folder, std::string path, Order order, Control
     if (links_.report_of(peer) && !syncs_folder(links_, peer, folder))
       goal.declined.push_back(peer);
   auto wait = driver_.replica().start_wait(folder, path, goal, current_time());
+  driver_.post(Tick{});
+  return wait;
+}
+
+void Erasures::carry_out(FolderId folder, std::string path, Order order, ControlAnswer answer) {
+  auto wait = start_wait(folder, path);
   confirmations_.push_back({{folder, std::move(path), {}},
                             std::move(answer),
                             Clock::now() + kErasureTimeout,
                             std::move(order),
                             std::move(wait)});
-  driver_.post(Tick{});
   alarm_.set(Clock::now());
 }
 
@@ -91,7 +96,11 @@ bool Erasures::has_wait_ended(Confirmation& open) {
       open.unsettled[member] = "changes of this path may still be on their way from or to it";
   }
   if (!view.refusal.empty()) open.unsettled[self] = view.refusal;
-  return true;
+  // A member in its first scan answers for a file before it has noticed that the file is gone. A
+  // wait ends only after those scans, so a second one gets what they have found.
+  if (!view.over || !std::exchange(open.is_first_wait, false)) return true;
+  open.wait = start_wait(open.purge.folder, open.purge.path);
+  return false;
 }
 
 Status Erasures::give_order(Confirmation& open) {

@@ -29,6 +29,7 @@ class Erasures {
     Clock::time_point deadline;
     Order order;                 // empty once the purge is given
     Result<std::uint64_t> wait;  // for the changes of the path; see Replica::start_wait()
+    bool is_first_wait = true;
     std::map<NodeId, std::string> unsettled{};  // why that wait has not covered these members
     // The latest answer of each member that is asked; nullopt until the first one.
     std::map<NodeId, std::optional<Remainder>> remainders{};
@@ -36,6 +37,7 @@ class Erasures {
   };
   void on_message(const NodeId& peer, const ErasureMessage& message);
   void poll();
+  Result<std::uint64_t> start_wait(FolderId folder, const std::string& path);
   bool has_wait_ended(Confirmation& open);
   Status give_order(Confirmation& open);
   bool ask_again(Confirmation& open);

@@ -111,7 +111,9 @@ static bool is_for_subtree(const Tree& tree, const std::string& path, const Wait
 // starts again with that one. A wait for a subtree always starts again, so that the members also
 // confirm the files that have just arrived here.
 void Waits::advance_catch_up(Wait& wait, const Tree& tree) {
-  if (!wait.catch_up->advance()) return;
+  const bool is_on_disk = wait.catch_up->advance();
+  const bool has_logs = is_on_disk || wait.catch_up->awaits(env_.options.self);
+  if (wait.goal.precedes_purge ? !has_logs : !is_on_disk) return;
   const std::unique_ptr<CatchUp> catch_up = std::move(wait.catch_up);
   const PathEntry& entry = tree.folder().peek(wait.probe.path);
   if (!wait.subtree && shows_version(entry) && entry.disk->dot == wait.probe.dot) return;

@@ -67,10 +67,12 @@ bool Waits::has_checked_own_disk(Wait& wait, Tree& tree) {
       return subtree.heard->contains(peer.node) && !gossip_.peers.has_caught_up_with(peer);
     };
     if (!subtree.own_check && gossip_.peers.any(is_ahead)) return false;
+  }
+  if (subtree.heard && !wait.goal.precedes_purge) {
     if (!subtree.own_check) subtree.own_check.emplace(env_, wait.probe.path, env_.index.vector());
     const auto differences = subtree.own_check->advance(tree);
     if (!differences) return false;
-    if (differences->any() && !wait.goal.precedes_purge) wait.never.insert(env_.options.self);
+    if (differences->any()) wait.never.insert(env_.options.self);
     if (differences->unsupported) wait.unsupported.insert(env_.options.self);
   }
   if (wait.probe.durable) wait.own_sync = durability_.request();
@@ -79,7 +81,9 @@ bool Waits::has_checked_own_disk(Wait& wait, Tree& tree) {
 }
 
 void Waits::ask_to_settle(Wait& wait, const NodeId& peer) {
-  const Settle::Subtree subtree{listable_directory(wait.probe.path), wait.probe.durable};
+  // A Settle always waits for the logs and the ignore file, so that path adds no download to it.
+  const std::string path = wait.goal.precedes_purge ? std::string(kIgnoreFile) : wait.probe.path;
+  const Settle::Subtree subtree{listable_directory(path), wait.probe.durable};
   wait.requests[peer] = settlements_.ask(
       *gossip_.peers.find(peer), {0, {wait.probe.folder}, subtree}, kSettleLifetimeMs / 3,
       [this, &wait, peer](const Result<Settled>& answer) { on_settled(wait, peer, answer); });
