@@ -58,49 +58,45 @@ Erasures::Erasures(Loop& loop, WorkScheduler& scheduler, ReplicaDriver& driver,
   links_.on_erasure_message = std::bind_front(&Erasures::on_message, this);
 }
 
-Result<std::uint64_t> Erasures::start_wait(FolderId folder, const std::string& path) {
+void Erasures::carry_out(FolderId folder, std::string path, Order order, ControlAnswer answer) {
+  Confirmation& open = confirmations_.emplace_back(Confirmation{
+      {folder, path, {}}, std::move(answer), Clock::now() + kErasureTimeout, std::move(order)});
   WaitGoal goal{.who = WaitGoal::Who::connected,
                 .catches_up = true,
-                .whole_folder = path.empty(),
+                .whole_folder = true,
                 .precedes_purge = true};
   for (const NodeId& peer : members_.peers())
     if (links_.report_of(peer) && !syncs_folder(links_, peer, folder))
       goal.declined.push_back(peer);
-  auto wait = driver_.replica().start_wait(folder, path, goal, current_time());
+  // A member in its first scan answers for a file before it has noticed that the file is gone. For
+  // the root directory it answers only after that scan, with all that the scan has found.
+  for (const std::string& each : {path, std::string(kRootPath)}) {
+    const auto wait = driver_.replica().start_wait(folder, each, goal, current_time());
+    if (wait)
+      open.waits.push_back(*wait);
+    else
+      open.unsettled[members_.all().front().node] = wait.error().message;
+  }
   driver_.post(Tick{});
-  return wait;
-}
-
-void Erasures::carry_out(FolderId folder, std::string path, Order order, ControlAnswer answer) {
-  auto wait = start_wait(folder, path);
-  confirmations_.push_back({{folder, std::move(path), {}},
-                            std::move(answer),
-                            Clock::now() + kErasureTimeout,
-                            std::move(order),
-                            std::move(wait)});
   alarm_.set(Clock::now());
 }
 
-// A wait that fails does not keep the purge from being given, but only from being called complete.
-bool Erasures::has_wait_ended(Confirmation& open) {
-  const NodeId self = members_.all().front().node;
-  if (!open.wait) {
-    open.unsettled[self] = open.wait.error().message;
-    return true;
+bool Erasures::is_any_wait(const Confirmation& open, bool (*predicate)(const WaitView&)) const {
+  return std::ranges::any_of(open.waits, [&](std::uint64_t wait) {
+    return predicate(driver_.replica().wait_state(wait));
+  });
+}
+
+void Erasures::end_waits(Confirmation& open) {
+  for (const std::uint64_t wait : std::exchange(open.waits, {})) {
+    const WaitView view = driver_.replica().wait_state(wait);
+    driver_.replica().end_wait(wait);
+    for (const auto& members : {view.lacking, view.absent}) {
+      for (const NodeId& member : members)
+        open.unsettled[member] = "changes of this path may still be on their way from or to it";
+    }
+    if (!view.refusal.empty()) open.unsettled[members_.all().front().node] = view.refusal;
   }
-  const WaitView view = driver_.replica().wait_state(*open.wait);
-  if (!view.over && Clock::now() < open.deadline) return false;
-  driver_.replica().end_wait(*open.wait);
-  for (const auto& members : {view.lacking, view.absent}) {
-    for (const NodeId& member : members)
-      open.unsettled[member] = "changes of this path may still be on their way from or to it";
-  }
-  if (!view.refusal.empty()) open.unsettled[self] = view.refusal;
-  // A member in its first scan answers for a file before it has noticed that the file is gone. A
-  // wait ends only after those scans, so a second one gets what they have found.
-  if (!view.over || !std::exchange(open.is_first_wait, false)) return true;
-  open.wait = start_wait(open.purge.folder, open.purge.path);
-  return false;
 }
 
 Status Erasures::give_order(Confirmation& open) {
@@ -151,18 +147,31 @@ bool Erasures::ask_again(Confirmation& open) {
   return is_awaited;
 }
 
-void Erasures::poll() {
-  confirmations_.remove_if([this](Confirmation& open) {
-    if (open.order) {
-      if (!has_wait_ended(open)) return false;
-      const Status given = give_order(open);
-      if (!given) open.answer(tl::unexpected(given.error()));
-      return !given;
+// The purge is given once this node has the members' changes. That the members have each other's
+// only matters for the answer. A wait that fails keeps the purge from being called complete, but
+// not from being given. Returns true if the client has been answered.
+bool Erasures::advance(Confirmation& open) {
+  const bool is_late = Clock::now() >= open.deadline;
+  if (open.order) {
+    if (is_any_wait(open, [](const WaitView& v) { return !v.over && !v.is_checked_here; })) {
+      if (!is_late) return false;
+      end_waits(open);
     }
-    if (ask_again(open) && Clock::now() < open.deadline) return false;
-    open.answer(outcome_of(open));
+    const Status given = give_order(open);
+    if (given) return false;
+    end_waits(open);
+    open.answer(tl::unexpected(given.error()));
     return true;
-  });
+  }
+  if ((ask_again(open) || is_any_wait(open, [](const WaitView& v) { return !v.over; })) && !is_late)
+    return false;
+  end_waits(open);
+  open.answer(outcome_of(open));
+  return true;
+}
+
+void Erasures::poll() {
+  confirmations_.remove_if([this](Confirmation& open) { return advance(open); });
   if (!confirmations_.empty()) alarm_.set(Clock::now() + kErasureQueryPause);
 }
 

@@ -8,7 +8,7 @@
 namespace syncline {
 
 // Decides whether `syncline history purge` has succeeded. A purge covers only what was replaced
-// before it, so the members first exchange their changes of the path. Then every member is asked,
+// before it, so this node first gets the members' changes of the path. Then every member is asked,
 // again and again, what it still has of the contents. Also answers that question. Loop thread.
 class Erasures {
  public:
@@ -27,18 +27,18 @@ class Erasures {
     ErasureQuery purge;
     ControlAnswer answer;
     Clock::time_point deadline;
-    Order order;                 // empty once the purge is given
-    Result<std::uint64_t> wait;  // for the changes of the path; see Replica::start_wait()
-    bool is_first_wait = true;
-    std::map<NodeId, std::string> unsettled{};  // why that wait has not covered these members
+    Order order;                                // empty once the purge is given
+    std::vector<std::uint64_t> waits{};         // those still running; see Replica::start_wait()
+    std::map<NodeId, std::string> unsettled{};  // why the waits have not covered these members
     // The latest answer of each member that is asked; nullopt until the first one.
     std::map<NodeId, std::optional<Remainder>> remainders{};
     std::vector<NodeId> absent{};
   };
   void on_message(const NodeId& peer, const ErasureMessage& message);
   void poll();
-  Result<std::uint64_t> start_wait(FolderId folder, const std::string& path);
-  bool has_wait_ended(Confirmation& open);
+  bool advance(Confirmation& open);
+  bool is_any_wait(const Confirmation& open, bool (*predicate)(const WaitView&)) const;
+  void end_waits(Confirmation& open);
   Status give_order(Confirmation& open);
   bool ask_again(Confirmation& open);
   Result<ControlReply> outcome_of(const Confirmation& ended) const;
