@@ -90,10 +90,12 @@ class EnforcingServer:
         wait_until(lambda: self.attempt(script).returncode == 0, script, PATIENCE, interval=2)
 
 
-def status_of(url, body=None):
+def status_of(url, upload=None):
+    headers = {"Content-Type": "application/octet-stream"} if upload else {}
+    request = urllib.request.Request(f"http://{ADDRESS}/{url}", upload, headers)
     direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     try:
-        with direct.open(f"http://{ADDRESS}/{url}", body, PATIENCE) as response:
+        with direct.open(request, timeout=PATIENCE) as response:
             return response.status
     except urllib.error.HTTPError as refusal:
         return refusal.code
