@@ -2,14 +2,17 @@
 
 Here the web servers have all optional parts. tests/e2e/lb_default_test.py covers the default.
 """
+import contextlib
 import http.client
 import re
+import socket
 import tomllib
 import urllib.parse
 import uuid
 import xml.etree.ElementTree
 
 import e2e_case
+import needs
 from farm.ports import free_port
 from farm.web_server import WebServer, installed, parts_of
 from lb_farm import BOTH_STEPS, Application, SlowNode
@@ -373,6 +376,46 @@ class Printed(e2e_case.ClusterTest):
                     self.deadline(15),
                 )
         self.say(f"every balancer serves: {why}")
+
+
+class IPv6(e2e_case.ClusterTest):
+    nodes = 1
+
+    def setUp(self):
+        try:
+            socket.create_server(("::1", 0), family=socket.AF_INET6).close()
+        except OSError:
+            needs.that(False, "IPv6 on the loopback interface")
+        super().setUp()
+
+    def serve(self, kind, name, parts):
+        server = WebServer(kind, self.farm.directory / name, parts)
+        self.addCleanup(server.stop)
+        server.start()
+
+    def test_complete_files_listen_on_ipv6_if_the_web_servers_do(self):
+        node, web = self.farm.nodes[0], free_port()
+        (node.folder / "photo").write_text("photo")
+        options = ("--uri", "/uploads/", "--server", f"web1=[::1]:{web}", "--checks", "node")
+        site = ("--app-server", "nginx", "--app-backend", "127.0.0.1:9", "--serve-files")
+        node.command("config", "set", "health_port", "open")
+        self.serve("nginx", "web", parts_of(node.json("lb", "nginx", *options, *site), "web1"))
+        for kind in ("haproxy", "nginx"):
+            port = free_port()
+            printed = node.json("lb", kind, *options, "--listen", str(port))
+            self.serve(kind, kind, parts_of(printed))
+
+            def read():
+                with contextlib.suppress(OSError), contextlib.closing(
+                    http.client.HTTPConnection("::1", port, timeout=10)
+                ) as client:
+                    client.request("GET", "/uploads/photo")
+                    return client.getresponse().read() == b"photo"
+
+            e2e_case.wait_until(read, f"{kind} serves the photo", self.deadline(20))
+        self.say("the check takes an address with hexadecimal digits")
+        done = node.cli("lb", "check", f"http://[::ffff:7f00:1]:{port}/uploads/")
+        self.assertIn("12 of 12 uploads", done.stdout, done.stderr)
 
 
 class WithToken(e2e_case.ClusterTest):

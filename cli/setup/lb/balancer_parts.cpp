@@ -159,6 +159,7 @@ LbValues balancer_values(const LbPlan& plan) {
   LbValues values = common_values(o);
   values.update({{"listen", o.listen},
                  {"listen_is_80", o.listen == 80},
+                 {"ipv6", std::ranges::any_of(plan.servers, &LbServer::is_on_ipv6)},
                  {"affinity", !o.no_affinity},
                  {"barrier", o.barrier},
                  {"whole", o.is_whole()},

@@ -78,6 +78,7 @@ struct LbServer {
   Address check{};              // where the balancer sends health checks
   std::string ready_node{};     // HOST:PORT of its health port, if that checks the application
   std::string address() const;  // host:port
+  bool is_on_ipv6() const { return host.find(':') != std::string::npos; }
 };
 
 struct LbPlan {

@@ -47,7 +47,14 @@ std::string LbSite::path_of(const std::string& pattern, const std::string& name)
 httplib::Client& LbSite::client() const {
   // An upload may wait for the other servers before it is answered.
   constexpr std::chrono::seconds kSiteTimeout{10};
-  if (!*shared_client) shared_client->emplace(origin);
+  if (!*shared_client) {
+    // cpp-httplib 0.11 finds no IPv6 address in a URL if that has one of the digits a to f.
+    const std::string rest = origin.starts_with("http://[") ? origin.substr(origin.find('[')) : "";
+    if (const auto ipv6 = parse_address(rest.ends_with(']') ? rest + ":80" : rest))
+      shared_client->emplace(ipv6->host, ipv6->port);
+    else
+      shared_client->emplace(origin);
+  }
   httplib::Client& made = **shared_client;
   made.set_tcp_nodelay(true);  // or each request after a TLS handshake waits for a delayed ACK
   made.set_connection_timeout(kSiteTimeout);

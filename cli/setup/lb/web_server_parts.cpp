@@ -34,6 +34,7 @@ LbValues app_values(const LbOptions& o, const LbServer& server) {
   LbValues values = common_values(o);
   values.update({{"upload_regex", kUploadRegex},
                  {"app_port", server.port},
+                 {"ipv6", server.is_on_ipv6()},
                  {"app_port_is_80", server.port == 80},
                  {"backend", o.app_backend},
                  {"serve_files", o.serve_files},
@@ -67,6 +68,8 @@ std::vector<ServerGroup> group_servers(const LbPlan& plan) {
   for (const LbServer& server : plan.servers) {
     const auto group = std::ranges::find_if(groups, [&](const ServerGroup& known) {
       return known.example.node == server.node && known.example.port == server.port &&
+             (plan.options.app_backend.empty() ||
+              known.example.is_on_ipv6() == server.is_on_ipv6()) &&
              (plan.options.checks != LbChecks::app ||
               known.example.ready_node == server.ready_node);
     });
