@@ -14,7 +14,7 @@ class Outcomes(e2e_case.ClusterTest):
 
     def setUp(self):
         super().setUp()
-        self.one, self.two = self.farm.nodes
+        self.one, self.two = self.farm.nodes[:2]
 
     def until(self, condition, what):
         e2e_case.wait_until(condition, what, self.deadline(60), interval=0.2)
@@ -260,6 +260,23 @@ class Purges(Outcomes):
         )
         shutil.rmtree(self.two.store())
         self.assert_purged()
+
+
+class PurgeBesideASlowLink(Outcomes):
+    nodes = 3
+    links_can_be_cut = True
+
+    def test_a_server_that_gets_the_purge_before_the_deletion_is_not_believed(self):
+        three = self.farm.nodes[2]
+        self.write("d/secret", SECRET)
+        self.freeze(three.folder / "d")
+        self.farm.relay.cut(self.one.number, three.number)
+        (self.one.folder / "d/secret").unlink()
+        self.assert_refused(
+            self.two.cli("history", "purge", "uploads/d/secret", "--yes"),
+            1,
+            "not erased yet on web3",
+        )
 
 
 if __name__ == "__main__":

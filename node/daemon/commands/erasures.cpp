@@ -163,9 +163,16 @@ bool Erasures::advance(Confirmation& open) {
     open.answer(tl::unexpected(given.error()));
     return true;
   }
-  if ((ask_again(open) || is_any_wait(open, [](const WaitView& v) { return !v.over; })) && !is_late)
-    return false;
+  // A member that lacks the deletion would answer that it has nothing, so none is asked too early.
+  const bool is_waiting = is_any_wait(open, [](const WaitView& v) { return !v.over; });
+  if (is_waiting && !is_late) return false;
   end_waits(open);
+  if (is_waiting && !open.unsettled.empty()) {
+    open.remainders.clear();  // names only the members that have caused the timeout
+    for (const auto& [member, why] : open.unsettled) open.remainders[member].emplace();
+  } else if (ask_again(open) && !is_late) {
+    return false;
+  }
   open.answer(outcome_of(open));
   return true;
 }
