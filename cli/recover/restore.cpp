@@ -1,10 +1,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <set>
 
 #include "cli/commands.h"
 #include "cli/output.h"
+#include "cli/process.h"
 #include "cli/recover/deletions.h"
 #include "cli/recover/rewind_report.h"
 #include "cli/recover/rewind_verification.h"
@@ -76,9 +78,19 @@ Result<bool> pin_absolute_path(TypedPaths& typed, RewindRequest& request) {
   if (!is_absolute_path(request.path)) return false;
   std::string folder = request.folder, path = request.path;
   const auto target = typed.pin(folder, path);
-  if (!target && target.error().code == Error::Code::not_found) return false;  // such as "/*.jpg"
+  const bool may_be_pattern =
+      request.action == RewindRequest::Action::undelete || has_wildcards(request.path);
+  if (!target && target.error().code == Error::Code::not_found && may_be_pattern) {
+    request.path.insert(0, ".");  // "/*.jpg" is an anchored pattern, and must not become a path
+    return false;
+  }
   if (!target) return tl::unexpected(target.error());
-  const bool is_detour = target->path.empty() && !names_whole_folder(request.path, *target);
+  std::error_code error;
+  const LocateReply real{target->folder,
+                         std::filesystem::canonical(target->root, error).generic_string(), ""};
+  const std::string normal = absolute_path(request.path);
+  const bool is_detour = target->path.empty() && !names_whole_folder(normal, *target) &&
+                         !names_whole_folder(normal, real);
   const bool has_slash = !target->path.empty() && request.path.ends_with('/');
   request.path = target->root + '/' + target->path + (has_slash ? "/" : "");
   return is_detour;

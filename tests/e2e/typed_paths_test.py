@@ -139,6 +139,16 @@ class TypedPaths(e2e_case.ClusterTest):
         self.assertEqual(1, len(self.node.json("history", "a/logo.png")["versions"]))
         self.assertEqual(2, len(self.node.json("history", "b/logo.png")["versions"]))
 
+    def test_restore_takes_the_folders_own_path_and_anchored_patterns_without_asking(self):
+        before, _ = self.damage_and_plant_symlinks()
+        self.node.command("restore", "/*.png", "--at", before)
+        self.assertEqual({"logo.png"}, self.those_with("old"))
+        self.remove("b/only.txt")
+        self.node.command("restore", "/b/only.txt")
+        self.assertIn("b/only.txt", self.those_with("new"))
+        self.node.command("restore", f"{self.folder}/.", "--at", before)
+        self.assertEqual(set(FILES), self.those_with("old"))
+
     def test_a_restore_applies_to_the_target_that_was_shown(self):
         _, site = self.damage_and_plant_symlinks()
         self.remove("a/deep/b.png")
