@@ -402,7 +402,7 @@ TEST(Lb, OnlyThePartsForIisCanHoldABackslash) {
 
 TEST(Lb, ASkippedSectionLeavesNoBlankLine) {
   EXPECT_THAT(text(with([](auto& o) { o.listen = 80; })),
-              HasSubstr("    listen 80;\n    client_max_body_size 0;\n"));
+              HasSubstr("    listen 80;\n    listen [::]:80;\n    client_max_body_size 0;\n"));
 }
 
 TEST(Lb, NoPartReplacesAnExistingConfigFileUnlessAWholeFileIsRequested) {
@@ -422,7 +422,8 @@ TEST(Lb, NoPartReplacesAnExistingConfigFileUnlessAWholeFileIsRequested) {
   }));
   const LbPart file = make_lb_parts(whole).front();
   EXPECT_EQ(file.file, "/etc/haproxy/haproxy.cfg");
-  EXPECT_THAT(file.text, HasSubstr("    bind :81\n    default_backend syncline\n"));
+  EXPECT_THAT(file.text,
+              HasSubstr("    bind :81\n    bind :::81 v6only\n    default_backend syncline\n"));
 }
 
 }  // namespace
