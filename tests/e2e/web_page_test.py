@@ -201,6 +201,7 @@ class Page(WatchingTest):
         self.shows("#conflicts", "offer.txt")
         self.browser.choose("uploads/private/offer.txt")
         self.shows("#conflicts button.primary", r"\AKeep both\Z")
+        self.shows("#conflicts", "of another")  # a closed conflict's preview would get 404
         self.confirm("Keep both")
         self.shows("#toast", f"Restored as {copy}")
         self.until_everywhere(copy, b"of one user")
