@@ -207,6 +207,24 @@ class HistoryTest(e2e_case.ClusterTest):
         self.expect(bad)
         self.assertEqual([], one.conflicts())
 
+    def test_a_rewind_after_a_wait_undoes_the_deletions_of_the_last_seconds(self):
+        """The manual's advice for a rewind during an import."""
+        one, two, _ = self.farm.nodes
+        old = {f"old/{n}": f"file {n}" for n in range(60)}
+        self.write(one, old)
+        one.command("config", "set", "upload", "1 MiB/s")
+        (one.folder / "import").mkdir()
+        for number in range(100):
+            (one.folder / f"import/{number}").write_bytes(os.urandom(50_000))
+        self.until(lambda: any(two.folder.glob("import/*")), "the import is on its way")
+        then = mark()
+        for path in old:
+            (one.folder / path).unlink()
+        one.command("wait", "--strict", "--timeout", "10m", one.folder)
+        self.assertEqual(60, two.json("rewind", "uploads/old", "--to", then, "--yes")["restored"])
+        self.wait_equal()
+        self.assertEqual(old, {path: (one.folder / path).read_text() for path in old})
+
     def test_modes_of_directories_come_back_but_not_those_of_a_new_members_copy(self):
         needs.root()  # see "The permissions of a directory arrive late" in tests/sim/KNOWN.md
         one = self.farm.nodes[0]
