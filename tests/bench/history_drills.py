@@ -10,7 +10,6 @@
 """
 import argparse
 import concurrent.futures
-import datetime
 import json
 import os
 import pathlib
@@ -28,17 +27,10 @@ sys.path.insert(0, str(ROOT / "scripts" / "lib"))
 
 import usage  # noqa: E402
 from farm import arrivals, cluster, tree  # noqa: E402  (the path is set above)
+from farm.clock import mark  # noqa: E402
 
 PATIENCE = 900  # seconds
 NOISE = random.randbytes(16 << 20)  # more than any --size
-
-
-def mark():
-    """Returns the time in RFC 3339. No change falls into the same millisecond."""
-    time.sleep(0.005)
-    now = datetime.datetime.now(datetime.timezone.utc).isoformat()
-    time.sleep(0.005)
-    return now
 
 
 def folder(node):

@@ -4,13 +4,10 @@ import mmap
 import os
 import pathlib
 import re
-import sys
 
 import e2e_case
 from e2e_case import tree
-
-sys.path.insert(0, str(e2e_case.ROOT / "tests" / "bench"))
-from history_drills import mark  # noqa: E402  (the path is set above)
+from farm.clock import mark
 
 
 def changes_seen(node):

@@ -9,11 +9,12 @@ import sys
 import e2e_case
 import needs
 from e2e_case import tree, wait_until
+from farm.clock import mark
 from terminal import Terminal, confirmed
 
 sys.path.insert(0, str(e2e_case.ROOT / "tests" / "bench"))
 import history_drills as drills  # noqa: E402  (the path is set above)
-from history_drills import alarms, configure, mark  # noqa: E402
+from history_drills import alarms, configure  # noqa: E402
 
 
 def kept_files(node):

@@ -2,7 +2,6 @@
 import concurrent.futures
 import contextlib
 import dataclasses
-import datetime
 import os
 import re
 import shlex
@@ -10,6 +9,7 @@ import subprocess
 import time
 
 from farm import model_site
+from farm.clock import mark
 from farm.cluster import wait_until
 from farm.model_site import CACHE, KB, SESSIONS
 from soak_farm import AS_SITE_USER, NETWORK, OWN_MOUNT, SITE_USER, as_site_user
@@ -199,9 +199,7 @@ class Month:
             temporary.write_bytes(file.content())
             temporary.rename(folder / file.path)
 
-        self._before_optimiser = datetime.datetime.now(datetime.UTC).isoformat(
-            timespec="milliseconds"
-        )
+        self._before_optimiser = mark()
         self._rewrite([photo.rewritten("optimised", 0.7) for photo in self.site.album()], replace)
 
     def deploy(self):
