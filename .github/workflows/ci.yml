@@ -35,9 +35,13 @@ jobs:
         - /dev:/dev
         - tmp:/tmp
     steps:
+      # The linters need the history to tell which files are new, and only git checks that out.
+      - run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates
+      - run: git config --global safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
+          fetch-depth: 0
       - run: scripts/install-deps ccache
       - uses: actions/cache@v5
         with:
@@ -52,9 +56,13 @@ jobs:
     timeout-minutes: 60
     container: debian:12
     steps:
+      # The linters need the history to tell which files are new, and only git checks that out.
+      - run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates
+      - run: git config --global safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
+          fetch-depth: 0
       - run: scripts/install-deps ccache
       - uses: actions/cache@v5
         with:

@@ -6,3 +6,9 @@ foreach(check asserts commas documents format includes layers messages paths ref
 endforeach()
 # Until black has filled its cache, it needs about 20 seconds of processor time.
 set_tests_properties(lint.format PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 900)
+
+# It runs a linter on each core, and takes the compiler's flags from this build.
+add_test(NAME lint.new_files COMMAND ${SYNCLINE_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/new_files.py
+                                     ${CMAKE_BINARY_DIR})
+set_tests_properties(lint.new_files PROPERTIES LABELS lint SKIP_RETURN_CODE 77 TIMEOUT 1800
+                     PROCESSORS 4 COST 1000)
