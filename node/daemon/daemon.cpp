@@ -415,10 +415,6 @@ Result<Daemon::End> run_daemon(const std::string& path) {
   const auto lock = HomeLock::take(home->path);
   if (!lock) return tl::unexpected(lock.error());
   set_log_level(home->config.log);
-  for (const std::string& warning : home->warnings) spdlog::warn("{}", warning);
-  // A full disk must not keep the node from starting.
-  if (const Status recorded = record_home_release(home->path); !recorded)
-    spdlog::warn("{}", recorded.error().message);
   const auto end = Daemon(*home).run();
   if (end != Daemon::End::other_key) return end;
   spdlog::info(

@@ -13,6 +13,9 @@
 namespace syncline {
 namespace {
 
+// The owner in a record that was made from an index without the root's attributes. No file has it.
+constexpr std::uint32_t kUnrecordedOwner = UINT32_MAX;
+
 // The contents of HOME/directory-ID; see FORMAT.md.
 struct DirectoryRecord {
   std::uint32_t uid = 0, gid = 0, mode = 0;
@@ -43,7 +46,7 @@ Result<DirectoryRecord> read_directory_record(const std::string& file) {
   if (!in)
     return fail(Error::Code::refused,
                 file + ": is damaged; check that the folder's path is right, and remove this file");
-  // Release 1.6 does not write the third line.
+  // The third line may be missing.
   if (!(in >> r.seen_uid >> r.seen_gid >> std::oct >> r.seen_mode))
     std::tie(r.seen_uid, r.seen_gid, r.seen_mode) = std::tie(r.uid, r.gid, r.mode);
   return r;
@@ -61,13 +64,13 @@ DirectoryRecord record_of(const RootDirectory& directory) {
           directory.replaceable.empty() ? printable(directory.location) : ""};
 }
 
-// `root` must have its local attributes.
 RootDirectory directory_in_index(const DiskState& root) {
   RootDirectory directory;
-  directory.stat.uid = root.local->uid;
+  directory.stat.fingerprint = root.fingerprint;
+  directory.stat.uid = root.local ? root.local->uid : kUnrecordedOwner;
+  if (!root.local) return directory;
   directory.stat.gid = root.local->gid;
   directory.stat.mode = root.local->mode;
-  directory.stat.fingerprint = root.fingerprint;
   // The digest also covers a default ACL, which grants nothing on this directory. An access ACL
   // lets others write only if its mask does, and the mode's group bits show that mask (acl(5)).
   directory.has_acl = root.local->acls != 0 && (root.local->mode & 020) != 0;
@@ -86,6 +89,7 @@ bool has_same_owner(const DirectoryRecord& known, const DirectoryRecord& found) 
 // site could otherwise offer another user's empty directory first, and then that user's private
 // one.
 DirectoryRecord updated_record(const DirectoryRecord& known, DirectoryRecord found) {
+  if (known.uid == kUnrecordedOwner) return found;
   const bool is_same = is_same_directory(known, found);
   if (!has_same_owner(known, found) && (!is_same || found.uid == known.seen_uid)) {
     found.uid = known.uid;
@@ -155,12 +159,30 @@ Status refuse_other_owner(const RootDirectory& directory, const DirectoryRecord&
                   located_text(path, directory), user_name(directory.stat.uid), known.user, cure));
 }
 
+// Judges another directory than the recorded one, where the folder's owner is not known. A site
+// gains nothing by putting a directory of its own at the path.
+Status check_without_owner(const RootDirectory& directory, const HomeFolder& folder,
+                           const Consent& consent) {
+  const std::uint32_t uid = directory.stat.uid;
+  const auto is_owners = [&](const PathDirectory& above) { return above.stat.uid == uid; };
+  if (directory.replaceable.empty() || user_id(consent.owner) == uid ||
+      (uid != 0 && std::ranges::all_of(directory.replaceable, is_owners)))
+    return {};
+  return fail(Error::Code::refused,
+              fmt::format("{} may be another directory than before, and a hacked site may have put "
+                          "it there; if you have checked that it holds this folder's files, run "
+                          "`syncline folder resume {} --restored --owner {}`",
+                          located_text(folder.settings.path, directory), shell_word(folder.name),
+                          shell_word(user_name(uid))));
+}
+
 Status check_directory(FileSystem& fs, const RootDirectory& directory, const DirectoryRecord& known,
                        const HomeFolder& folder, const Folder::Identity& identity,
                        const Consent& consent) {
   const DirectoryRecord found = record_of(directory);
   const bool is_same_owner = has_same_owner(known, found);
   if (is_same_directory(known, found) || (is_same_owner && found.uid != 0)) return {};
+  if (known.uid == kUnrecordedOwner) return check_without_owner(directory, folder, consent);
   const bool is_empty = has_no_files(fs);
   // A directory for session files is made anew at every boot. It has no files, and the site can
   // write to it anyway.
@@ -340,7 +362,7 @@ Status rebuild_missing_record(const std::string& home, const HomeFolder& folder,
                               const DiskState& root) {
   const std::string file = directory_file(home, folder.id);
   const auto known = read_directory_record(file);
-  if (known || known.error().code != Error::Code::not_found || !root.local) return {};
+  if (known || known.error().code != Error::Code::not_found) return {};
   RootDirectory directory = directory_in_index(root);
   directory.location = folder.settings.path;
   return write_private(file, record_text(record_of(directory)));

@@ -49,7 +49,8 @@ Status record_if_shared(const std::string& home, FolderId folder, FileSystem& fs
 // are synced. Fails with Error::refused if they still can.
 Status confirm_roots_folder(const std::string& home, FolderId folder, FileSystem& fs);
 // Makes a missing record, as after the removal of a damaged one, from what the index says about the
-// folder's root.
+// folder's root. Without the root's attributes, open_folder_directory() then refuses any other
+// directory that a site could have chosen.
 Status rebuild_missing_record(const std::string& home, const HomeFolder& folder,
                               const DiskState& root);
 

@@ -122,39 +122,7 @@ Result<std::vector<Bytes>> load_statements(const std::string& file) {
   return statements;
 }
 
-// Release 1.6 leaves no version in the home. But it is the first that records the directories of
-// the folders, which it does at every start, and that names the first folder in folders.json.
-bool has_traces_of_1_6(const std::string& home) {
-  std::error_code error;
-  for (std::filesystem::directory_iterator file(home, error), end; !error && file != end;
-       file.increment(error)) {
-    if (file->path().filename().string().starts_with("directory-")) return true;
-  }
-  return error || !first_folder_name(home, "").empty();
-}
-
 }  // namespace
-
-Status check_home_release(const std::string& path) {
-  const auto has = [&](const char* name) {
-    std::error_code error;
-    return std::filesystem::exists(path + name, error);
-  };
-  // Windows has no records of directories.
-  if (kOnWindows || !has("/cluster") || !has("/index/data.mdb") || has("/release") ||
-      has_traces_of_1_6(path))
-    return {};
-  return fail(Error::Code::unsupported,
-              fmt::format("the state directory {} is from a Syncline older than 1.6, and was left "
-                          "unchanged; run Syncline 1.6 on it once, or move it away and set this "
-                          "server up again",
-                          path));
-}
-
-Status record_home_release(const std::string& path) {
-  const std::string file = path + "/release", text = SYNCLINE_VERSION "\n";
-  return read_private(file, limits::home_file_bytes) == text ? Status{} : write_private(file, text);
-}
 
 Identity make_identity() {
   Identity identity;
@@ -224,7 +192,6 @@ Result<ClusterSecrets> parse_cluster(std::string_view text, const std::string& f
 }
 
 Result<Home> load_home(const std::string& path) {
-  if (const Status known = check_home_release(path); !known) return tl::unexpected(known.error());
   Home home;
   home.path = path;
   const auto read = [&](const char* name) {
@@ -269,7 +236,6 @@ Result<Home> load_home(const std::string& path) {
   if (!cluster_keys) return tl::unexpected(cluster_keys.error());
   auto statements = load_statements(path + "/trust");
   if (!statements) return tl::unexpected(statements.error());
-  home.warnings = removed_setting_warnings(*config, path + "/config.toml");
   home.statements = *std::move(statements);
   home.folders = *std::move(folders);
   home.keys = *std::move(cluster_keys);

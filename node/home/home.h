@@ -17,7 +17,6 @@
 // - folders.json: the ids of the folders, and which are paused or being removed (home_folders.h).
 // - directory-ID: the owner and the identity of each folder's directory (folder_directory.h).
 // - founder: this node's id, if `init` has made it. Its folder is then fully synced from the start.
-// - release: the version that has last run here. Release 1.6 does not write it.
 // - http-token: the bearer token for HTTP.
 // - lock, control.sock and index/.
 namespace syncline {
@@ -52,16 +51,9 @@ struct Home {
   std::vector<HomeFolder> folders;
   std::vector<Member> members;  // includes this node; each has passed verify()
   std::vector<ClusterKey> keys;
-  std::vector<Bytes> statements;      // not verified
-  bool founder = false;               // made by `init`
-  std::vector<std::string> warnings;  // about the settings, for the log
+  std::vector<Bytes> statements;  // not verified
+  bool founder = false;           // made by `init`
 };
-
-// Fails with Error::unsupported if only releases before 1.6 have run on the home at `path`. Changes
-// nothing. Passes where that cannot be told: without an index, and on Windows.
-Status check_home_release(const std::string& path);
-// Records that this release runs on the home. The caller must hold the home's lock.
-Status record_home_release(const std::string& path);
 
 // Reads and checks a home. Fails with Error::not_found if it holds no node. Other errors name the
 // file and line. A missing synced folder is no error here: the running node reports that.

@@ -88,8 +88,7 @@ Result<HomeSetup> HomeSetup::begin(const SetupOptions& options, MissingFolder mi
     setup.config_.archive = true;
     setup.config_.ephemeral = false;
   }
-  Status good = check_home_release(setup.home_);
-  if (good) good = take_name(options.name, setup.config_.name);
+  Status good = take_name(options.name, setup.config_.name);
   if (good) good = take_address("--listen", options.listen, false, setup.config_.listen);
   if (good) good = take_address("--http", options.http, true, setup.config_.http);
   if (good && missing == MissingFolder::create) good = setup.new_folder_.create(options.folder);

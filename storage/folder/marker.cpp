@@ -114,7 +114,7 @@ Status build_marker(FileSystem& fs, const std::string& at, const Folder::Identit
 // Removes a marker directory from staging. If an application has put other files into it, they
 // stay, because removing them could take arbitrarily long.
 void discard_marker(FileSystem& fs, const std::string& at) {
-  for (const char* name : {"/folder", ""}) (void)fs.remove_file(at + name);
+  for (const char* name : {"/folder", "/folder.seal", ""}) (void)fs.remove_file(at + name);
   (void)fs.remove_directory(at);
 }
 
@@ -125,6 +125,8 @@ Result<Marker> read_marker(FileSystem& fs, const Folder::Identity& identity) {
   const auto file = opened.and_then(&File::stat);
   if (!file) return tl::unexpected(file.error());
   Marker marker{file->fingerprint};
+  const auto seal = fs.stat(names::kSeal);  // write_marker() removes it
+  if (seal) marker.fingerprint.inode = seal->fingerprint.inode;
   const auto root = fs.stat("");
   marker.has_foreign_owner =
       !fs.is_own(*file) && !(fs.traits().modes && root && root->uid == file->uid);
@@ -136,7 +138,8 @@ Result<Marker> read_marker(FileSystem& fs, const Folder::Identity& identity) {
   // `syncline init` and `syncline folder resume` create `.syncline` with mode 0700, because it may
   // have to hold the node's working files. If those are elsewhere, it should be readable by others.
   const bool is_open = fs.store_path().empty() || (directory && (directory->mode & 077) != 0);
-  marker.fits = has_owner(*file) && (site || is_open) && directory && has_owner(*directory);
+  marker.fits =
+      !seal && has_owner(*file) && (site || is_open) && directory && has_owner(*directory);
   return marker;
 }
 
@@ -144,6 +147,7 @@ Status write_marker(FileSystem& fs, const Folder::Identity& identity, std::int64
   if (const Status fixed = fs.fix_store(); !fixed) return fixed;
   if (fs.store_path().empty()) {
     const std::string unfinished = fmt::format("{}/marker.new", kOwnDirectory);
+    (void)fs.remove_file(names::kSeal);
     return write_marker_file(fs, unfinished, identity)
         .and_then([&](const auto& file) { return file->set_attributes(0600, mtime_ns); })
         .and_then([&] { return fs.replace(unfinished, names::kMarker); });

@@ -13,6 +13,8 @@
 namespace syncline::folder_names {
 
 inline constexpr std::string_view kMarker = ".syncline/folder";
+// A symlink beside a marker that release 1.1 has written. The index has its inode for the marker's.
+inline constexpr std::string_view kSeal = ".syncline/folder.seal";
 inline constexpr std::string_view kStaging = ".syncline/staging";
 inline constexpr std::string_view kVersions = ".syncline/versions";
 inline constexpr std::string_view kHistory = ".syncline/history";

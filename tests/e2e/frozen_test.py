@@ -1,11 +1,11 @@
-"""This release starts on the disk that each supported release has left, and knows all that is on
-it. It refuses an older one.
-"""
+"""This release starts on the disk that each release has left, and knows all that is on it."""
 import json
+import os
 import shutil
 
 import e2e_case
 import frozen_node
+import needs
 from watching import configure
 
 # These describe the present run, and not what is stored.
@@ -13,8 +13,9 @@ PASSING = {"addresses", "http", "linked"}
 
 
 def renamed(answer):
-    """Gives the words in an answer of release 1.6 their current names."""
-    return json.loads(json.dumps(answer).replace('"source": "farm"', '"source": "cluster"'))
+    """Gives the words in an answer of an earlier release their current names."""
+    text = json.dumps(answer).replace('"key": "brake', '"key": "mass_change')
+    return json.loads(text.replace('"source": "farm"', '"source": "cluster"'))
 
 
 def is_within(old, new):
@@ -37,13 +38,10 @@ def sample_of(release):
     )
 
 
-def state_of(node):
-    """Returns the bytes of each file. The ctime also shows a chmod, or a short-lived file."""
-    return {
-        path: (path.lstat().st_ctime_ns, path.is_file() and path.read_bytes())
-        for top in (node.home, node.folder)
-        for path in (top, *top.rglob("*"))
-    }
+def without_root(sample):
+    """Returns the sample with an index that says nothing about the folder's own directory."""
+    at = sample["index"].index(" " + b"r\1.".hex())
+    return sample | {"index": sample["index"][:at] + sample["index"][at + 2 :]}
 
 
 @e2e_case.own_folders  # the samples were taken from folders of root's
@@ -64,17 +62,6 @@ class Frozen(e2e_case.ClusterTest):
         frozen_node.thaw(sample, node)
         node.use_key(frozen_node.write_key(self.farm.directory / "key"), [])
         return node
-
-    def thaw_without_directory_record(self):
-        """Nothing else tells the disk of 1.6 from that of the versions before it."""
-        node = self.thaw(sample_of("1.6"))
-        (node.home / "directory-00000001").unlink()
-        return node
-
-    def assert_starts(self, node):
-        node.start()
-        node.wait_answering(self.deadline(30))
-        self.assertEqual(0, node.stop())
 
     def start_on(self, sample):
         old = self.thaw(sample)
@@ -102,36 +89,55 @@ class Frozen(e2e_case.ClusterTest):
         for node in (old, new):
             self.assertNotRegex(node.log.read_text(), "ignored|corrupt|rebuil|no effect")
 
-    def test_a_config_of_1_6_that_sets_the_agent_starts_with_a_warning(self):
+    def test_a_config_that_sets_the_agent_loads(self):
         node = self.thaw(sample_of("1.6"))
         configure(node, agent="127.0.0.1:7442")
-        self.assert_starts(node)
-        self.assertRegex(
-            node.log.read_text(),
-            r"config.toml:\d+: balancer.agent has no effect.*remove agent-check",
+        node.start()
+        node.wait_ready(self.deadline(30))
+
+    def thaw_below_a_site(self, owner):
+        """Returns a node whose folder belongs to `owner`, and could be replaced by the site."""
+        needs.root()
+        node = self.thaw(without_root(sample_of("1.0")))
+        site = node.folder.with_name("site")
+        site.mkdir()
+        shutil.chown(site, "www-data")
+        node.folder = node.folder.rename(site / "uploads")
+        shutil.chown(node.folder, owner)
+        configure(node, path=str(node.folder))
+        node.start()
+        node.wait_answering(self.deadline(30))
+        return node
+
+    def test_without_the_roots_attributes_the_site_cannot_choose_a_directory_of_roots(self):
+        node = self.thaw_below_a_site("root")
+        advice = "folder resume uploads --restored --owner root"
+        e2e_case.wait_until(
+            lambda: advice in node.status()["folders"][0]["reason"],
+            "the folder stops",
+            self.deadline(30),
         )
+        self.assert_refused(node.cli("folder", "resume", "--restored", "--yes"), 1, "hacked site")
+        node.command(*advice.split(), "--yes")
+        self.assertNotEqual("stopped", node.status()["folders"][0]["state"])
 
-    def test_older_state_is_refused_and_left_unchanged(self):
-        node = self.thaw_without_directory_record()
-        before = state_of(node)
-        for command in (["run"], ["init", node.folder]):
-            self.assert_refused(node.cli(*command), 1, str(node.home), "older than 1.6")
-        self.assertEqual(before, state_of(node))
+    def test_without_the_roots_attributes_the_sites_own_directory_opens(self):
+        self.thaw_below_a_site("www-data").wait_ready(self.deadline(30))
 
-    def test_state_of_1_6_is_known_by_its_list_of_folders_too(self):
-        node = self.thaw_without_directory_record()
-        (node.home / "folders.json").touch(0o600)
-        (node.home / "folders.json").write_text(
-            json.dumps({"first": "uploads", "ids": {"uploads": 1}, "paused": [], "removing": []})
+    def test_the_seal_of_1_1_stands_for_the_marker(self):
+        """A copy has other inodes, so this gives a running node's marker the form of 1.1."""
+        node = self.start_on(sample_of("1.1"))
+        node.stop()
+        marker = node.folder / ".syncline/folder"
+        seal = marker.rename(marker.with_name("folder.seal"))  # has the inode in the index
+        shutil.copy2(seal, marker)
+        for name in ("page.html", "2026/photo.txt"):  # too many to know the folder by its files
+            (node.folder / name).unlink()
+        node.start()
+        e2e_case.wait_until(
+            lambda: node.status()["folders"][0]["files"] == 0, "the deletions", self.deadline(30)
         )
-        self.assert_starts(node)
-
-    def test_own_state_is_never_taken_for_an_older_one(self):
-        node = self.thaw_without_directory_record()
-        shutil.rmtree(node.home / "index")  # as after a restore of the keys alone
-        self.assert_starts(node)
-        (node.home / "directory-00000001").unlink(missing_ok=True)  # as advised if it is damaged
-        self.assert_starts(node)
+        self.assertFalse(os.path.lexists(seal))
 
 
 for _path in frozen_node.samples():

@@ -24,9 +24,10 @@ void Folders::load() {
   driver_.index().add_listener(*this);
   for (const HomeFolder& folder : home_.folders) {
     const auto root = driver_.index().get(folder.id, kRootPath);
-    const Status recorded = root && root->disk && !kOnWindows
-                                ? rebuild_missing_record(home_.path, folder, root->disk->state)
-                                : Status{};
+    const DiskState state = root && root->disk ? root->disk->state : DiskState{};
+    const bool is_known = state.present() || driver_.index().counts(folder.id).files > 0;
+    const Status recorded =
+        is_known && !kOnWindows ? rebuild_missing_record(home_.path, folder, state) : Status{};
     if (!recorded) spdlog::warn("{}", recorded.error().message);
     open_folder(folder);
   }
