@@ -17,7 +17,11 @@ Result<typename Request::Reply> ask(const std::string& home, const Request& requ
                                     std::uint64_t timeout_ms) {
   const auto line = ask_node(home, encode_request(request), timeout_ms);
   if (!line) return tl::unexpected(line.error());
-  return decode_reply<typename Request::Reply>(*line);
+  auto reply = decode_reply<typename Request::Reply>(*line);
+  if (!reply && reply.error().code == Error::Code::unsupported)
+    reply.error().message +=
+        "; if Syncline was upgraded while it was running, run `syncline restart`, and try again";
+  return reply;
 }
 
 // Waits for kAnswerMs, and for the request's own time-out if it has one.

@@ -52,10 +52,6 @@ Result<LocateReply> TypedPaths::pin(std::string& folder, std::string& path) {
   const auto target = resolve(path).and_then([&] {
     return ask(home_, LocateRequest{folder, path});
   });
-  if (!target && target.error().code == Error::Code::unsupported)
-    return fail(Error::Code::refused,
-                "the running Syncline is older than this command; run `syncline restart`, and try "
-                "again");
   if (!target) return target;
   folder = target->folder;
   path = "./" + target->path;

@@ -131,14 +131,6 @@ Result<Statement> decode_statement(BytesView value, const ClusterId& cluster) {
   return invalid;
 }
 
-Bytes encode_tagged_key(const ClusterKey& key) {
-  constexpr BytesView kEmptyFirstField("\x01\x00", 2);
-  Writer w;
-  w.raw(encode_key(key));
-  write_extensions(w, kEmptyFirstField);
-  return w.take();
-}
-
 bool is_proof(BytesView message) { return message.starts_with(kProofType); }
 
 Bytes encode_proof(std::span<const Bytes> statements) {

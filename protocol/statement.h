@@ -64,11 +64,6 @@ Bytes encode_statement(const Statement& statement, const ClusterId& cluster, con
 // Verifies all signatures. Fails with Error::invalid, also for a kind of a later release.
 Result<Statement> decode_statement(BytesView value, const ClusterId& cluster);
 
-// Encodes a permanent key with a tag that keeps release 1.6 from endorsing it. That release takes
-// the writer of an untagged record for the key's issuer, but any member that holds a key writes its
-// record, even if an intruder has issued the key.
-Bytes encode_tagged_key(const ClusterKey& key);
-
 // A *Proof* is the first message on a connection. It carries statements, so that a node learns of
 // revocations and evictions before it accepts any record or file.
 bool is_proof(BytesView message);

@@ -84,10 +84,6 @@ const LossOptions& declare_loss_options(Command command) {
 int run_with_losses(const Context& context, LossesRequest request, const LossOptions& options,
                     const std::function<int()>& act) {
   const auto losses = ask(context.home, request, kWalkMs);
-  if (!losses && losses.error().code == Error::Code::unsupported)
-    return failed({Error::Code::refused,
-                   "the running Syncline is older than this command, and cannot tell which files "
-                   "would be lost; run `syncline restart`, and try again"});
   if (!losses) return failed(losses.error());
   if (options.dry_run)
     return tell(context, *losses, render_losses(request.command, *losses, "would"));

@@ -10,11 +10,11 @@
 #include <map>
 #include <optional>
 
+#include "node/home/config_migration.h"
 #include "node/home/setting_table.h"
 #include "node/home/toml_library.h"
 #include "protocol/limits.h"
 #include "protocol/member.h"
-#include "protocol/old_names.h"
 #include "protocol/text/text.h"
 
 namespace syncline {
@@ -50,13 +50,9 @@ class Loader {
   Status take(const toml::table& table, const Keys& keys, const std::string& prefix) const {
     for (const auto& [key, value] : table) {
       const std::string name = prefix + printable(key.str());
-      const auto known = keys.find(current_name(kRenamedSettings, key.str()));
+      const auto known = keys.find(key.str());
       if (known == keys.end())
         return bad(key.source().begin.line, fmt::format("unknown key \"{}\"", name));
-      if (known->first != key.str() && table.contains(known->first))
-        return bad(key.source().begin.line,
-                   fmt::format("\"{}\" is the old name of \"{}\": remove one of them", name,
-                               known->first));
       if (const Problem problem = known->second(value))
         return bad(value.source().begin.line, fmt::format("{}: {}", name, *problem));
     }
@@ -122,19 +118,19 @@ Status take_variables(std::string_view section, Settings settings, const Environ
 
 Result<Config> parse_config(std::string_view text, const std::string& file) {
   const Loader loader(file);
-  const toml::parse_result parsed = toml::parse(text, std::string_view(file));
+  toml::parse_result parsed = toml::parse(text, std::string_view(file));
   if (!parsed)
     return loader.bad(parsed.error().source().begin.line, printable(parsed.error().description()));
+  if (const Status migrated = migrate_config(parsed.table(), file); !migrated)
+    return tl::unexpected(migrated.error());
 
   Config c;
   Status folder, bounds, balancer, hook;
   Keys keys = toml_keys(top_settings(c));
   keys["folders"] = [&](const toml::node& n) { return folder_sections(loader, n, c, folder); };
   keys["limits"] = table_of(loader, "limits", toml_keys(limits_settings(c)), bounds);
-  Keys balancer_keys = toml_keys(balancer_settings(c.balancer));
-  // Every file that release 1.6 has written has this key; see removed_setting_warnings().
-  balancer_keys["agent"] = [](const toml::node&) { return Problem{}; };
-  keys["balancer"] = table_of(loader, "balancer", balancer_keys, balancer);
+  keys["balancer"] =
+      table_of(loader, "balancer", toml_keys(balancer_settings(c.balancer)), balancer);
   keys["hook"] = table_of(loader, "hook", toml_keys(hook_settings(c.hook)), hook);
   const Status all = loader.take(parsed.table(), keys, "");
   for (const Status& status : {all, folder, bounds, balancer, hook})
@@ -171,26 +167,6 @@ Result<Config> with_environment(Config config, const std::string& first_folder,
         "SYNCLINE_HOOK_COMMAND needs a user to run as, such as SYNCLINE_HOOK_USER=www-data");
   if (config.archive) config.ephemeral = false;
   return config;
-}
-
-std::vector<std::string> removed_setting_warnings(std::string_view text, const std::string& file,
-                                                  const Environment& variable) {
-  std::vector<std::string> warnings;
-  const auto warn_of_agent = [&](const std::string& setting) {
-    warnings.push_back(fmt::format(
-        "{} has no effect, because Syncline no longer answers HAProxy's agent check; remove that "
-        "setting, remove agent-check from haproxy.cfg, and reload HAProxy, which may otherwise "
-        "keep this server out of service",
-        setting));
-  };
-  const toml::parse_result parsed = toml::parse(text);
-  const auto* agent = parsed ? parsed.table()["balancer"]["agent"].as_string() : nullptr;
-  if (agent && !agent->get().empty())
-    warn_of_agent(fmt::format("{}:{}: balancer.agent", file, agent->source().begin.line));
-  if (!variable("SYNCLINE_BALANCER_AGENT").empty()) warn_of_agent("SYNCLINE_BALANCER_AGENT");
-  if (!variable("SYNCLINE_BEGIN").empty())
-    warnings.emplace_back("SYNCLINE_BEGIN has no effect; set SYNCLINE_BOOTSTRAP instead");
-  return warnings;
 }
 
 std::string_view mode_name(FolderMode mode) { return kModes[static_cast<std::size_t>(mode)]; }

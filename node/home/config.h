@@ -92,11 +92,6 @@ std::string process_variable(const char* name);
 Result<Config> with_environment(Config config, const std::string& first_folder,
                                 const Environment& variable = process_variable);
 
-// Returns a line for each setting that no longer has an effect, but is still set in `text`, which
-// parse_config() has accepted, or by a variable. Each line says what to do.
-std::vector<std::string> removed_setting_warnings(std::string_view text, const std::string& file,
-                                                  const Environment& variable = process_variable);
-
 // Returns the text of the file, with comments. Every string in `config` must be UTF-8.
 std::string config_text(const Config& config);
 

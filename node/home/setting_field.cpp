@@ -9,7 +9,6 @@
 #include "protocol/address.h"
 #include "protocol/limits.h"
 #include "protocol/member.h"
-#include "protocol/old_names.h"
 #include "protocol/text/duration.h"
 #include "protocol/text/native_path.h"
 
@@ -250,8 +249,7 @@ SettingField event_types_field(std::vector<std::string>& member) {
           [&member](const SettingValue& value) {
             Problem problem = take_strings(value, member);
             for (std::size_t i = 0, type = 0; !problem && i < member.size(); ++i)
-              problem =
-                  find_word({std::string(current_name(kRenamedEvents, member[i]))}, kTypes, type);
+              problem = find_word({member[i]}, kTypes, type);
             return problem;
           }};
 }

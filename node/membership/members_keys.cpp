@@ -11,7 +11,7 @@ void Members::on(const AddKey& event, Now now) {
   const std::string path = key_path(event.key.admitter);
   const auto entry = index_->get(kClusterFolder, path);
   if (entry && entry->live && decode_key(entry->live->content.target)) return;
-  put(path, event.key.is_invitation() ? encode_key(event.key) : encode_tagged_key(event.key), now);
+  put(path, encode_key(event.key), now);
 }
 
 void Members::on(const RevokeKey& event, Now now) {

@@ -2,7 +2,6 @@
 
 #include "protocol/codec.h"
 #include "protocol/limits.h"
-#include "protocol/old_names.h"
 
 namespace syncline {
 
@@ -18,7 +17,7 @@ static Bytes extensions_of(const Report& report) {
     Writer kinds;
     for (const ProblemStatus& p :
          problems.first(std::min(problems.size(), PeerStatus::kMaxProblems)))
-      kinds.bytes(old_name(kRenamedProblems, traits_of(p.kind).name));
+      kinds.bytes(traits_of(p.kind).name);
     fields.varint(kProblemKindsTag);
     fields.bytes(kinds.data());
   }

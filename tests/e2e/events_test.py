@@ -156,7 +156,7 @@ class Hook(WatchingTest):
         self.assertNotIn("SYNCLINE_BIN", (place / "environment").read_text())
         self.assertFalse((place / "hacked").exists())
 
-    def test_it_gets_an_event_by_the_name_that_it_has_asked_for(self):
+    def test_a_stored_former_name_of_an_event_selects_it(self):
         first = self.farm.nodes[0]
         seen = (
             self.install(
@@ -166,7 +166,7 @@ class Hook(WatchingTest):
         )
         seen.touch()
         first.kill9()
-        self.until_match("unwell web1", seen.read_text)
+        self.until_match("unhealthy web1", seen.read_text)
         first.start()
         self.until_match(r"\bhealthy web1", seen.read_text)
 

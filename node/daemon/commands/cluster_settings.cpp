@@ -2,7 +2,6 @@
 
 #include <spdlog/spdlog.h>
 
-#include "protocol/old_names.h"
 #include "protocol/text/plural.h"
 #include "protocol/text/text.h"
 
@@ -19,13 +18,16 @@ constexpr const char* kOwnSettings = "archive/config/";
 constexpr const char* kTypedSettings = "archive/config/typed/";
 constexpr const char* kAdoptedSettings = "archive/config/adopted/";
 
-// kClusterFolder stands for all folders. The path has the old name, under which clusters store it.
+// kClusterFolder stands for all folders. MEMBERSHIP.md has the format.
 static std::string setting_path(FolderId folder, const SettingKey& key) {
-  return fmt::format("settings/{:08x}/{}", folder, old_name(kRenamedSettings, key.name));
+  constexpr std::string_view kMassChange = "mass_change";
+  std::string name = key.name;
+  if (name.starts_with(kMassChange)) name.replace(0, kMassChange.size(), "brake");
+  return fmt::format("settings/{:08x}/{}", folder, name);
 }
 
-// Release 1.6 stores `health_port` at two paths, and reads it from both: the setting's own path has
-// the value without the URL, and the second path has the whole value.
+// A stored `health_port` may be split: the setting's own path then has the value without the URL,
+// and the second path has the whole value.
 constexpr const char* kHealthPortPath = "settings/00000000/health_port";
 constexpr const char* kHealthUrlPath = "settings/00000000/health_port_url";
 static_assert(kClusterFolder == 0);
@@ -240,10 +242,8 @@ Status ClusterSettings::change(const ConfigRequest& request, const SettingKey& k
     if (const Status kept = check_retention(*folder, next); !kept && !request.yes) return kept;
   }
   save_own(next);
-  if (path == kHealthPortPath) {
-    driver_.replica().put_value(kHealthUrlPath, value, current_time());
-    if (value) value = health_port_without_url(*value);
-  }
+  if (path == kHealthPortPath)
+    driver_.replica().put_value(kHealthUrlPath, std::nullopt, current_time());
   driver_.replica().put_value(path, value, current_time());
   update();
   driver_.post(Tick{});

@@ -5,7 +5,6 @@
 #include <sstream>
 
 #include "protocol/control/hook_log.h"
-#include "protocol/old_names.h"
 
 namespace syncline {
 
@@ -43,18 +42,11 @@ void Hook::save(std::uint64_t cursor) {
   driver_.post(Tick{});
 }
 
-// A hook that asks for an event by its old name is also called with that name.
-static std::string_view type_for(const HookConfig& hook, const NodeEvent& event) {
-  const std::string_view old = old_name(kRenamedEvents, event.type);
-  return std::ranges::count(hook.events, old) > 0 ? old : std::string_view(event.type);
-}
-
 bool Hook::wants(const NodeEvent& event) const {
   if (event.type == "lost") return true;
   const bool is_alarm = event.path.empty() && event.type != "started";
   return is_alarm == (lane_ == Lane::alarms) &&
-         (config_.events.empty() ||
-          std::ranges::count(config_.events, type_for(config_, event)) > 0);
+         (config_.events.empty() || std::ranges::count(config_.events, event.type) > 0);
 }
 
 void Hook::poll() {
@@ -81,7 +73,7 @@ void Hook::call(const NodeEvent& event) {
     options.environment.push_back(fmt::format("SYNCLINE_{}={}", name, value));
   };
   const auto folder = folders_.named(event.folder);
-  set("EVENT", type_for(config_, event));
+  set("EVENT", event.type);
   set("CURSOR", event.cursor);
   set("TIME", iso8601(event.time));
   set("FOLDER", event.folder);

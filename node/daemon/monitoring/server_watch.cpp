@@ -47,7 +47,6 @@ Report ServerWatch::report_of(const StatusReply& s) const {
   return report;
 }
 
-// The key has the event's old name, under which release 1.6 stores it.
 static std::string unhealthy_key(const NodeId& node) { return "unwell/" + to_hex(node); }
 
 void ServerWatch::forget(const NodeId& member) {

@@ -93,10 +93,9 @@ void Waits::on_settled(Wait& wait, const NodeId& peer, const Result<Settled>& an
   using What = Settled::What;
   if (wait.over) return;
   if (!answer) return on_answer(wait, peer, tl::unexpected(answer.error()));
-  // This answer does not promise durability, so the wait ends in a timeout.
-  if (wait.probe.durable && answer->what == What::applied) return;
   const std::optional<std::set<NodeId>>& heard = wait.subtree->heard;
-  const bool is_applied = answer->what == What::applied || answer->what == What::durable;
+  const bool is_applied =
+      answer->what == What::durable || (answer->what == What::applied && !wait.probe.durable);
   const bool agrees = (is_applied || wait.goal.precedes_purge) && (!heard || heard->contains(peer));
   on_answer(wait, peer, ProbeAnswer{0, !agrees, answer->what == What::unsupported});
 }

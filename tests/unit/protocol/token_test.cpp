@@ -38,6 +38,8 @@ TEST(Token, APermanentKeyCarriesTheSecretsAndMembersDoNotLearnItsSeed) {
   EXPECT_EQ(parse_token(token_text(key)).value(), key);
   const Bytes known = encode_key(key_of(key));
   EXPECT_EQ(decode_key(known).value(), key_of(key));
+  const Bytes extension("\x02\x01\x00", 3);  // a stored key may have it
+  EXPECT_EQ(decode_key(known + extension).value(), key_of(key));
   EXPECT_EQ(known.find(key.seed.view()), Bytes::npos);
   EXPECT_EQ(known.find(admitter_of(key.seed).view().substr(0, 32)), Bytes::npos);
 }

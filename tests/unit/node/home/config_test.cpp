@@ -91,36 +91,16 @@ TEST(Config, AnExistingFileMayHaveOldNames) {
       file("bootstrap = true\n",
            "mass_change = \"hold\"\nmass_change_files = 3\nmass_change_percent = 4\n")
           .value());
-  EXPECT_TRUE(file("", "[hook]\nevents = [\"brake\"]\n"));
+  EXPECT_THAT(file("", "[hook]\nevents = [\"brake\", \"unwell\"]\n")->hook.events,
+              ElementsAre("mass_change", "unhealthy"));
+  EXPECT_THAT(file("\nbegin = 3\n", "").error().message, StartsWith("config.toml:2: bootstrap"));
   EXPECT_THAT(file("begin = true\nbootstrap = false\n", "").error().message, HasSubstr("old name"));
 }
 
-TEST(Config, TheOldVariableForBootstrapIsOnlyWarnedOf) {
-  EXPECT_FALSE(with_variables({{"SYNCLINE_BEGIN", "true"}})->bootstrap);
-  const auto variable = [](std::string_view name) {
-    return name == "SYNCLINE_BEGIN" ? "true" : "";
-  };
-  EXPECT_THAT(removed_setting_warnings(kLeast, "config.toml", variable),
-              ElementsAre(HasSubstr("set SYNCLINE_BOOTSTRAP")));
-}
-
-TEST(Config, TheRemovedAgentIsAcceptedAndWarnedOfOnlyIfItIsSet) {
-  const auto file = [](const char* agent) {
-    return kLeast + std::string("[balancer]\nagent = \"") + agent + "\"\n";
-  };
-  const auto warnings = [](const std::string& text, std::map<std::string, std::string> variables) {
-    return removed_setting_warnings(text, "config.toml",
-                                    [&](const char* name) { return variables[name]; });
-  };
-  const std::string set = file("0.0.0.0:7442");
-  EXPECT_EQ(parse(set).value(), parse(kLeast).value());
-  EXPECT_THAT(warnings(set, {}), ElementsAre(StartsWith("config.toml:5: balancer.agent has no")));
-  EXPECT_THAT(warnings(kLeast, {{"SYNCLINE_BALANCER_AGENT", "0.0.0.0:7442"}}),
-              ElementsAre(StartsWith("SYNCLINE_BALANCER_AGENT has no effect")));
-  EXPECT_THAT(warnings(file(""), {}), ElementsAre());
-  EXPECT_THAT(warnings(kLeast, {}), ElementsAre());
-  EXPECT_THAT(with_folder(set, "config.toml", "media", {"/m"}).value(), StartsWith(set));
-  EXPECT_THAT(config_text(parse(set).value()), Not(HasSubstr("agent")));
+TEST(Config, AStoredAgentIsLeftOut) {
+  for (const std::string agent : {"", "0.0.0.0:7442"})
+    EXPECT_EQ(parse(kLeast + ("[balancer]\nagent = \"" + agent + "\"\n")).value(),
+              parse(kLeast).value());
 }
 
 TEST(Config, EachFolderHasItsOwnSettings) {
