@@ -6,6 +6,7 @@
 #include <cctype>
 #include <chrono>
 #include <ctime>
+#include "protocol/text/ascii.h"
 
 namespace syncline {
 
@@ -72,8 +73,7 @@ static std::optional<std::uint64_t> age_ms(std::string_view text) {
 std::optional<WallTime> parse_time(std::string_view typed, WallTime now) {
   if (const auto ms = age_ms(typed))
     return *ms < now.ms ? std::optional(WallTime{now.ms - *ms}) : std::nullopt;
-  std::string text(typed);
-  for (char& c : text) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  std::string text = ascii_lower(std::string(typed));
   for (const auto& [word, days_back] : {std::pair("today", 0), std::pair("yesterday", 1)})
     if (typed.starts_with(word))
       text.replace(0, std::string_view(word).size(), local_date(now, days_back));

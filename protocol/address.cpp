@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "protocol/ip_syntax.h"
 #include "protocol/limits.h"
 #include "protocol/text/text.h"
 
@@ -12,7 +13,6 @@ namespace syncline {
 namespace {
 
 bool is_digit(char c) { return c >= '0' && c <= '9'; }
-bool is_hex(char c) { return is_digit(c) || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F'); }
 bool is_alnum(char c) { return is_digit(c) || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); }
 
 // A decimal number of at most `max`, no sign, no blanks, no leading zeros.
@@ -23,48 +23,16 @@ bool decimal(std::string_view text, unsigned max, unsigned& out) {
          is_digit(text.front());
 }
 
-bool is_ipv4(std::string_view text) {
-  for (int part = 0; part < 4; ++part) {
-    const std::size_t dot = text.find('.');
-    unsigned value = 0;
-    if (!decimal(text.substr(0, dot), 255, value)) return false;
-    if (dot == std::string_view::npos) return part == 3;
-    text.remove_prefix(dot + 1);
-  }
-  return false;
-}
+bool is_ipv4(std::string_view text) { return is_ip_address(IpVersion::v4, std::string(text)); }
 
-// RFC 4291, 2.2: eight groups of up to four hex digits, one run of zeros as "::", the last two
-// groups perhaps as IPv4. A zone ("%eth0") is allowed behind it.
+// A zone ("%eth0") is allowed behind the address.
 bool is_ipv6(std::string_view text) {
   if (const std::size_t zone = text.find('%'); zone != std::string_view::npos) {
     if (zone + 1 == text.size() || !std::ranges::all_of(text.substr(zone + 1), is_alnum))
       return false;
     text = text.substr(0, zone);
   }
-  std::size_t groups = 0;
-  bool gap = false, ends = false;  // ends: only a colon may follow
-  while (!text.empty()) {
-    if (text.starts_with("::") && !gap) {
-      gap = true;
-      ends = false;
-      text.remove_prefix(2);
-      continue;
-    }
-    if (ends) {
-      if (text.front() != ':' || text.size() == 1) return false;
-      text.remove_prefix(1);
-    }
-    const auto stop = std::ranges::find_if_not(text, is_hex);
-    const auto size = static_cast<std::size_t>(stop - text.begin());
-    if (stop != text.end() && *stop == '.')
-      return is_ipv4(text) && (gap ? groups <= 5 : groups == 6);
-    if (size == 0 || size > 4) return false;
-    ++groups;
-    ends = true;
-    text.remove_prefix(size);
-  }
-  return gap ? groups <= 7 : groups == 8;
+  return is_ip_address(IpVersion::v6, std::string(text));
 }
 
 bool is_host_name(std::string_view text) {

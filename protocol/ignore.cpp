@@ -6,11 +6,13 @@
 
 #include "protocol/limits.h"
 #include "protocol/record.h"
+#include "protocol/text/ascii.h"
 
 namespace syncline {
 
 bool is_own_name(std::string_view name) {
-  return std::ranges::equal(name.substr(0, kOwnDirectory.size()), kOwnDirectory, {}, ascii_lower) &&
+  return std::ranges::equal(name.substr(0, kOwnDirectory.size()), kOwnDirectory, {},
+                            [](char c) { return ascii_lower(c); }) &&
          name.find_first_not_of(". ", kOwnDirectory.size()) == name.npos;
 }
 

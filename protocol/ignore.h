@@ -16,7 +16,6 @@ inline constexpr std::string_view kIgnoreFile = ".synclineignore";
 // The node's private directory in a synced folder. This name is not synced at any depth: deeper
 // down it belongs to another node, or to a copied folder.
 inline constexpr std::string_view kOwnDirectory = ".syncline";
-inline char ascii_lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; }
 // True for every spelling that means kOwnDirectory on Windows: any case, and with dots or spaces at
 // the end. All systems reserve these names.
 bool is_own_name(std::string_view name);

@@ -5,6 +5,7 @@
 #include <array>
 
 #include "protocol/limits.h"
+#include "protocol/text/ascii.h"
 
 namespace syncline {
 namespace {
@@ -72,9 +73,8 @@ void SocketClient::finish(Call& call) {
   });
   auto response = http::parse_response(call.input);
   if (response)
-    std::erase_if(response->headers, [](const auto& header) {
-      return is_of_connection(http::lower_case(header.first));
-    });
+    std::erase_if(response->headers,
+                  [](const auto& header) { return is_of_connection(ascii_lower(header.first)); });
   call.answer(std::move(response));
 }
 

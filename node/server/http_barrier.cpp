@@ -7,6 +7,7 @@
 
 #include "node/server/http_forwarded.h"
 #include "node/server/web_probe.h"
+#include "protocol/text/ascii.h"
 
 namespace syncline {
 namespace {
@@ -127,7 +128,7 @@ bool needs_the_node(const http::Request& request) {
   const Visit visit = visit_of(request);
   if (visit.kind == Visit::Kind::read) return false;
   return visit.kind == Visit::Kind::upload || visit.may_wait_long ||
-         is_type_of_file(http::lower_case(describe_request(request).type));
+         is_type_of_file(ascii_lower(describe_request(request).type));
 }
 
 HttpBarrier::HttpBarrier(BarrierSource& source, std::size_t max_waiting)

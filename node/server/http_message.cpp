@@ -7,6 +7,7 @@
 
 #include "protocol/check.h"
 #include "protocol/ids.h"
+#include "protocol/text/ascii.h"
 
 namespace syncline::http {
 
@@ -65,11 +66,6 @@ std::string Response::head(bool keep_alive) const {
   for (const auto& [name, value] : headers) fmt::format_to(out, "{}: {}\r\n", name, value);
   fmt::format_to(out, "\r\n");
   return fmt::to_string(text);
-}
-
-std::string lower_case(std::string text) {
-  for (char& c : text) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return text;
 }
 
 Result<std::string> percent_decode(std::string_view text) {
@@ -148,7 +144,7 @@ const llhttp_settings_t& RequestParser::callbacks() {
     s.on_header_value_complete = [](llhttp_t* p) -> int {
       RequestParser& self = owner_of(p);
       self.value_.erase(self.value_.find_last_not_of(" \t") + 1);
-      std::string name = lower_case(std::exchange(self.name_, {}));
+      std::string name = ascii_lower(std::exchange(self.name_, {}));
       std::string value = std::exchange(self.value_, {});
       if (self.keep_ == Keep::all || name == "expect" || name == "transfer-encoding")
         self.request_.headers.emplace(std::move(name), std::move(value));

@@ -46,9 +46,6 @@ std::optional<Response> parse_response(std::string_view text);
 // Returns the percent-decoded text. Error::invalid means a bad escape or a NUL.
 Result<std::string> percent_decode(std::string_view text);
 
-// Returns the text with its ASCII letters in lower case.
-std::string lower_case(std::string text);
-
 // Reads one request from pieces of any size. Not thread-safe.
 class RequestParser {
  public:

@@ -1,6 +1,7 @@
 # What the programs need only on Windows: system libraries, resources, and the files of the zip.
 enable_language(RC)
-target_link_libraries(syncline_storage PUBLIC netapi32 ntdll ws2_32 winmm)
+target_link_libraries(syncline_protocol PUBLIC ws2_32)
+target_link_libraries(syncline_storage PUBLIC netapi32 ntdll winmm)
 target_link_libraries(syncline_cli PUBLIC syncline_storage)  # for storage/win32
 
 configure_file(scripts/windows/resources.rc resources.rc @ONLY)

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "protocol/ignore.h"
+#include "protocol/text/ascii.h"
 #include "protocol/text/text.h"
 
 namespace syncline {
@@ -19,9 +20,8 @@ std::string_view take_component(std::string_view& path) {
 
 // An extension does not help: "nul.txt" is the device too.
 bool is_device_name(std::string_view name) {
-  std::string stem(name.substr(0, name.find('.')));
+  std::string stem = ascii_lower(std::string(name.substr(0, name.find('.'))));
   stem.erase(stem.find_last_not_of(' ') + 1);
-  std::ranges::transform(stem, stem.begin(), ascii_lower);
   for (const char* device : {"con", "prn", "aux", "nul", "conin$", "conout$"})
     if (stem == device) return true;
   if (!stem.starts_with("com") && !stem.starts_with("lpt")) return false;

@@ -1,6 +1,7 @@
 #include "storage/watch/spellings.h"
 
 #include "protocol/ignore.h"
+#include "protocol/text/ascii.h"
 
 namespace syncline {
 

@@ -1,6 +1,7 @@
 // What MemoryFileSystem::as_windows() changes. Case is folded only for ASCII.
 #include <algorithm>
 
+#include "protocol/text/ascii.h"
 #include "tests/memory_disk/file_system_memory_state.h"
 
 namespace syncline {
@@ -49,7 +50,7 @@ std::shared_ptr<void> MemoryFileSystem::app_lock(std::string_view path) {
 std::string MemoryFileSystem::State::case_twin(Id directory, std::string_view name) const {
   if (!windows) return {};
   for (const auto& [other, id] : live.find(directory)->children) {
-    if (std::ranges::equal(other, name, {}, ascii_lower, ascii_lower) && other != name)
+    if (ascii_lower(std::string(other)) == ascii_lower(std::string(name)) && other != name)
       return other;
   }
   return {};

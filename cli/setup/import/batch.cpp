@@ -7,6 +7,7 @@
 
 #include "cli/setup/import/tables.h"
 #include "protocol/limits.h"
+#include "protocol/text/ascii.h"
 #include "protocol/text/text.h"
 
 namespace syncline {
@@ -14,11 +15,6 @@ namespace {
 
 using BatchVariables = std::map<std::string, std::string>;  // by name in lower case
 constexpr std::size_t kBatchVariablesMax = 256;
-
-std::string ascii_lower(std::string text) {
-  for (char& c : text) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return text;
-}
 
 // An unknown variable, such as %PROGRAMFILES%, stays as it is.
 std::string fill_variables(const std::string& line, const BatchVariables& variables) {

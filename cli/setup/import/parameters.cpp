@@ -2,6 +2,7 @@
 #include <array>
 
 #include "cli/setup/import/tables.h"
+#include "protocol/text/ascii.h"
 
 namespace syncline {
 namespace {
@@ -99,7 +100,7 @@ constexpr std::array kParameters = std::to_array<ConfParameter>({
 std::string squeezed(std::string_view name) {
   std::string out;
   for (const char c : name)
-    if (c != ' ' && c != '\t') out += c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+    if (c != ' ' && c != '\t') out += ascii_lower(c);
   return out;
 }
 

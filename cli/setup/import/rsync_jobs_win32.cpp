@@ -4,6 +4,7 @@
 
 #include "cli/setup/import/import.h"
 #include "cli/setup/import/rsync_jobs.h"
+#include "protocol/text/ascii.h"
 
 namespace syncline {
 
@@ -17,9 +18,8 @@ std::vector<std::string> find_rsync_jobs(const std::string&, const std::filesyst
   std::error_code error;
   for (fs::directory_iterator it(fs::path(windows) / "System32/Tasks", error), end; it != end;
        it.increment(error)) {
-    std::string text = read_import_file(it->path().string()).value_or("");
+    std::string text = ascii_lower(read_import_file(it->path().string()).value_or(""));
     std::erase(text, '\0');  // the file is XML in UTF-16
-    for (char& c : text) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
     if (text.find("rsync") != text.npos && text.find("<enabled>false") == text.npos)
       jobs.push_back("a scheduled task runs rsync: " + it->path().filename().string());
   }

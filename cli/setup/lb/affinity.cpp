@@ -80,9 +80,7 @@ std::string caddy_cookie(const std::string& address) {
   unsigned char mac[crypto_auth_hmacsha256_BYTES];
   crypto_auth_hmacsha256(mac, reinterpret_cast<const unsigned char*>(address.data()),
                          address.size(), key);
-  std::string hex;
-  for (const unsigned char byte : mac) hex += fmt::format("{:02x}", byte);
-  return hex;
+  return to_hex(BytesView(reinterpret_cast<const char*>(mac), sizeof mac));
 }
 
 }  // namespace syncline

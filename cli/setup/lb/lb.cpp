@@ -54,7 +54,7 @@ constexpr std::size_t kMaxOutputBytes = 1 << 20;
 std::string checksum_line(std::string_view text) {
   unsigned char sum[crypto_hash_sha256_BYTES];
   crypto_hash_sha256(sum, reinterpret_cast<const unsigned char*>(text.data()), text.size());
-  return fmt::format("{:02x}\n", fmt::join(sum, ""));
+  return to_hex(BytesView(reinterpret_cast<const char*>(sum), sizeof sum)) + '\n';
 }
 
 std::string output_path(const std::string& directory, const std::string& path) {

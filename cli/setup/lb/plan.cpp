@@ -8,6 +8,7 @@
 
 #include "protocol/address.h"
 #include "protocol/limits.h"
+#include "protocol/text/ascii.h"
 #include "protocol/text/native_path.h"
 #include "protocol/text/text.h"
 
@@ -57,9 +58,8 @@ std::string guess_uri(const LbFolder& folder) {
 // Whether the name of a folder or of its directory suggests keys or sessions. With a guessed URL,
 // --serve-files would publish them.
 bool seems_secret(const FolderStatus& folder) {
-  std::string names =
-      folder.name + "/" + folder.path.substr(folder.path.find_last_of("/\\") + 1) + "/";
-  for (char& c : names) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  const std::string names = ascii_lower(
+      folder.name + "/" + folder.path.substr(folder.path.find_last_of("/\\") + 1) + "/");
   constexpr std::string_view words[] = {
       "keys",     "key/",           "keyring",         "key-ring",
       "key_ring", "dataprotection", "data-protection", "data_protection",

@@ -1,0 +1,13 @@
+#include <ws2tcpip.h>
+
+#include "protocol/ip_syntax.h"
+
+namespace syncline {
+
+bool is_ip_address(IpVersion version, const std::string& text) {
+  in6_addr bytes{};
+  return text.find('\0') == text.npos &&
+         inet_pton(version == IpVersion::v4 ? AF_INET : AF_INET6, text.c_str(), &bytes) == 1;
+}
+
+}  // namespace syncline
