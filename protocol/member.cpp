@@ -284,9 +284,12 @@ Result<JoinRequest> decode_join_request(BytesView bytes) {
   return request;
 }
 
+constexpr std::uint8_t kBusyRefusal = 1;  // the code that may follow a refusal
+
 Bytes encode_join_reply(const JoinReply& reply) {
   Writer w;
   w.u8(kFormat), w.bytes(reply.refusal.substr(0, limits::error_text_bytes));
+  if (reply.is_busy) w.u8(kBusyRefusal);
   if (!reply.refusal.empty()) return w.take();
   w.id(reply.cluster), w.id(reply.hash_key), w.id(reply.psk), write(w, reply.you);
   CHECK(reply.members.size() <= limits::join_members);
@@ -303,6 +306,7 @@ Result<JoinReply> decode_join_reply(BytesView bytes) {
   JoinReply reply;
   if (r.u8() != kFormat) r.fail();
   reply.refusal = r.bytes(limits::error_text_bytes);
+  if (!reply.refusal.empty() && r.left() == 1) reply.is_busy = r.u8() == kBusyRefusal;
   if (r.done() && !reply.refusal.empty()) return reply;
   reply.cluster = r.id<ClusterId>(), reply.hash_key = r.id<Key32>(), reply.psk = r.id<Key32>();
   reply.you = read_member(r);

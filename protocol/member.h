@@ -113,7 +113,7 @@ struct JoinFolder {
   bool operator==(const JoinFolder&) const = default;
 };
 struct JoinReply {
-  std::string refusal;  // the reason for a refusal; if set, all other fields are empty
+  std::string refusal;  // the reason for a refusal; if set, only `is_busy` counts
   ClusterId cluster;
   Key32 hash_key;                   // for HashKey; secret
   Key32 psk;                        // of the links between members; secret
@@ -121,6 +121,8 @@ struct JoinReply {
   std::vector<JoinFolder> folders;  // at most limits::folders
   std::vector<Member> members;      // the sender first; at most limits::join_members
   FolderOwner owner{};              // of the inviter's first folder
+  // The refusal will pass. Set it only for PreviewQuery::reads_busy, as 1.7.1 cannot decode it.
+  bool is_busy = false;
   bool operator==(const JoinReply&) const = default;
 };
 Bytes encode_join_request(const JoinRequest& request);

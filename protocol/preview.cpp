@@ -10,13 +10,15 @@ constexpr std::uint32_t kPreviewTag = 0;
 constexpr std::uint64_t kForgottenBeforeTag = 1;  // an extension of the answer
 // Begins an answer with hashes. They are too many for an extension, so it has a form of its own.
 constexpr std::uint32_t kHashedPreviewTag = 0xffff'ffff;
-constexpr BytesView kWantsHashesField{"\x01\x00", 2};  // the extension with the tag 1 and no bytes
+// The extensions of the query with the tags 1 and 2. They have no bytes.
+constexpr BytesView kWantsHashesField{"\x01\x00", 2}, kReadsBusyField{"\x02\x00", 2};
 
 Bytes encode_preview_query(const PreviewQuery& query) {
   Writer w;
   w.u32(kPreviewTag), w.bytes(query.node), w.varint(query.paths.size());
   for (const std::string& path : query.paths) w.bytes(path);
-  if (query.wants_hashes) write_extensions(w, kWantsHashesField);
+  write_extensions(w, Bytes(query.wants_hashes ? kWantsHashesField : "") +
+                          Bytes(query.reads_busy ? kReadsBusyField : ""));
   return w.take();
 }
 
@@ -27,7 +29,10 @@ Result<PreviewQuery> decode_preview_query(BytesView bytes) {
   query.node = r.bytes(limits::node_name_bytes);
   for (std::size_t n = r.count(kPreviewFiles); n > 0 && r.ok(); --n)
     if (!is_canonical_path(query.paths.emplace_back(r.bytes(limits::path_bytes)))) r.fail();
-  query.wants_hashes = read_trailing_extensions(r).starts_with(kWantsHashesField);
+  const Bytes fields(read_trailing_extensions(r));
+  query.wants_hashes = fields.starts_with(kWantsHashesField);
+  query.reads_busy =
+      fields.substr(query.wants_hashes ? kWantsHashesField.size() : 0).starts_with(kReadsBusyField);
   if (!r.done()) return fail(Error::Code::invalid, "malformed query of a dry run");
   return query;
 }

@@ -15,13 +15,10 @@ namespace syncline {
 // With these bounds a query fits limits::message_bytes, and costs the inviter's loop some 10 ms.
 inline constexpr std::size_t kPreviewFiles = 4096, kPreviewPathBytes = 512 * 1024;
 
-// The refusal of a node whose index may still lack files of the cluster. Askers recognize it by its
-// first words, which therefore must not change.
-inline constexpr std::string_view kUnfinishedIndex = "the cluster's files are still being scanned";
+// The refusal of a node whose index may still lack files of the cluster. It has Error::busy.
 inline std::string unfinished_index_refusal(const std::string& server) {
-  return std::string(kUnfinishedIndex) +
-         ", so it is not known yet which of them this folder would replace; try again when "
-         "`syncline status` on " +
+  return "the cluster's files are still being scanned, so it is not known yet which of them this "
+         "folder would replace; try again when `syncline status` on " +
          server + " shows that it is ready and no longer scanning, or start with an empty folder";
 }
 // For how long, and how often, a command asks again after that refusal. A small folder is scanned
@@ -33,6 +30,7 @@ struct PreviewQuery {
   std::string node;                // the name under which the server would join
   std::vector<std::string> paths;  // canonical; at most kPreviewFiles
   bool wants_hashes = false;       // see PreviewAnswer::hash_key
+  bool reads_busy = false;         // see JoinReply::is_busy
   bool operator==(const PreviewQuery&) const = default;
 };
 

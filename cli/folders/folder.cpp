@@ -15,8 +15,8 @@
 #include "protocol/control/replacements.h"
 #include "protocol/folder_argument.h"
 #include "protocol/preview.h"
-#include "protocol/text/local_time.h"
 #include "protocol/text/plural.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 namespace {
@@ -48,7 +48,7 @@ int list_folders(const Context& context) {
 std::string render_folder(const FolderReply& reply) {
   const std::string line = fmt::format("{}: {}{}\n", printable(reply.name), printable(reply.path),
                                        reply.founded ? "; new to the cluster" : "");
-  return reply.note.empty() ? line : line + printable(with_local_times(reply.note)) + "\n";
+  return reply.note.empty() ? line : line + printable(reply.note) + "\n";
 }
 
 std::string render_added(const FolderReply& reply) {
@@ -84,7 +84,7 @@ Result<PreviewReply> await_preview(const Context& context, const FolderPreviewRe
   const auto until = std::chrono::steady_clock::now() + kUnfinishedIndexTimeout;
   for (;; std::this_thread::sleep_for(kUnfinishedIndexPause)) {
     auto preview = ask(context.home, request, kWalkMs);
-    const bool is_too_early = !preview && preview.error().message.starts_with(kUnfinishedIndex);
+    const bool is_too_early = !preview && preview.error().code == Error::Code::busy;
     if (!is_too_early || std::chrono::steady_clock::now() >= until) return preview;
   }
 }

@@ -13,6 +13,7 @@
 #include "protocol/address.h"
 #include "protocol/limits.h"
 #include "protocol/messages.h"
+#include "protocol/text/local_time.h"
 
 namespace syncline {
 namespace {
@@ -116,7 +117,7 @@ Result<Token> unexpired_token(const std::string& text) {
     return refused(
         fmt::format("the token has expired: it was valid until {}, and it is {} here; get a new "
                     "one on a server of the cluster with: syncline invite",
-                    iso8601(token->expires), iso8601(now)));
+                    local_time(token->expires), local_time(now)));
   return token;
 }
 
@@ -132,7 +133,7 @@ Result<PreviewAnswer> read_preview_answer(BytesView bytes, std::size_t paths) {
 
 bool is_index_unfinished(const Result<Bytes>& answer) {
   const auto reply = answer.and_then(decode_join_reply);
-  return reply && reply->refusal.starts_with(kUnfinishedIndex);
+  return reply && reply->is_busy;
 }
 
 }  // namespace
@@ -151,7 +152,8 @@ Result<PreviewReply> preview_join(const std::string& text, const SetupOptions& o
     if (!paths)
       return fail(paths.error().code,
                   paths.error().message + "; to join without a preview, add --yes");
-    const Bytes query = encode_preview_query({setup->config().name, *paths, true});
+    const Bytes query = encode_preview_query(
+        {.node = setup->config().name, .paths = *paths, .wants_hashes = true, .reads_busy = true});
     const auto ask_inviter = [&] {
       return ask(*token, make_identity(), query, setup->config(), factory, times);
     };

@@ -94,8 +94,10 @@ Bytes Admissions::answer_dry_run(const Caller& caller, const PreviewQuery& query
   JoinReply reply;
   reply.refusal = key_objection(caller.token_id, context());
   if (reply.refusal.empty()) reply.refusal = name_objection(query.node, members_.all());
-  if (reply.refusal.empty() && !knows_all_files(driver_.replica(), first_folder_().id))
+  if (reply.refusal.empty() && !knows_all_files(driver_.replica(), first_folder_().id)) {
     reply.refusal = unfinished_index_refusal(home_.config.name);
+    reply.is_busy = query.reads_busy;
+  }
   if (!reply.refusal.empty()) return encode_join_reply(reply);
   const auto key = query.wants_hashes ? std::optional(home_.cluster.hash_key) : std::nullopt;
   return encode_preview_answer(preview_versions(driver_, first_folder_().id, query.paths, key));

@@ -12,6 +12,7 @@
 #include "protocol/limits.h"
 #include "protocol/messages.h"
 #include "protocol/preview.h"
+#include "protocol/text/local_time.h"
 #include "tests/unit/node/membership/inviter.h"
 
 namespace syncline::join_cases {
@@ -189,7 +190,7 @@ TEST_F(JoinTest, BadTokensAreRefusedWithoutConnecting) {
   auto old = *parse_token(token_);
   old.expires = {1000};
   refused(join_cluster(token_text(old), options(), none),
-          "has expired: it was valid until 1970-01-01T00:00:01.000Z");
+          "has expired: it was valid until " + local_time({1000}));
 }
 
 TEST_F(JoinTest, ALocalErrorDoesNotUseUpTheToken) {
