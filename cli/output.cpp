@@ -12,9 +12,9 @@
 namespace syncline {
 
 int failed(const Error& error) {
-  // An error may name the time to try next, so its times are exact.
-  fmt::print(stderr, "syncline: {}\n",
-             printable(with_local_times(error.message, exact_local_time)));
+  // An error may name the time to try next, so that is exact.
+  fmt::print(stderr, "syncline: {}{}\n", printable(error.message),
+             error.time_ms == 0 ? "" : ' ' + exact_local_time({error.time_ms}));
   return error.code == Error::Code::timed_out ? kTimedOut : kFailed;
 }
 

@@ -25,7 +25,6 @@
 #include "protocol/folder_argument.h"
 #include "protocol/limits.h"
 #include "protocol/text/help_page.h"
-#include "protocol/text/local_time.h"
 #include "protocol/text/text.h"
 #include "storage/win32/process.h"
 
@@ -38,7 +37,7 @@ using namespace syncline;
 constexpr int kDone = 0, kFailed = 1, kUsage = 2;
 
 int failed(const Error& error) {
-  fmt::print(stderr, "syncline: {}\n", with_local_times(error.message));
+  fmt::print(stderr, "syncline: {}\n", error.message);
   return kFailed;
 }
 

@@ -1,4 +1,5 @@
 #pragma once
+#include <cstdint>
 #include <string>
 #include <utility>
 
@@ -32,6 +33,8 @@ struct Error {
   Code code = Code::io;
   std::string message;
   Cause cause = Cause::other;
+  // If not 0, `message` leads up to this time (ms since 1970), which the client adds in its zone.
+  std::uint64_t time_ms = 0;
 };
 
 template <class T>

@@ -28,7 +28,7 @@ struct ShowEvents {
 std::string event_line(const NodeEvent& e) {
   std::string line = fmt::format("{}  {}  {:<8}", e.cursor, exact_local_time(e.time), e.type);
   for (const std::string& part :
-       {e.server, e.path.empty() ? e.folder : e.folder + "/" + e.path, with_local_times(e.text)})
+       {e.server, e.path.empty() ? e.folder : e.folder + "/" + e.path, e.text})
     if (!part.empty()) line += "  " + part;
   return printable(line);
 }

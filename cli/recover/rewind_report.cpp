@@ -31,8 +31,7 @@ std::string path_lines(const std::vector<RewindReply::Line>& lines, std::uint64_
   const std::size_t shown = lists_all ? lines.size() : std::min(lines.size(), kFew);
   std::string out;
   for (std::size_t i = 0; i < shown; ++i)
-    out += fmt::format("  {}: {}\n", printable(lines[i].path),
-                       printable(with_local_times(lines[i].what)));
+    out += fmt::format("  {}: {}\n", printable(lines[i].path), printable(lines[i].what));
   return total > shown ? out + fmt::format("  and {} more{}\n", human_count(total - shown), hint)
                        : out;
 }

@@ -1,14 +1,14 @@
 #include "cli/ask.h"
 #include "cli/commands.h"
 #include "cli/output.h"
-#include "protocol/text/local_time.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 namespace {
 
 std::string render_ready(const ReadyReply& r) {
-  return (r.ready ? "" : "NOT READY: ") +
-         printable(state_text(state_name(r.state), with_local_times(r.reason))) + "\n";
+  return (r.ready ? "" : "NOT READY: ") + printable(state_text(state_name(r.state), r.reason)) +
+         "\n";
 }
 
 int check_ready(const Context& context) {

@@ -17,7 +17,7 @@
 #include "protocol/folder_argument.h"
 #include "protocol/limits.h"
 #include "protocol/member.h"
-#include "protocol/text/local_time.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 namespace {
@@ -78,7 +78,7 @@ void print_joined(const SetupReport& node, const StatusReply& status) {
   if (!status.ready)
     fmt::print(
         "This server is not ready yet: {}. To follow its progress, run: syncline status --watch\n",
-        printable(with_local_times(status.reason)));
+        printable(status.reason));
   for (const PeerStatus& peer : status.peers)
     if (!peer.linked)
       fmt::print(

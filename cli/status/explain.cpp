@@ -32,12 +32,15 @@ std::string render_explanation(const ExplainReply& reply) {
     out += printable(fmt::format("{:<{}}  {}", server, width, line)) + "\n";
   };
   for (const ServerExplanation& each : reply.servers) {
-    add(each.server, with_local_times(each.text));
+    add(each.server, each.text);
     if (const std::string ago = time_ago(each.since); !ago.empty()) add("", "since: " + ago);
     if (each.version.kind != Kind::deleted) add("", "version: " + render_shown(each.version));
-    if (!each.advice.empty()) add("", with_local_times(each.advice));
+    if (!each.advice.empty()) add("", each.advice);
   }
-  for (const std::string& note : reply.notes) out += printable(with_local_times(note)) + '\n';
+  if (const ShownVersion& deletion = reply.deletion; !deletion.writer.empty())
+    out +=
+        fmt::format("deleted on {} at {}\n", printable(deletion.writer), local_time(deletion.time));
+  for (const std::string& note : reply.notes) out += printable(note) + '\n';
   return out;
 }
 

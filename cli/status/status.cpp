@@ -50,6 +50,7 @@ std::vector<PeerStatus> all_servers(const StatusReply& s) {
   self.progress = s.progress;
   self.problem_count = s.totals.problems;
   self.problems = s.problems;
+  self.now = s.now;
   std::ranges::sort(servers, {}, &PeerStatus::name);
   return servers;
 }
@@ -84,9 +85,7 @@ std::string reason_lines(const std::vector<PeerStatus>& servers) {
   std::string out;
   for (const PeerStatus& p : servers) {
     if (p.reason.empty() || is_among(p.problems, p.state, p.reason)) continue;
-    out += printable(
-               fmt::format("! {} is {}", p.name, with_local_times(state_text(p.state, p.reason)))) +
-           "\n";
+    out += printable(fmt::format("! {} is {}", p.name, state_text(p.state, p.reason))) + "\n";
   }
   return out;
 }
@@ -142,6 +141,16 @@ std::string progress_table(const std::vector<PeerStatus>& servers,
   return table.text() + fmt::format("and {} more\n", transfers.size() - kMaxTransfers);
 }
 
+// The node sends times as fields, because only the client knows its reader's time zone.
+std::string problem_text(const ProblemStatus& p, const PeerStatus& server) {
+  if (p.kind == ProblemKind::mass_change)
+    return fmt::format("{} (it began at {})", p.problem, local_time(p.since));
+  if (p.kind == ProblemKind::wrong_clock && server.now.ms != 0)
+    return fmt::format("{} (the clock of {} shows {})", p.problem, server.name,
+                       local_time(server.now));
+  return p.problem;
+}
+
 // A problem that several servers have in common gets one line.
 std::string problem_lines(const std::vector<PeerStatus>& servers, bool name_folders) {
   struct Line {
@@ -154,7 +163,7 @@ std::string problem_lines(const std::vector<PeerStatus>& servers, bool name_fold
     for (const ProblemStatus& p : server.problems) {
       std::string text;
       for (const std::string& part :
-           {name_folders ? p.folder : "", p.path, with_local_times(p.problem)})
+           {name_folders ? p.folder : "", p.path, problem_text(p, server)})
         if (!part.empty()) text += ": " + part;
       auto line = std::ranges::find(lines, text, &Line::text);
       if (line == lines.end()) line = lines.insert(line, Line{text, {}});
@@ -227,9 +236,7 @@ std::string folder_reasons(const StatusReply& s, const std::vector<ProblemStatus
   for (const FolderStatus& f : s.folders) {
     const std::string_view state = state_name(f.state);
     if (!f.reason.empty() && !is_among(printed, state, f.reason))
-      out += printable(
-                 fmt::format("  {}: {}", f.name, state_text(state, with_local_times(f.reason)))) +
-             "\n";
+      out += printable(fmt::format("  {}: {}", f.name, state_text(state, f.reason))) + "\n";
     if (const std::string scan = render_scan(f.scan); !scan.empty())
       out += fmt::format("  {}: {}\n", printable(f.name), scan);
   }

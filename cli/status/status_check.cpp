@@ -6,14 +6,14 @@
 
 #include "cli/ask.h"
 #include "cli/exit_status.h"
-#include "protocol/text/local_time.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 namespace {
 
 CheckResult check_result(int exit_status, const std::string& text) {
   constexpr const char* kNames[] = {"OK", "WARNING", "CRITICAL", "UNKNOWN"};
-  std::string line = printable(with_local_times(text));
+  std::string line = printable(text);
   // Nagios reads performance data after a bar, and the site's users choose the names of files.
   std::ranges::replace(line, '|', '?');
   return {exit_status, fmt::format("SYNCLINE {} - {}\n", kNames[exit_status], line)};

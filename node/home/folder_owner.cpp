@@ -88,11 +88,11 @@ std::string folder_owner_warning(const Home& home, const HomeFolder& folder) {
   const std::string owner = shell_word(wanted.user + ":" + wanted.group);
   const std::string& path = root->location;
   return fmt::format(
-      "the site may not be able to write to {0}, because on the other server it belongs to {1}{2}; "
+      "the site may not be able to write to {6}, because on the other server it belongs to {1}{2}; "
       "run: {3} && runuser -u {4} -- chmod {5:o} {0}",
-      shell_word(path), owner, exists ? "" : ", unknown here",
+      shell_word(path), printable(wanted.user + ":" + wanted.group), exists ? "" : ", unknown here",
       command_for(*root, fmt::format("chown -hR {} .", is_sites ? owner : "USER:GROUP")),
-      is_sites ? shell_word(wanted.user) : "USER", wanted.mode);
+      is_sites ? shell_word(wanted.user) : "USER", wanted.mode, printable(path));
 }
 
 }  // namespace syncline

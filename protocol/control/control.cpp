@@ -146,6 +146,7 @@ std::string encode_reply(const Result<ControlReply>& reply) {
   } else {
     object["code"] = code_name(reply.error().code);
     object["error"] = as_utf8(reply.error().message.substr(0, limits::error_text_bytes));
+    if (const WallTime time{reply.error().time_ms}; time.ms != 0) object["time"] = iso8601(time);
   }
   std::string text = line(object);
   if (text.size() <= limits::control_reply_bytes) return text;
@@ -164,10 +165,11 @@ Result<Reply> decode_reply(std::string_view text) {
   if (!ok->template get<bool>()) {
     Error::Code code = Error::Code::io;
     std::string message = "Syncline gave no reason";
+    WallTime time;
     json::In io(*object);
-    io("code", code), io("error", message);
+    io("code", code), io("error", message), io("time", time);
     if (!io.ok()) return bad(io.error());
-    return fail(code, printable(message));
+    return tl::unexpected(Error{.code = code, .message = printable(message), .time_ms = time.ms});
   }
   Reply reply;
   if (const Status done = read(*object, reply); !done) return bad(done.error().message);

@@ -45,7 +45,8 @@ struct ServerExplanation {
 struct ExplainReply {
   std::string folder, path;
   std::vector<ServerExplanation> servers;  // by name
-  std::vector<std::string> notes{};  // lines about the path itself: its deletion, its conflicts
+  std::vector<std::string> notes{};        // lines about the path's conflicts
+  ShownVersion deletion{};  // who has deleted the path, and when; no writer unless it is deleted
   bool operator==(const ExplainReply&) const = default;
 };
 // Asks every server why a path is there or not. Fails with Error::not_found outside the folders.

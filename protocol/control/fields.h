@@ -300,7 +300,7 @@ void fields(Io& io, T& v) {
 template <class Io, json::Is<ExplainReply> T>
 void fields(Io& io, T& v) {
   io("folder", v.folder), io("path", v.path), io("servers", v.servers, limits::members);
-  io("notes", v.notes, limits::history_listed);
+  io("notes", v.notes, limits::history_listed), io("deletion", v.deletion);
 }
 
 template <class Io, class T>

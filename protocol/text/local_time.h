@@ -14,8 +14,4 @@ std::string local_time(WallTime time);
 // server, and in the hour that repeats when summer time ends.
 std::string exact_local_time(WallTime time);
 
-// Rewrites the times from iso8601() in a message of the node with `format`. The value of an option
-// in an advised command, as in "--to TIME", always gets the exact form.
-std::string with_local_times(std::string text, std::string (*format)(WallTime) = local_time);
-
 }  // namespace syncline

@@ -4,7 +4,6 @@
 
 #include <nlohmann/json.hpp>
 
-#include "protocol/text/local_time.h"
 #include "protocol/text/text.h"
 
 namespace syncline {
@@ -20,9 +19,9 @@ std::string render(const Diagnostics& diagnostics) {
   std::string table;
   for (const Diagnostic& diagnostic : diagnostics) {
     table += fmt::format("{:<6}{:<{}}  {}\n", grade_name(diagnostic.grade), diagnostic.check, width,
-                         printable(with_local_times(diagnostic.text)));
+                         printable(diagnostic.text));
     for (const std::string& cure : diagnostic.cures)
-      table += fmt::format("{:<{}}  -> {}\n", "", 6 + width, printable(with_local_times(cure)));
+      table += fmt::format("{:<{}}  -> {}\n", "", 6 + width, printable(cure));
   }
   return table;
 }

@@ -81,13 +81,16 @@ void Explainer::on_message(const NodeId& peer, const ExplainMessage& message) {
       });
 }
 
+ShownVersion Explainer::deletion_of(FolderId folder, const std::string& path) const {
+  const auto live = driver_.index().get(folder, path).value_or(PathEntry{}).live;
+  if (!live || live->content.kind != Kind::deleted || live->cause == Cause::repeat) return {};
+  return {.writer = members_.writer_name(*live),
+          .time = {arrival_ms(*live, current_time().wall_ms)}};
+}
+
 std::vector<std::string> Explainer::notes_on(FolderId folder, const std::string& path) const {
   constexpr std::size_t kMaxNotes = 10;
   std::vector<std::string> notes;
-  const auto live = driver_.index().get(folder, path).value_or(PathEntry{}).live;
-  if (live && live->content.kind == Kind::deleted && live->cause != Cause::repeat)
-    notes.push_back(fmt::format("deleted on {} at {}", members_.writer_name(*live),
-                                iso8601({arrival_ms(*live, current_time().wall_ms)})));
   for (const Conflict& conflict : driver_.index().open_conflicts_of(folder, path)) {
     if (notes.size() == kMaxNotes) break;
     notes.push_back(
@@ -106,7 +109,8 @@ ExplainReply Explainer::reply_to(const Question& question) const {
   ExplainReply reply{folders_.name_of(question.folder),
                      question.path,
                      {},
-                     notes_on(question.folder, question.path)};
+                     notes_on(question.folder, question.path),
+                     deletion_of(question.folder, question.path)};
   for (const auto& [server, answer] : question.diagnostics) {
     PathDiagnostic diagnostic = answer.value_or(PathDiagnostic{PathReason::no_answer});
     const Report* report = links_.report_of(server);

@@ -34,6 +34,7 @@ class Explainer {
   void on_message(const NodeId& peer, const ExplainMessage& message);
   using Open = std::list<Question>::iterator;
   core::Request expect(Open question, const NodeId& server, Clock::duration timeout);
+  ShownVersion deletion_of(FolderId folder, const std::string& path) const;
   std::vector<std::string> notes_on(FolderId folder, const std::string& path) const;
   ExplainReply reply_to(const Question& question) const;
 

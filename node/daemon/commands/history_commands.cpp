@@ -71,7 +71,10 @@ Result<HistoryOrder> HistoryCommands::order_of(const RewindRequest& request) con
   if (request.version.empty() == (request.to.ms == 0))
     return fail(Error::Code::invalid, "name either a time or a version");
   if (request.to.ms > current_time().wall_ms)
-    return fail(Error::Code::invalid, iso8601(request.to) + " is in the future; give the date too");
+    return tl::unexpected(
+        Error{.code = Error::Code::invalid,
+              .message = "that time is in the future; give the date too, because it was read as",
+              .time_ms = request.to.ms});
   order.what = request.version.empty() ? What::rewind : What::version;
   const bool checks = request.action == RewindRequest::Action::check;
   if (checks) {
@@ -172,7 +175,7 @@ void HistoryCommands::purge(const PurgeRequest& request, ControlAnswer answer) {
     return fail(Error::Code::not_found,
                 fmt::format("this server knows no {} in the folder {}; see `syncline deleted`, or "
                             "run this on a server that knows it",
-                            shell_word(path), folders_.name_of(id)));
+                            printable(path), folders_.name_of(id)));
   };
   after_read(id, place->path, [this, id, path = place->path, order, answer] {
     erasures_.carry_out(id, path, order, answer);

@@ -43,8 +43,8 @@ static std::string undo_command(const AlarmStatus& alarm, const std::string& fol
 std::string alarm_text(const AlarmStatus& alarm, const std::string& folder,
                        const HistorySummary& history) {
   const std::string& directory = history.main_directory;
-  std::string text = fmt::format("mass change: {} has deleted or rewritten {} since {}", alarm.node,
-                                 counted(alarm.files, "file"), iso8601(alarm.since));
+  std::string text = fmt::format("mass change: {} has deleted or rewritten {}", alarm.node,
+                                 counted(alarm.files, "file"));
   if (alarm.over_quota) text += "; keeping the old versions has put the history over its quota";
   if (!alarm.held_on.empty())
     text += fmt::format("; its changes are held on {}", fmt::join(alarm.held_on, ", "));

@@ -37,10 +37,10 @@ static std::string held_text(const FolderStatus& f) {
 
 static std::string missing_folder_text(const std::string& name) {
   return fmt::format(
-      "this server does not sync the cluster's folder {0}; on this server, run `syncline folder "
+      "this server does not sync the cluster's folder {1}; on this server, run `syncline folder "
       "add "
       "PATH --name {0}`, or `syncline folder remove {0}` if it does not need that folder",
-      shell_word(name));
+      shell_word(name), printable(name));
 }
 
 // The directory of a site that has closed is gone for good, and would keep its server unready.

@@ -46,9 +46,9 @@ Availability::Availability(Loop& loop, ReplicaDriver& driver, MemberDriver& memb
 
 static std::string retired_folder_text(const std::string& name) {
   return fmt::format(
-      "this server syncs a retired folder {0}, and not the cluster's new one of that name; run "
+      "this server syncs a retired folder {1}, and not the cluster's new one of that name; run "
       "`syncline folder remove {0} --force`, and add the folder again",
-      shell_word(name));
+      shell_word(name), printable(name));
 }
 
 // Returns a problem that needs an administrator, or an empty string.

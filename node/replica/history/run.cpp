@@ -136,9 +136,10 @@ bool Run::check_reach() {
     end(Error{Error::Code::refused,
               "no server keeps a history; for the future, run: syncline config set days 7"});
   else if (order.what == Action::rewind && order.at_ms < *view_.since_ms)
-    end(Error{Error::Code::refused,
-              "the history does not reach back that far; the earliest time that works is " +
-                  iso8601({*view_.since_ms})});
+    end(Error{
+        .code = Error::Code::refused,
+        .message = "the history does not reach back that far; the earliest time that works is",
+        .time_ms = *view_.since_ms});
   if (order.what == Action::rewind || order.what == Action::reject) check_ignore_rules();
   return !view_.over;
 }

@@ -92,12 +92,11 @@ void ClockGuard::compare_clocks() {
       std::abs(lead - shown_lead_.second) <= kClockStepMs)
     return;
   shown_lead_ = {peer.node, lead};
-  const std::uint64_t own_ms = env_.now.wall_ms;
   disagreement_ = fmt::format(
-      "two clocks differ by {} s: {} showed {} when {} showed {}; the server that is behind cannot "
-      "accept the other's changes until you correct the wrong clock with chrony or ntpd",
-      (std::abs(lead) + 500) / 1000, env_.options.name, iso8601({own_ms}), peer.name,
-      iso8601({own_ms + static_cast<std::uint64_t>(lead)}));
+      "two clocks differ by {} s: {} is {} {}; the server that is behind cannot accept the other's "
+      "changes until you correct the wrong clock with chrony or ntpd",
+      (std::abs(lead) + 500) / 1000, peer.name, lead > 0 ? "ahead of" : "behind",
+      env_.options.name);
   env_.warn(disagreement_);
 }
 

@@ -77,7 +77,9 @@ async function call(path, options = {}) {
   const response = await fetch(path, {...options, headers, signal: AbortSignal.timeout(35000)});
   if (response.ok) return response;
   if (response.status === 401 && token === sessionStorage.token) delete sessionStorage.token;
-  throw Object.assign(new Error((await response.json()).error), {status: response.status});
+  const {error, time} = await response.json();
+  const message = time ? `${error} ${moment(time)}` : error;
+  throw Object.assign(new Error(message), {status: response.status});
 }
 
 // Sends a request of protocol/CONTROL.md.

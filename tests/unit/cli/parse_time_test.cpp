@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <ctime>
 
+#include "cli/output.h"
 #include "protocol/text/local_time.h"
 
 namespace syncline::parse_time_cases {
@@ -75,10 +76,13 @@ class LocalTimes : public testing::Test {
   std::optional<std::string> zone_before_;
 };
 
-TEST_F(LocalTimes, AreUsedInMessagesAndCommandsButNotInFileNames) {
-  const std::string utc = "2026-05-04T12:00:00.120Z", names = " a" + utc + " " + utc + ".sql";
-  EXPECT_EQ(with_local_times(utc + ": run `rewind --to " + utc + "`." + names),
-            "2026-05-04 14:00:00: run `rewind --to 2026-05-04T14:00:00.120+02:00`." + names);
+TEST_F(LocalTimes, AnErrorShowsItsTimeInTheLocalZoneAndKeepsItsWords) {
+  const std::string utc = "2026-05-04T12:00:00.120Z";
+  const Error sent{.message = "dump " + utc + " is from", .time_ms = parse_iso8601(utc)->ms};
+  ::testing::internal::CaptureStderr();
+  failed(decode_reply<Done>(encode_reply(tl::unexpected(sent))).error());
+  EXPECT_EQ(::testing::internal::GetCapturedStderr(),
+            "syncline: dump " + utc + " is from 2026-05-04T14:00:00.120+02:00\n");
   EXPECT_EQ(parsed("2026-05-04 14:00:00"), "2026-05-04T12:00:00.000Z");
 }
 
