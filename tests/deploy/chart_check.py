@@ -76,6 +76,11 @@ def pod_of(workload):
     return workload["spec"]["template"]["spec"]
 
 
+def autoscaler_setting(workload, name):
+    annotations = workload["spec"]["template"].get("metadata", {}).get("annotations", {})
+    return annotations.get(f"cluster-autoscaler.kubernetes.io/{name}")
+
+
 def variables_of(container):
     return {variable["name"]: variable.get("value") for variable in container["env"]}
 
@@ -159,6 +164,29 @@ class Chart(unittest.TestCase):
         self.assertEqual("site", claim["metadata"]["namespace"])
         volume = objects[f"PersistentVolume/{claim['spec']['volumeName']}"]
         self.assertEqual("/mnt/a/site", volume["spec"]["hostPath"]["path"])
+
+    def test_a_scale_down_leaves_the_machines_server_running(self):
+        machine = render("mode=daemonSet")["DaemonSet/farm-machine"]
+        self.assertEqual("false", autoscaler_setting(machine, "enable-ds-eviction"))
+
+    def test_the_sidecars_volume_does_not_block_a_scale_down(self):
+        for settings, volumes in (
+            ((), "syncline-data"),
+            (("sidecar.safeToEvictVolumes={tmp,cache}",), "syncline-data,tmp,cache"),
+            (("mode=daemonSet",), None),
+        ):
+            site = patched(render(*settings))
+            self.assertEqual(volumes, autoscaler_setting(site, "safe-to-evict-local-volumes"))
+
+    def test_only_a_system_priority_class_gets_a_quota(self):
+        for name, has_quota in (("", False), ("high", False), ("system-node-critical", True)):
+            objects = render("mode=daemonSet", f"daemonSet.priorityClassName={name}")
+            self.assertEqual(name, pod_of(objects["DaemonSet/farm-machine"])["priorityClassName"])
+            self.assertEqual(has_quota, "ResourceQuota/farm-machine" in objects)
+        (scope,) = objects["ResourceQuota/farm-machine"]["spec"]["scopeSelector"][
+            "matchExpressions"
+        ]
+        self.assertEqual(["system-node-critical"], scope["values"])
 
     def test_the_network_policy_leaves_the_site_open_unless_told(self):
         self.assertNotIn("NetworkPolicy/farm-members", render())

@@ -52,9 +52,12 @@ archive:
 sidecar:
   container: app # the name of your application's container
   mountPath: /var/www/html/wp-content/uploads # of the first folder
-  # These two are for the mode sidecar.
+  # These three are for the mode sidecar.
   volume:
     emptyDir: {}
+  # The patch sets the Cluster Autoscaler's annotation safe-to-evict-local-volumes. If your pods
+  # have that annotation already, list its volumes here, such as [tmp].
+  safeToEvictVolumes: []
   resources:
     requests: {cpu: 50m, memory: 128Mi}
 
@@ -72,6 +75,8 @@ daemonSet:
   # The DaemonSet must run on every machine that may get a pod of your site.
   nodeSelector: {}
   tolerations: []
+  # Set this to system-node-critical on spot machines, and wherever machines shut down without a
+  # drain. The kubelet then stops Syncline after your site's pods, and not together with them.
   priorityClassName: ""
   resources:
     requests: {cpu: 50m, memory: 128Mi}

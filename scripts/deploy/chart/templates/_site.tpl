@@ -8,6 +8,11 @@ spec:
     {{- if not $perMachine }}
     metadata:
       labels: {{- include "syncline.member" . | nindent 8 }}
+      annotations:
+        # An emptyDir would block every scale-down, although the sidecar hands its files over.
+        {{- $yours := .Values.sidecar.safeToEvictVolumes | default list }}
+        {{- $volumes := prepend $yours "syncline-data" | join "," }}
+        cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: {{ quote $volumes }}
     {{- end }}
     spec:
       terminationGracePeriodSeconds: {{ $grace }}

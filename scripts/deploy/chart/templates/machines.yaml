@@ -15,6 +15,9 @@ spec:
       labels:
         {{- include "syncline.machine" . | nindent 8 }}
         {{- include "syncline.member" . | nindent 8 }}
+      annotations:
+        # Otherwise a scale-down stops Syncline while the site's pods are still writing.
+        cluster-autoscaler.kubernetes.io/enable-ds-eviction: "false"
     spec:
       {{- include "syncline.pod" . | nindent 6 }}
       terminationGracePeriodSeconds: {{ add .Values.handOverSeconds 5 }}
