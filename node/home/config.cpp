@@ -107,7 +107,9 @@ Status take_variables(std::string_view section, Settings settings, const Environ
   for (const Setting& setting : settings) {
     if (!setting.has(Setting::variable)) continue;
     const std::string name = variable_name(section, setting.name);
-    const std::string text = variable(name.c_str());
+    std::string text = variable(name.c_str());
+    // The Helm chart passes the name of a Kubernetes node, which may have 253 characters.
+    if (name == "SYNCLINE_NAME") text = shortened_node_name(text);
     if (const Problem problem = text.empty() ? Problem{} : set_typed_text(setting.field, text))
       return fail(Error::Code::invalid, fmt::format("{}: {}", name, *problem));
   }
@@ -138,7 +140,8 @@ Result<Config> parse_config(std::string_view text, const std::string& file) {
   if (c.name.empty()) return loader.bad(1, "\"name\" is missing");
   if (!c.hook.command.empty() && c.hook.user.empty())
     return loader.bad(parsed.table().get("hook")->source().begin.line,
-                      "[hook] needs the name of a user to run as, such as user = \"www-data\"");
+                      "[hook] needs the name of a user to run as, such as user = \"www-data\", "
+                      "or user = \"SYSTEM\" on Windows");
   if (c.archive) c.ephemeral = false;
   return c;
 }
@@ -162,9 +165,9 @@ Result<Config> with_environment(Config config, const std::string& first_folder,
     if (const Status taken = take_variables(section, settings, variable); !taken)
       return tl::unexpected(taken.error());
   if (!config.hook.command.empty() && config.hook.user.empty())
-    return fail(
-        Error::Code::invalid,
-        "SYNCLINE_HOOK_COMMAND needs a user to run as, such as SYNCLINE_HOOK_USER=www-data");
+    return fail(Error::Code::invalid,
+                "SYNCLINE_HOOK_COMMAND needs a user to run as, such as "
+                "SYNCLINE_HOOK_USER=www-data, or SYNCLINE_HOOK_USER=SYSTEM on Windows");
   if (config.archive) config.ephemeral = false;
   return config;
 }

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <sodium.h>
 
 #include <algorithm>
 #include <charconv>
@@ -195,6 +196,14 @@ SettingField days_field(std::uint64_t& member, std::int64_t least, std::int64_t 
 }
 
 SettingField text_field(std::string& member) { return checked_text_field(member, take_any_text); }
+
+std::string shortened_node_name(const std::string& name) {
+  if (name.size() <= limits::node_name_bytes) return name;
+  unsigned char hash[crypto_hash_sha256_BYTES];
+  crypto_hash_sha256(hash, reinterpret_cast<const unsigned char*>(name.data()), name.size());
+  const std::string end = fmt::format("-{:02x}", fmt::join(hash, hash + 4, ""));
+  return name.substr(0, limits::node_name_bytes - end.size()) + end;
+}
 
 SettingField node_name_field(std::string& member) {
   return checked_text_field(member, take_node_name);

@@ -35,6 +35,10 @@ struct SettingField {
 std::string typed_text(const SettingValue& value);
 Problem set_typed_text(const SettingField& field, const std::string& text);
 
+// Returns `name` if it fits a server's name. Otherwise returns its beginning and a hash of the
+// whole, so that names which differ only at their ends stay apart.
+std::string shortened_node_name(const std::string& name);
+
 SettingField flag_field(bool& member);
 SettingField number_field(std::uint64_t& member, std::int64_t least, std::int64_t most);
 // These two also accept a text with a unit, such as "2 weeks".

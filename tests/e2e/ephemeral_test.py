@@ -55,6 +55,22 @@ class Ephemeral(e2e_case.ClusterTest):
         )
         self.assertEqual([], pod.status()["problems"])
 
+    def test_long_names_of_kubernetes_nodes_are_shortened_and_stay_apart(self):
+        first, key = self.found(), self.farm.directory / "key"
+        key.touch(0o600)
+        key.write_text(first.command("key", "issue"))
+        for name in ("a" * 64, "a" * 252 + "1", "a" * 252 + "2"):
+            node = self.farm.new_node()
+            node.name = name
+            node.use_key(key, [f"127.0.0.1:{first.port}"])
+            node.start()
+            node.wait_ready(self.deadline(60))
+        names = {member["name"] for member in first.json("cluster", "members")["members"]}
+        shortened = names - {first.name, "a" * 64}
+        self.assertEqual((4, 2), (len(names), len(shortened)), names)
+        for name in shortened:
+            self.assertRegex(name, "^a{55}-[0-9a-f]{8}$")
+
     def test_sigterm_hands_over_and_a_restart_comes_back(self):
         archive = self.found()
         pod = self.add_pod(archive)
