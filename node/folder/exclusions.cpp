@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "protocol/text/plural.h"
+#include "storage/disk/system_directories.h"
 
 namespace syncline {
 
@@ -49,7 +50,8 @@ bool Exclusions::update(const std::vector<std::string>& unmounted, bool has_lost
 }
 
 void Exclusions::publish() {
-  std::vector<std::string> directories = mounts_;
+  std::vector<std::string> directories = system_directories();
+  directories.insert(directories.end(), mounts_.begin(), mounts_.end());
   if (has_lost_and_found_) directories.emplace_back("lost+found");
   rules_ = std::make_shared<IgnoreRules>(file_rules_.without(directories));
   context_.tell(IgnoreChanged{context_.options.id, rules_});

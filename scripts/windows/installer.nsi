@@ -34,6 +34,21 @@ UninstPage instfiles
   ${EndIf}
 !macroend
 
+; A loaded program can be renamed, but neither overwritten nor deleted. A command such as
+; `syncline events` may still run, and the Event Log loads synclined.exe for the text of our events.
+; The restart deletes only the new name, and so spares a program that is installed meanwhile.
+!macro RemoveProgram NAME
+  GetTempFileName $0 "$INSTDIR\bin"
+  Delete $0
+  Rename "$INSTDIR\bin\${NAME}" $0
+  Delete /REBOOTOK $0
+!macroend
+
+!macro RemovePrograms
+  !insertmacro RemoveProgram syncline.exe
+  !insertmacro RemoveProgram synclined.exe
+!macroend
+
 ; SIGN is + or -. NSIS cannot hold a long PATH, and writing back a part would damage the machine.
 !macro ChangePath SIGN
   ReadRegStr $0 HKLM "${ENVIRONMENT_KEY}" Path
@@ -53,11 +68,7 @@ Section
   StrCpy $INSTDIR "$PROGRAMFILES64\Syncline" ; whatever /D says
   ${If} ${FileExists} "$INSTDIR\bin\synclined.exe"
     !insertmacro Service stop
-    ; A running command, such as `syncline events`, can be renamed but not overwritten.
-    GetTempFileName $0 "$INSTDIR\bin"
-    Delete $0
-    Rename "$INSTDIR\bin\syncline.exe" $0
-    Delete /REBOOTOK $0
+    !insertmacro RemovePrograms
   ${Else}
     ExecWait '${FIREWALL} add rule name=Syncline dir=in action=allow protocol=udp \
       program="$INSTDIR\bin\synclined.exe"'
@@ -82,10 +93,9 @@ Section Uninstall
   ExecWait '${FIREWALL} delete rule name=Syncline'
   !insertmacro ChangePath -
   DeleteRegKey HKLM "${UNINSTALL_KEY}"
-  Delete "$INSTDIR\bin\syncline.exe"
-  Delete "$INSTDIR\bin\synclined.exe"
+  !insertmacro RemovePrograms
   Delete "$INSTDIR\uninstall.exe"
   RMDir /r "$INSTDIR\doc"
-  RMDir "$INSTDIR\bin"
-  RMDir $INSTDIR
+  RMDir /REBOOTOK "$INSTDIR\bin"
+  RMDir /REBOOTOK $INSTDIR
 SectionEnd

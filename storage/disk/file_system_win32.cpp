@@ -8,6 +8,7 @@
 #include "storage/disk/junction_check_win32.h"
 #include "storage/disk/root_access.h"
 #include "storage/disk/store_place.h"
+#include "storage/disk/system_directories.h"
 #include "storage/win32/security_win32.h"
 
 namespace syncline::win32 {
@@ -31,9 +32,7 @@ class WindowsFileSystem final : public FileSystem {
   Result<FileStat> stat(std::string_view path) override {
     return paths_->open(path).and_then(&NtFile::stat);
   }
-  Result<std::vector<DirectoryItem>> list(std::string_view directory) override {
-    return paths_->open(directory, kListDirectory, NtFile::Oplock::none).and_then(&NtFile::list);
-  }
+  Result<std::vector<DirectoryItem>> list(std::string_view directory) override;
   Result<std::string> read_link(std::string_view path) override { return no_links(path); }
   Status make_symlink(std::string_view path, std::string_view) override { return no_links(path); }
   Result<std::unique_ptr<File>> open(std::string_view path) override {
@@ -110,6 +109,16 @@ class WindowsFileSystem final : public FileSystem {
   std::map<DWORD, MovedAside> moved_aside_;
   std::optional<NtFile> pinned_store_;  // set by open_store()
 };
+
+Result<std::vector<DirectoryItem>> WindowsFileSystem::list(std::string_view directory) {
+  auto items =
+      paths_->open(directory, kListDirectory, NtFile::Oplock::none).and_then(&NtFile::list);
+  if (items && (directory.empty() || directory == kRootPath)) {
+    for (const std::string& name : system_directories())
+      std::erase_if(*items, [&](const DirectoryItem& item) { return item.name == name; });
+  }
+  return items;
+}
 
 // The store is the folder's own .syncline. While it is held open, no program can rename or remove
 // it. One that was renamed earlier must not be published.

@@ -11,6 +11,10 @@ using Change = DirectoryChanges::Change;
 
 constexpr std::size_t kUnclosedMax = 4096;  // the replica polls any further ones, more slowly
 constexpr std::chrono::milliseconds kProbeIntervalMax{1000};
+// Windows opens a directory for writing to move a file into it, so a probe that keeps writers out
+// of a directory would make the application's move fail.
+constexpr OpenMode kProbeOfFile{kExcludeWriters.access, FILE_NON_DIRECTORY_FILE,
+                                kExcludeWriters.share};
 
 // A move between directories is reported as a removal and an addition. A wrong guess does no harm:
 // the read of the new name compares fingerprints.
@@ -92,7 +96,9 @@ void ChangeTranslator::await_close(const std::string& path, bool written) {
 
 // Any other error than a writer is left for the read to report.
 bool ChangeTranslator::report_if_closed(std::string path, Unclosed& state) {
-  const auto stat = paths_.find(path, kExcludeWriters).and_then(&NtFile::stat);
+  auto stat = paths_.find(path, kProbeOfFile).and_then(&NtFile::stat);
+  if (!stat && stat.error().code == Error::Code::exists)  // a directory
+    stat = paths_.find(path).and_then(&NtFile::stat);
   if (!stat && stat.error().code == Error::Code::busy) {
     state.written = true;
     return false;

@@ -34,6 +34,9 @@ bool carry_out(const std::vector<std::string>& words, std::map<std::wstring, Han
   if (command == "append") return append(held.at(path), words.at(2), words.at(3));
   if (command == "hold")
     return !!(held[path] = open_as(path, GENERIC_READ, FILE_SHARE_READ, OPEN_EXISTING));
+  if (command == "load")  // as Windows keeps a file with the texts of events
+    return !!(held[path] =
+                  open_as(path, GENERIC_READ, FILE_SHARE_READ | FILE_SHARE_DELETE, OPEN_EXISTING));
   if (command == "close") return held.erase(path) == 1;
   if (command == "rename")
     return ::MoveFileExW(path.c_str(), widen_path(words.at(2)).c_str(), MOVEFILE_REPLACE_EXISTING);

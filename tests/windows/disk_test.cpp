@@ -6,6 +6,7 @@
 #include <thread>
 
 #include "storage/disk/resolver_win32.h"
+#include "storage/watch/change_translator_win32.h"
 #include "storage/watch/spellings.h"
 #include "storage/win32/security_win32.h"
 
@@ -115,21 +116,25 @@ TEST_F(WindowsDisk, AFileThatTheNodeHasOpenBlocksNoApplication) {
   EXPECT_EQ(code_of(file->stat()), Code::busy);
 }
 
-// Opens the file with every access and every share mode, while the node works on it without a
-// pause. With oplocks no open may fail. Without them, only one that conflicts with what the work
-// needs.
+// Opens the file with every access and every share mode, while the node works on it. With oplocks,
+// one read or observation makes no open fail. Without them, only an open fails that conflicts with
+// what the work needs. An open that has waited for one read can still fail on the next, so each
+// round begins only after the open that has met the last one.
 TEST_F(WindowsDisk, AnApplicationsOpenFailsOnlyIfItConflicts) {
   enum Work { scan, send, observe };
   for (const Work work : {scan, send, observe}) {
-    std::atomic<unsigned> rounds = 0;
+    std::atomic<unsigned> rounds = 0, ended_opens = 0;
     const std::jthread node([&](const std::stop_token& stop) {
       for (; !stop.stop_requested(); ++rounds) {
         (void)fs->list("Dir");
         (void)fs->stat(kFile);
-        const auto file = work == scan ? nullptr : fs->open(kFile).value_or(nullptr);
-        if (file && work == observe) file->guard(File::Purpose::read);
-        if (file) read(*file);
-        if (file && work == observe) file->written_since_guard();
+        auto file = work == scan ? nullptr : fs->open(kFile).value_or(nullptr);
+        const bool may_read = file && (work == send || file->guard(File::Purpose::read) == false);
+        if (may_read) read(*file);
+        if (may_read && work == observe) file->written_since_guard();
+        file.reset();
+        for (const unsigned seen = ended_opens; ended_opens == seen && !stop.stop_requested();)
+          std::this_thread::yield();
       }
     });
     for (const DWORD access : std::array<DWORD, 3>{GENERIC_READ, GENERIC_WRITE, DELETE}) {
@@ -137,11 +142,39 @@ TEST_F(WindowsDisk, AnApplicationsOpenFailsOnlyIfItConflicts) {
         const bool needs_oplock = (work != scan && (share & FILE_SHARE_READ) == 0) ||
                                   (work == observe && access == GENERIC_WRITE);
         if (needs_oplock && win32::is_wine()) continue;
-        for (unsigned opens = 0, until = rounds + 10; opens < 200 || rounds < until; ++opens)
+        for (unsigned opens = 0, until = rounds + 10; opens < 200 || rounds < until; ++opens) {
           ASSERT_TRUE(application(kFile, access, share)) << work << ' ' << access << ' ' << share;
+          ++ended_opens;
+        }
       }
     }
   }
+}
+
+// The handle is the one with which Windows moves a file into a directory. If a probe is refused
+// beside it, then the move fails beside the probe.
+TEST_F(WindowsDisk, TheWatchersProbeSharesADirectoryWithAMoveIntoIt) {
+  const auto paths = win32::Resolver::open_root(root).value();
+  std::vector<WatchEvent> events;
+  win32::ChangeTranslator translator(*paths, [&](const WatchEvent& e) { events.push_back(e); });
+  const auto move = application("Dir", FILE_ADD_FILE, FILE_SHARE_READ | FILE_SHARE_WRITE);
+  ASSERT_TRUE(move);
+  const win32::DirectoryChanges::Change changes[] = {{FILE_ACTION_MODIFIED, "Dir"}};
+  translator.translate(changes, false);
+  EXPECT_EQ(translator.probe(), INFINITE);
+  ASSERT_EQ(events.size(), 1u);
+  EXPECT_EQ(events[0].kind, WatchEvent::Kind::attributes);
+  EXPECT_TRUE(events[0].directory);
+}
+
+// .NET opens the DLLs of a running site like this.
+TEST_F(WindowsDisk, AFileThatIsSharedForDeletionIsSwappedWhileItIsOpen) {
+  const auto site = application(kFile, GENERIC_READ, FILE_SHARE_READ | FILE_SHARE_DELETE);
+  ASSERT_TRUE(site);
+  EXPECT_EQ(fs->open(kFile).value()->guard(File::Purpose::change), false);
+  ASSERT_TRUE(fs->rename_new(kFile, kAside));
+  ASSERT_TRUE(fs->rename_new(kStaged, kFile));
+  EXPECT_EQ(read(kFile), "new");
 }
 
 // Wine has no junctions, so the test plants the file that an escaped rename would leave.

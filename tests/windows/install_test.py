@@ -122,7 +122,9 @@ class Install(unittest.TestCase):
         self.app2.power_off()
         self.app2.boot()
         self.assert_syncs("after a reboot")
-        self.output(self.app2, self.installer, "/S")
+        with wine.Application(self.app2, self.app2.drive_c) as event_log:
+            event_log("load", r"C:\Program Files\Syncline\bin\synclined.exe")
+            self.output(self.app2, self.installer, "/S")
         self.assert_syncs("after an update")
         self.assertFalse((self.app2.drive_c / FOLDER / "excluded.tmp").exists())
 

@@ -101,6 +101,19 @@ class Mixed(e2e_case.ClusterTest):
         self.assertNotIn("chown", self.windows.command("status"))
         self.windows.command("verify")
 
+    def test_the_directories_at_the_top_of_a_volume_stay_on_windows(self):
+        self.app("mkdir", "a")
+        for name in ("System Volume Information", "$RECYCLE.BIN"):
+            self.app("mkdir", name)
+            self.app("write", f"{name}/own", "1", 1)
+            self.app("mkdir", f"a/{name}")
+            self.on_windows(f"a/{name}/upload", "2")
+        for _ in ("the watcher", "the scan after a start"):
+            self.windows.command("wait", self.windows.folder, "--timeout", "1m")
+            self.assertEqual(self.expected, tree.contents(self.linux.folder))
+            self.windows.kill9()
+            self.restart(self.windows)
+
     def test_changes_on_windows(self):
         self.app("mkdir", "a")
         self.app("mkdir", "a/b")
