@@ -1,5 +1,6 @@
 #include "node/server/health_server.h"
 
+#include "node/server/health_check.h"
 #include "node/server/http_listener.h"
 #include "node/server/http_port.h"
 
@@ -36,11 +37,10 @@ struct HealthServer::Impl final : HttpListener::Site {
 
   void answer(HttpExchange& exchange) override {
     const http::Request& request = exchange.request;
-    const bool is_read = request.method == "GET" || request.method == "HEAD";
-    exchange.response.headers["Syncline-Node"] = options.tag;
-    if (request.path() == "/readyz" && is_read) return check(exchange, &ReadyReply::ready);
-    if (request.path() == "/healthz" && (is_read || request.method == "POST"))
-      return check(exchange, &ReadyReply::healthy);
+    mark_health_answer(exchange.response, options.tag);
+    if (is_health_check(request.method, request.path()))
+      return check(exchange,
+                   request.path() == "/readyz" ? &ReadyReply::ready : &ReadyReply::healthy);
     reply(exchange, 404, "this port answers only /readyz and /healthz\n");
   }
 

@@ -8,6 +8,7 @@
 #include <chrono>
 #include <optional>
 
+#include "node/server/health_check.h"
 #include "node/server/http_barrier.h"
 #include "node/server/http_fetch.h"
 #include "node/server/http_listener.h"
@@ -109,9 +110,8 @@ struct HttpServer::Impl final : HttpListener::Site {
     if (is_fetch(request)) return fetch->answer(exchange);
     const std::string route =
         fmt::format("{} {}", request.method == "HEAD" ? "GET" : request.method, path);
-    if (route == "GET /healthz" || route == "POST /healthz")
-      return ask(exchange, ReadyRequest{}, &Impl::health);
-    if (route == "GET /readyz") return ask(exchange, ReadyRequest{}, &Impl::ready);
+    if (is_health_check(request.method, path))
+      return ask(exchange, ReadyRequest{}, path == "/readyz" ? &Impl::ready : &Impl::health);
     if (route == "GET /metrics") return ask(exchange, StatusRequest{}, &Impl::metrics);
     if (route == "GET /v1/status") return ask(exchange, StatusRequest{}, &Impl::show);
     if (route == "GET /v1/conflicts") return ask(exchange, ConflictsRequest{}, &Impl::show);
@@ -194,7 +194,7 @@ struct HttpServer::Impl final : HttpListener::Site {
   void health(Request request, Outcome reply, Response response) {
     const auto* state = reply && *reply ? std::get_if<ReadyReply>(&**reply) : nullptr;
     response.status = state && state->healthy ? 200 : 503;
-    response.headers["Syncline-Node"] = options.tag;
+    mark_health_answer(response, options.tag);
     response.set_content(!state           ? "Syncline does not answer\n"
                          : state->healthy ? "ok\n"
                                           : told(request, "not healthy", state->unhealthy),
@@ -204,7 +204,7 @@ struct HttpServer::Impl final : HttpListener::Site {
   void ready(Request request, Outcome reply, Response response) {
     const auto* state = reply && *reply ? std::get_if<ReadyReply>(&**reply) : nullptr;
     response.status = state && state->ready ? 200 : 503;
-    response.headers["Syncline-Node"] = options.tag;
+    mark_health_answer(response, options.tag);
     if (!state) return response.set_content("Syncline does not answer\n", kText);
     if (state->ready && !request.is_peek()) options.on_ready_check();
     std::string text = state->ready ? std::string(state_name(state->state)) + "\n"
