@@ -18,7 +18,8 @@ from farm.web_server import program
 
 BOTH_STEPS = ("--barrier", "--fetch-on-miss")
 # The lines that an administrator adds to a site, by the word that stands for them in a test's site.
-# FIRST and LAST are in the site's block, HOOK is in the application's location, and END is outside.
+# FIRST and LAST are in the site's block, HOOK is in the application's location, and END and
+# FALLBACK are outside.
 BARRIER_LINES = {
     "nginx": {
         "FIRST": "include snippets/syncline-barrier-server.conf;",
@@ -33,7 +34,7 @@ BARRIER_LINES = {
 FETCH_LINES = {
     "nginx": {"LAST": "include snippets/syncline.conf;"},
     "apache": {"FIRST": "Include conf-available/syncline.conf"},
-    "caddy": {"LAST": "import syncline.caddy"},
+    "caddy": {"LAST": "import syncline.caddy", "FALLBACK": "import syncline-fallback.caddy"},
 }
 SITE_FILES = {"nginx": "site.conf", "apache": "sites-available/site.conf", "caddy": "Caddyfile"}
 
@@ -42,7 +43,7 @@ def site_part(kind, text, steps=(), **words):
     """Returns a site as a part for WebServer, with the lines for these options of `syncline lb`.
     Each of `words` is replaced by its value first.
     """
-    lines = dict.fromkeys(("FIRST", "HOOK", "LAST", "END"), "")
+    lines = dict.fromkeys(("FIRST", "HOOK", "LAST", "END", "FALLBACK"), "")
     for option, added in zip(BOTH_STEPS, (BARRIER_LINES, FETCH_LINES)):
         lines.update(added[kind] if option in steps else {})
     for word, value in (*words.items(), *lines.items()):

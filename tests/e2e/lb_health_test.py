@@ -7,6 +7,7 @@ drains a server, which only a working health check takes out.
 import contextlib
 import http.client
 import http.server
+import itertools
 import os
 import re
 import tempfile
@@ -371,19 +372,47 @@ class Health(Farm):
                     server.stop()
                     first.cli("resume")
 
-    def test_caddy_with_an_error_page_of_the_application_follows_the_advice(self):
+    def test_caddy_gives_no_failed_check_to_the_sites_error_handler(self):
         if not installed("caddy"):
             self.skipTest("needs caddy")
         application, url = self.start_backend()
         rule = f"""import syncline-checks.caddy
+            error /broken 500
             handle_errors {{
-                @pages not path /syncline-readyz /syncline-healthz
-                reverse_proxy @pages {url}
+                reverse_proxy {url}
             }}"""
-        self.serve_on_first_node("caddy", CADDY_WITH_LOGIN, rule)
-        self.farm.nodes[0].kill9()
-        self.assertEqual(502, self.ask_first_node("/syncline-readyz?id=1")[0])
-        self.assertEqual(set(), application.requests)
+        named = CADDY_WITH_LOGIN.replace("not path", "not path /broken")
+        nameless = named.replace("http://www.example.com", "http://")
+        fallback, first = "\nimport syncline-fallback.caddy", self.farm.nodes[0]
+        for site, status in ((named + fallback, 503), (nameless + fallback, 503), (named, 502)):
+            server = self.serve_on_first_node("caddy", site, rule)
+            application.requests.clear()
+            broken_body = {"Transfer-Encoding": "chunked"}
+            answer = self.ask_first_node("/syncline-healthz", "POST", broken_body, b"x\r\n")
+            self.assertEqual((200, b"ok\n"), answer, site)
+            first.kill9()
+            for path in ("/syncline-readyz?id=1", "/syncline-healthz?id=1"):
+                self.assertEqual(status, self.ask_first_node(path)[0], site)
+            self.ask_first_node("/broken")
+            self.assertEqual({(SITE, "/broken")}, application.requests, site)
+            server.stop()
+            first.start()
+            first.wait_ready()
+
+    def test_both_ports_answer_haproxys_default_method_and_forbid_caching(self):
+        first = self.farm.nodes[0]
+        first.command("config", "set", "health_port", "open")
+        ports = ((first.host.address, first.port), ("127.0.0.1", first.http_port))
+        for command, ready in (("resume", 200), ("drain", 503)):
+            first.cli(command)
+            for port, method, (path, status) in itertools.product(
+                ports, ("GET", "HEAD", "OPTIONS"), (("/readyz", ready), ("/healthz", 200))
+            ):
+                with contextlib.closing(http.client.HTTPConnection(*port, 30)) as node:
+                    node.request(method, path)
+                    answer = node.getresponse()
+                found = (answer.status, answer.getheader("Cache-Control"))
+                self.assertEqual((status, "no-store"), found, f"{port} {method} {path}")
 
     def test_caddy_lets_no_check_through_to_a_guarded_application(self):
         if not installed("caddy"):

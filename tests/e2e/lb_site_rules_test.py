@@ -3,6 +3,7 @@
 The same requests go to a real web server with and without our lines. The answers must be equal,
 whether a file is on the disk, is fetched on a miss, or exists nowhere.
 """
+import contextlib
 import http.client
 import shutil
 import urllib.parse
@@ -127,7 +128,21 @@ CADDY = """http://:PORT {
     php_fastcgi @dynamic 127.0.0.1:FASTCGI
     file_server
 }
-END"""
+END
+FALLBACK"""
+# Shows its own page for 404, and lets a second instance of the application answer after a failure.
+CADDY_WITH_ERROR_PAGES = """http://site:PORT {
+    root * ROOT
+    respond /uploads/private/* 403
+    file_server
+    handle_errors {
+        @missing expression `{http.error.status_code} == 404`
+        respond @missing "own page" 404
+        respond "secret"
+    }
+    LAST
+}
+FALLBACK"""
 
 
 def ask(port, target, method="GET"):
@@ -244,6 +259,21 @@ class SiteRules(e2e_case.ClusterTest):
     def test_caddy(self):
         needs.program("caddy")
         self.check_without_node(*self.check("caddy", CADDY))
+
+    def test_caddy_keeps_its_error_pages_and_gives_them_no_failure_of_ours(self):
+        needs.program("caddy")
+        self.put_on_disk({})
+        port = self.site("caddy", CADDY_WITH_ERROR_PAGES, "--folder", self.uploads)
+        for target in ("/nowhere.jpg", "/uploads/nowhere.jpg"):
+            self.assertEqual((404, b"own page"), ask(port, target), target)
+        self.slow.status_of = lambda name: 504  # a member is down
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, 20)) as web:
+            web.request("GET", "/uploads/a.jpg", headers={"Host": "site"})
+            answer = web.getresponse()
+            self.assertIn(answer.status, (404, 503))  # from 2.8 on, our handle_errors runs, too
+            self.assertEqual("no-store", answer.getheader("Cache-Control"))
+        self.slow.stop()
+        self.assertEqual((503, b""), ask(port, "/uploads/private/2026/invoice.txt"))
 
     def test_a_synced_document_root_gets_no_second_address(self):
         for kind, text in (("nginx", NGINX), ("apache", APACHE), ("caddy", CADDY)):

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cctype>
 
+#include "cli/setup/lb/check.h"
 #include "cli/setup/lb/parts.h"
 #include "protocol/address.h"
 #include "protocol/text/text.h"
@@ -28,6 +29,22 @@ std::string percent_encoded(std::string_view text) {
   return out;
 }
 
+// True if lines inside the administrator's own Caddy site ask the node.
+bool needs_caddy_fallback(const LbOptions& o) {
+  return o.fetch_on_miss || (o.checks == LbChecks::app && !o.site.empty());
+}
+
+LbValues caddy_app_values(const LbOptions& o, const LbValues& app) {
+  const std::string socket = fmt::format("@syncline-fallback-{}-{}", app["node_port"].get<int>(),
+                                         app["app_port"].get<int>());
+  return {{"needs_fallback", needs_caddy_fallback(o)},
+          {"fallback", "unix/" + socket},
+          {"fallback_name", socket},
+          {"caddy_checks",
+           {{{"check", "readyz"}, {"path", kLbReadyPath}, {"upstream", app["ready_node"]}},
+            {{"check", "healthz"}, {"path", kLbHealthyPath}, {"upstream", app["node"]}}}}};
+}
+
 LbValues app_values(const LbOptions& o, const LbServer& server) {
   Address node = parse_address(server.node).value_or(Address{});
   if (node.host == "localhost") node.host = "127.0.0.1";  // nginx would need a resolver
@@ -46,6 +63,7 @@ LbValues app_values(const LbOptions& o, const LbServer& server) {
                  {"ready_node", server.ready_node.empty() ? node.text() : server.ready_node},
                  {"node_host", node.host},
                  {"node_port", node.port}});
+  values.update(caddy_app_values(o, values));
   int number = 0;
   for (const LbFolder& folder : o.folders)
     values["folders"].push_back({{"number", ++number},
@@ -101,6 +119,7 @@ std::vector<std::string_view> wanted_parts(const LbOptions& o) {
   if (o.fetch_on_miss) names.push_back("http");
   if (o.fetch_on_miss || (o.barrier && shares_snippet)) names.push_back("snippet");
   if (o.checks == LbChecks::app) names.push_back("checks");
+  if (needs_caddy_fallback(o)) names.push_back("fallback");
   if (!o.app_backend.empty()) names.push_back("site");
   return names;
 }

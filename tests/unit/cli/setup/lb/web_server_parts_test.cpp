@@ -2,11 +2,13 @@
 
 #include <sstream>
 
+#include "cli/setup/lb/check.h"
 #include "cli/setup/lb/parts.h"
 
 namespace syncline::web_server_parts_cases {
 namespace {
 
+using ::testing::Contains;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
@@ -65,6 +67,14 @@ TEST(WebServerParts, TheOptionalStepsStayShortEnoughToRead) {
   EXPECT_LE(lines_of(plan_for(LbProgram::nginx, true, false)), 30u);
   EXPECT_LE(lines_of(plan_for(LbProgram::caddy, true, false)), 30u);
   EXPECT_LE(lines_of(plan_for(LbProgram::nginx, false, true)), 100u);
+}
+
+TEST(WebServerParts, IisTellsMvcToLeaveBothChecksToArr) {
+  LbPlan plan = plan_for(LbProgram::iis, false, false);
+  plan.options.checks = LbChecks::app;
+  const std::vector<std::string> notes = web_server_parts(plan).at(0).notes;
+  for (const std::string path : {kLbReadyPath, kLbHealthyPath})
+    EXPECT_THAT(notes, Contains("    routes.IgnoreRoute(\"" + path.substr(1) + "\");"));
 }
 
 TEST(WebServerParts, BarrierAndFetchOnMissAreIndependent) {
