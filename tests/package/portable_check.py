@@ -146,6 +146,30 @@ class OldGlibc(PackageTest):
                 )
 
 
+class LongHeaders(PackageTest):
+    def test_lb_check_reads_an_answer_with_a_long_header(self):
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_GET(self):
+                self.send_response(404)
+                self.send_header("Content-Security-Policy", "img-src " + "cdn.example " * 5000)
+                self.send_header("Content-Length", "0")
+                self.end_headers()
+
+        server = http.server.HTTPServer(("127.0.0.1", 0), Handler)
+        threading.Thread(target=server.serve_forever).start()
+        self.addCleanup(server.server_close)
+        self.addCleanup(server.shutdown)
+        url = f"http://127.0.0.1:{server.server_port}/uploads/"
+        done = subprocess.run(
+            [self.unpack("x86_64") / "bin/syncline", "lb", "check", url]
+            + ["--home", self.directory / "none"],
+            capture_output=True,
+            text=True,
+            timeout=PATIENCE,
+        )
+        self.assertIn("Sending requests to see which servers get them", done.stderr)
+
+
 class Certificates(PackageTest):
     def serve_https(self, certificate):
         """Returns the port, and a list to which every request adds an entry."""

@@ -55,7 +55,8 @@ if(NOT EXISTS ${from})
   execute_process(COMMAND /usr/bin/python3 ${SOURCES}/cpp-httplib/split.py -o ${from}
                   COMMAND_ERROR_IS_FATAL ANY)
 endif()
-static_library(cpp-httplib SOURCES ${from}/httplib.cc)
+# By default, a response header of over 8 KiB, such as a Content-Security-Policy, fails a request.
+static_library(cpp-httplib SOURCES ${from}/httplib.cc DEFINE CPPHTTPLIB_HEADER_MAX_LENGTH=262144)
 target_compile_options(cpp-httplib PRIVATE ${tls_flags})
 for_pkg_config(cpp-httplib cpp-httplib CFLAGS "${tls_flags}" LIBS "${sockets} ${tls_libraries}")
 install(FILES ${from}/httplib.h TYPE INCLUDE)
