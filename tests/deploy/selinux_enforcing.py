@@ -117,6 +117,9 @@ class Enforcing(unittest.TestCase):
         cls.web2.wait_for("systemctl is-active apache2")
         # Debian's policy, unlike Red Hat's, lets PHP write nothing by default.
         cls.web2.run("setsebool httpd_builtin_scripting 1; setenforce 1")
+        cls.web2.run("echo secret >/etc/krb5.keytab; restorecon /etc/krb5.keytab")
+        cls.web2.run("systemd-run systemd-socket-activate -l /run/docker.sock true")  # a stand-in
+        cls.web2.wait_for("test -S /run/docker.sock")
         for server in (cls.web1, cls.web2):
             server.run(f"dpkg -i syncline_*.deb; install -d -o www-data -g www-data {SITE}/first")
         token = pages.REAL_TOKEN.search(cls.web1.run(f"syncline init {SITE}/first"))[0]
@@ -175,6 +178,15 @@ class Enforcing(unittest.TestCase):
         self.assert_arrivals_are_usable("before")
         self.web2.run("restorecon -R /var/lib/syncline /var/www")
         self.assert_arrivals_are_usable("after")
+
+    def test_the_service_runs_with_the_paths_of_the_debs_drop_in_hidden(self):
+        self.assertEqual("Enforcing\n", self.web2.run("getenforce"))
+        pid = self.web2.run("systemctl show -p MainPID --value synclined").strip()
+        mounts = [
+            line.split()[4] for line in self.web2.run(f"cat /proc/{pid}/mountinfo").splitlines()
+        ]
+        hidden = {"/etc/shadow", "/etc/gshadow", "/etc/krb5.keytab", "/run/docker.sock"}
+        self.assertEqual(set(), hidden - set(mounts))
 
     def test_a_folder_that_is_labelled_afterwards(self):
         self.add_folder("late")

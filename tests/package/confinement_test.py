@@ -17,6 +17,8 @@ SECRETS = (
     "/root/.ssh/id_ed25519",
     "/root/.aws/credentials",
     "/root/.my.cnf",
+    "/etc/krb5.keytab",
+    "/run/docker.sock",
 )
 READ_ONLY = ("/etc/x", "/usr/bin/x", "/usr/lib/x", "/usr/local/bin/x")
 AS_SITE = "setpriv --reuid=www-data --regid=www-data --clear-groups"
@@ -81,7 +83,8 @@ class Confinement(containers.ServerTest):
         plant = "; ".join(f"mkdir -p $(dirname {path}); echo secret: >> {path}" for path in SECRETS)
         _, web2 = self.pair(release, before=plant)
         self.assertTrue(can(web2, "grep -q . /etc/passwd") and can(web2, "touch /srv/x"))
-        self.assertEqual([], [path for path in SECRETS if can(web2, f"grep -q . {path}")])
+        secrets = (*SECRETS, "/etc/shadow", "/etc/gshadow")
+        self.assertEqual([], [path for path in secrets if can(web2, f"grep -q . {path}")])
         self.assertEqual([], [path for path in READ_ONLY if can(web2, f"touch {path}")])
         for before in ("true", "systemctl daemon-reexec"):  # that makes the sockets anew
             web2.run(before)
