@@ -24,8 +24,12 @@ if ! command -v synclined >/dev/null; then
   missing+=(/var/cache/syncline.deb)
 fi
 if ((${#missing[@]})); then
-  apt-get update -q
-  DEBIAN_FRONTEND=noninteractive apt-get install -q -y "${missing[@]}"
+  # Automatic updates often hold apt's locks at the first boot. apt itself waits only for dpkg's.
+  export DEBIAN_FRONTEND=noninteractive
+  until apt-get update -q && apt-get install -q -y -o DPkg::Lock::Timeout=60 "${missing[@]}"; do
+    ((SECONDS < 600)) || exit 1
+    sleep 5
+  done
 fi
 if [[ ! -d $folder ]]; then
   (umask 022 && mkdir -p "$(dirname "$folder")")

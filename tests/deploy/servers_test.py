@@ -37,6 +37,17 @@ print(urllib.request.urlopen(f"http://{host}/").read().decode())
 # nginx notes the files that it finds at its start.
 WITNESS = "[Service]\nExecStartPre=sh -c 'ls /srv/uploads >/root/at-start'\n"
 BACKUPS = "cli/manual/backups.md"
+# Holds each of apt's locks until the user data has run into it.
+AUTOMATIC_UPDATE = """import fcntl, pathlib, subprocess, time
+locks = [open(path, "w") for path in ("/var/lib/apt/lists/lock", "/var/lib/dpkg/lock-frontend")]
+for lock in locks:
+    fcntl.lockf(lock, fcntl.LOCK_EX)
+pathlib.Path("/run/apt-is-locked").touch()
+for lock in locks:
+    while lock.name not in subprocess.getoutput("journalctl -u user-data"):
+        time.sleep(0.2)
+    lock.close()
+"""
 HOSTS = {"archive": 1, "web1": 2, "web2": 3}  # the last number of each address
 
 
@@ -152,6 +163,9 @@ class Servers(containers.ServerTest):
         # Its `apt-get update` finds no network, and must not try for long.
         server.write("/etc/apt/apt.conf.d/no-retries", 'Acquire::Retries "0";\n')
         server.run("chmod +x user-data /usr/local/bin/aws")
+        server.write("automatic-update", AUTOMATIC_UPDATE)
+        server.run("systemd-run python3 /root/automatic-update")
+        server.wait_for("test -e /run/apt-is-locked")
         server.run("systemd-run --unit user-data /root/user-data")
         return server
 

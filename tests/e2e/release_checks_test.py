@@ -1,10 +1,21 @@
-"""`scripts/test release` resumes, and never counts an old or a failed check as passed."""
+"""`scripts/test release` resumes, and never counts an old or a failed check as passed.
+`scripts/package --publish` attaches the files to a draft.
+"""
+import os
 import pathlib
+import shutil
+import subprocess
 import tempfile
 import unittest
 
 import e2e_case
 import release
+
+# Stands in for GitHub's command, which finds a draft only once GitHub lists it.
+GH = """#!/bin/sh
+[ "$2" = create ] || [ -e listed ] || exit 1
+echo "$*" >last-call
+"""
 
 
 class ReleaseChecks(unittest.TestCase):
@@ -40,6 +51,30 @@ class ReleaseChecks(unittest.TestCase):
         self.assertTrue(release.run_checks(checks, checks, release.Record(directory, "files")))
         failing = {"tidy": "false"}
         self.assertFalse(release.run_checks(failing, failing, release.Record(directory, "files")))
+
+
+class Publish(unittest.TestCase):
+    def test_a_new_draft_gets_its_files_before_github_lists_it_and_a_listed_one_again(self):
+        top = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        shutil.copytree(e2e_case.ROOT / "scripts/lib", top / "scripts/lib")
+        shutil.copy(e2e_case.ROOT / "scripts/package", top / "scripts")
+        (top / "gh").write_text(GH)
+        (top / "gh").chmod(0o755)
+        downloads = top / "build/downloads"
+        downloads.mkdir(parents=True)
+        make = "echo package >syncline.deb; sha256sum syncline.deb >SHA256SUMS"
+        subprocess.run(make, shell=True, cwd=downloads, check=True)
+        for command in ("create", "upload"):
+            subprocess.run(
+                [top / "scripts/package", "--publish", "v1.0.0"],
+                env=os.environ | {"PATH": f"{top}:{os.environ['PATH']}"},
+                check=True,
+            )
+            self.assertRegex(
+                (downloads / "last-call").read_text(),
+                f"^release {command} v1.0.0 .* -- syncline.deb SHA256SUMS$",
+            )
+            (downloads / "listed").touch()
 
 
 if __name__ == "__main__":
