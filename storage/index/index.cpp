@@ -9,6 +9,7 @@
 #include "protocol/codec.h"
 #include "protocol/limits.h"
 #include "storage/index/entry_cache.h"
+#include "storage/index/long_directories.h"
 #include "storage/index/view.h"
 
 namespace syncline {
@@ -22,6 +23,12 @@ struct Index::Impl {
   const EntryCache::Known& entry(FolderId folder, std::string_view path) const {
     const auto* known = entries.find(folder, path);
     return known != nullptr ? *known : entries.put(folder, path, view().entry(folder, path));
+  }
+  // Returns nullopt for a directory that has a key range of its own.
+  std::optional<LongDirectories::Below> count_below(FolderId folder,
+                                                    std::string_view directory) const {
+    if (!LongDirectories::is_long(directory)) return std::nullopt;
+    return long_directories.below(view(), folder, directory);
   }
   void set(const Bytes& key, Bytes value, bool alone = false) {
     batch_bytes += value.size();
@@ -63,6 +70,7 @@ struct Index::Impl {
   KvOverlay batch;              // everything since the last commit
   std::size_t batch_bytes = 0;  // the size of the values in `batch`, including overwritten ones
   mutable EntryCache entries;
+  mutable LongDirectories long_directories;
   std::vector<IndexListener*> listeners;
   VersionVector vector;
   // Caches each folder's counts, because the replica reads them for every event.
@@ -226,6 +234,7 @@ void Index::Impl::replace(FolderId folder, std::string_view path, const PathEntr
   flag(Table::pending, folder, path, was.pending(), is.pending());
   flag(Table::held, folder, path, is_listed(was), is_listed(is));
   shift(counts_of(folder), count(was), count(is));
+  long_directories.on_entry(folder, path, was, is);
   for (IndexListener* listener : listeners) listener->on_entry(folder, path, was, is);
   entries.put(folder, path, empty ? std::nullopt : std::optional(is));
   if (is_new && is_directory(is) && !view().may_have_below(folder, path))
@@ -396,14 +405,22 @@ std::vector<LogEntry> Index::log(const ActorId& actor, std::uint64_t after, std:
 }
 
 bool Index::has_live_child(FolderId folder, std::string_view directory) const {
-  return !impl_->entries.is_leaf(folder, directory) &&
-         impl_->view().has_live_child(folder, directory);
+  if (impl_->entries.is_leaf(folder, directory)) return false;
+  const auto counted = impl_->count_below(folder, directory);
+  return counted ? counted->live > 0 : impl_->view().has_live_child(folder, directory);
+}
+
+bool Index::may_have_on_disk_below(FolderId folder, std::string_view directory) const {
+  const auto counted = impl_->count_below(folder, directory);
+  return !counted || counted->on_disk > 0;
 }
 
 std::vector<std::pair<std::string, PathEntry>> Index::below(FolderId folder,
                                                             std::string_view directory,
                                                             std::string_view after,
                                                             std::size_t limit) const {
+  const auto counted = impl_->count_below(folder, directory);
+  if (counted && counted->entries == 0) return {};
   return impl_->view().below(folder, directory, after, limit);
 }
 

@@ -145,6 +145,9 @@ class Index {
 
   // True if a path below `directory` has a live version other than a tombstone.
   bool has_live_child(FolderId folder, std::string_view directory) const;
+  // Returns false if certainly no path below `directory` is on the disk. For a very long directory,
+  // that is much cheaper to ask than below().
+  bool may_have_on_disk_below(FolderId folder, std::string_view directory) const;
   // Lists the entries below `directory`; "" is the root.
   std::vector<std::pair<std::string, PathEntry>> below(FolderId folder, std::string_view directory,
                                                        std::string_view after,

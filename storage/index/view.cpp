@@ -162,6 +162,22 @@ bool IndexView::has_live_child(FolderId folder, std::string_view directory) cons
   }
 }
 
+void IndexView::for_each_with_head(FolderId folder, std::string_view path,
+                                   const std::function<void(const NamedEntry&)>& visit) const {
+  for (const Bytes& table : {folder_key(Table::live, folder), folder_key(Table::dead, folder)}) {
+    for (auto [first, last] = bounds_below(table, path);;) {
+      const KvItems items = range(first, last, kChunk);
+      for (const auto& [key, value] : items) {
+        const auto named = decode_entry(folder, BytesView(key).substr(table.size()), value);
+        if (!named) return damaged("an entry of a path");
+        visit(*named);
+      }
+      if (items.size() < kChunk) break;
+      first = just_above(items.back().first);
+    }
+  }
+}
+
 bool IndexView::may_have_below(FolderId folder, std::string_view directory) const {
   const auto holds = [&](Table table) {
     const auto [first, last] = bounds_below(folder_key(table, folder), directory);

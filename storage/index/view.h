@@ -1,4 +1,5 @@
 #pragma once
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -25,6 +26,10 @@ class IndexView {
                                                        std::string_view after,
                                                        std::size_t limit) const;
   bool has_live_child(FolderId folder, std::string_view directory) const;
+  // Visits all entries whose paths have the same first kPathHeadBytes as `path`, which must be at
+  // least that long. The order is arbitrary.
+  void for_each_with_head(FolderId folder, std::string_view path,
+                          const std::function<void(const NamedEntry&)>& visit) const;
   // Returns false if the index certainly has no entry below the directory, not even a tombstone.
   bool may_have_below(FolderId folder, std::string_view directory) const;
   // Lists the paths of a table whose values are just path_in_value().

@@ -69,6 +69,29 @@ TEST_F(LoopCostTest, ARemovedDirectoryOfIgnoredFilesIsJudgedByItsChildrenAlone) 
   EXPECT_LT(kv_->items, kLevels / 2);
 }
 
+// The index has no key range for just the entries of such a directory.
+TEST_F(LoopCostTest, ANewPathBelowAVeryLongOneDoesNotReadItsSiblings) {
+  constexpr std::size_t kPaths = 100;
+  begin_counting("");
+  std::string top = "d";
+  make_directory(top);
+  for (int level = 0; level < 2; ++level) make_directory(top += "/" + std::string(240, 'n'));
+  kv_->items = 0;
+  for (std::size_t n = 0; n < kPaths; ++n) {
+    const std::string directory = top + "/" + std::to_string(n);
+    make_directory(directory);
+    EXPECT_TRUE(farm_.machines[0].index->below(1, directory, "", 1).empty());
+    farm_.upload(0, directory + "/f", "");
+  }
+  for (std::size_t n = 0; n < kPaths; ++n) {
+    for (const char* name : {"/f", ""}) {
+      disk().app_remove(top + "/" + std::to_string(n) + name);
+      farm_.observe(0, top + "/" + std::to_string(n) + name);
+    }
+  }
+  EXPECT_LT(kv_->items, 10 * kPaths);
+}
+
 TEST(ConflictCostTest, IndexReadsPerConflictDoNotGrowWithEarlierConflicts) {
   std::optional<CountingKv> kv;
   ReplicaFarm farm(2, true);

@@ -220,6 +220,39 @@ void random_step(Index& index, Model& model, Rng& rng, Dots& dots) {
             found == model.entries.end() ? std::nullopt : std::optional(found->second));
 }
 
+// So many paths share their first kPathHeadBytes that the index keeps counts of them.
+TEST(Index, KnowsWhatIsBelowVeryLongDirectories) {
+  Rng rng(1);
+  auto kv = make_memory_kv();
+  auto index = must_open(*kv);
+  std::map<std::string, PathEntry> model;
+  Dots dots;
+  const auto random_long_path = [&] {
+    std::string path = std::string(220, 'L') + "/" + std::string(219, 'M');
+    for (std::size_t left = 1 + rng() % 3; left > 0; --left)
+      path += "/" + std::string(rng() % 2 == 0 ? 3 : 12, static_cast<char>('a' + rng() % 2));
+    return path;
+  };
+  for (int step = 0; step < 1500; ++step) {
+    const std::string path = random_long_path(), directory = random_long_path();
+    index->put(1, path, model[path] = rng() % 3 ? random_entry(rng, dots, 1, path) : PathEntry{});
+    std::size_t entries = 0;
+    bool has_live = false, has_on_disk = false;
+    for (const auto& [other, e] : model) {
+      if (!below(other, directory)) continue;
+      entries += e.live || e.disk;
+      has_live |= e.live && e.live->content.kind != Kind::deleted;
+      has_on_disk |= e.disk && e.disk->state.present();
+    }
+    ASSERT_EQ(index->below(1, directory, "", SIZE_MAX).size(), entries) << step;
+    ASSERT_EQ(index->has_live_child(1, directory), has_live) << step;
+    ASSERT_EQ(index->may_have_on_disk_below(1, directory), has_on_disk) << step;
+    if (rng() % 100 != 0) continue;
+    ASSERT_TRUE(index->commit());
+    index = must_open(*kv);
+  }
+}
+
 TEST(Index, EqualsThePlainModelUnderRandomChangesCommitsAndReopens) {
   for (unsigned seed = 1; seed <= 12; ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
