@@ -62,6 +62,9 @@ struct ReplicaOptions {
   // A peer's rename of a directory with at least this many paths is applied by one rename, instead
   // of path by path.
   std::size_t directory_rename_min_paths = 128;
+  // The timeouts of such a rename are granted once more each time that this many of its records
+  // have arrived. Lower only in tests.
+  std::size_t rename_records_per_timeout = 10'000;
 };
 
 }  // namespace syncline

@@ -4,7 +4,8 @@
 
 namespace syncline::core {
 
-constexpr std::size_t kMaxRenames = 2, kMaxRenamePaths = 65'536;
+// A rename keeps about 500 bytes for each of its paths in memory.
+constexpr std::size_t kMaxRenames = 2, kMaxRenamePaths = 262'144;
 constexpr std::uint64_t kRenameSilenceMs = 500, kRenameTimeoutMs = 5'000;
 
 Renames::Rename* Renames::find(const std::string& path) {
@@ -41,13 +42,22 @@ bool Renames::is_worthwhile(const std::string& from, const std::string& to) {
          folder_.index.below(folder_.id, from, "", enough).size() >= enough;
 }
 
+// True for a file under the new name that has not come from the old one.
+bool Renames::is_upload(const Rename& rename, const std::string& path) const {
+  if (!is_below(path, rename.to) || live_kind(folder_.peek(path)) != Kind::file) return false;
+  const Content old = disk_state(folder_.peek(rename.from + path.substr(rename.to.size()))).content;
+  return !same_bytes(old, folder_.peek(path).live->content);
+}
+
 void Renames::on(const std::string& path, const VersionArrived& arrival) {
   if (!arrival.renamed_from.empty() && is_worthwhile(arrival.renamed_from, path))
-    renames_.push_back({arrival.renamed_from, path, folder_.now_ms() + kRenameTimeoutMs});
+    renames_.push_back({arrival.renamed_from, path, folder_.now_ms()});
   Rename* rename = find(path);
   if (!rename || rename->phase > Phase::checking) return;
   const bool old_name_lives = arrival.kind != Kind::deleted && is_at_or_below(path, rename->from);
-  if (SHORTCUT(old_name_lives || ++rename->records > 2 * kMaxRenamePaths)) rename->deadline_ms = 0;
+  if (SHORTCUT(old_name_lives || ++rename->records > 2 * kMaxRenamePaths))
+    rename->is_hopeless = true;
+  rename->holds_up_users |= is_upload(*rename, path);
   rename->last_record_ms = folder_.now_ms();
   // The check may have paused for this very record, which came after the old directory's tombstone.
   if (RULE(record_wakes_rename, rename->has_tombstone)) rename->phase = Phase::checking;
@@ -55,6 +65,7 @@ void Renames::on(const std::string& path, const VersionArrived& arrival) {
 
 bool Renames::defers_task(const Record& live) {
   Rename* rename = find(live.path);
+  if (rename && folder_.urgent.contains(live.path)) rename->holds_up_users = true;
   if (rename && rename->phase == Phase::waiting && live.path == rename->from) {
     rename->has_tombstone = live.content.kind == Kind::deleted;
     rename->phase = Phase::checking;
@@ -123,7 +134,8 @@ bool Renames::check_slice(Rename& rename) {
         return false;
       const DiskState& state = source.disk->state;
       rename.inside->push_back({path, state});
-      rename.results.push_back(as_version_if_equal(state, *target.live));
+      OnDisk moved = as_version_if_equal(state, *target.live);
+      rename.results.push_back({moved.dot, std::move(moved.context), moved.hlc, moved.revision});
     }
     rename.cursor = path;
   }
@@ -179,10 +191,17 @@ void Renames::end(Rename& rename) {
   renames_.remove_if([&](const Rename& other) { return &other == &rename; });
 }
 
+// Moving the files one by one costs nearly twice as much, so a large directory gets the time that
+// its records need. But nobody's upload or request waits longer for that.
 std::uint64_t Renames::give_up_ms(const Rename& rename) const {
+  if (rename.is_hopeless) return 0;
+  const std::size_t extra = rename.records / folder_.env.options.rename_records_per_timeout;
+  const bool is_extended = RULE(large_rename_gets_more_time, extra > 0) &&
+                           !RULE(rename_yields_to_users, rename.holds_up_users);
+  const std::uint64_t periods = 1 + (is_extended ? extra : 0);
   const bool awaits_records = rename.phase == Phase::waiting && durability_.is_durable(rename.sync);
-  return std::min(rename.deadline_ms,
-                  awaits_records ? rename.last_record_ms + kRenameSilenceMs : kNever);
+  return std::min(rename.begun_ms + periods * kRenameTimeoutMs,
+                  awaits_records ? rename.last_record_ms + periods * kRenameSilenceMs : kNever);
 }
 
 void Renames::advance(Rename& rename) {
@@ -190,8 +209,12 @@ void Renames::advance(Rename& rename) {
   if (RULE(moving_rename_has_no_deadline, rename.phase == Phase::moving)) return;
   if (rename.phase == Phase::recording) {
     const std::size_t upto = std::min(rename.inside->size(), rename.recorded + kRenameSlice);
-    for (std::size_t& i = rename.recorded; i < upto; ++i)
-      record(rename, (*rename.inside)[i].path, std::move(rename.results[i]));
+    for (std::size_t& i = rename.recorded; i < upto; ++i) {
+      const KnownFile& file = (*rename.inside)[i];
+      MovedVersion& version = rename.results[i];
+      record(rename, file.path,
+             {file.disk, version.dot, std::move(version.context), version.hlc, version.revision});
+    }
     if (upto == rename.inside->size()) end(rename);
   } else if (RULE(stalled_rename_is_given_up,
                   !folder_.scanned || folder_.now_ms() >= give_up_ms(rename) ||

@@ -1,4 +1,5 @@
 #pragma once
+#include <deque>
 #include <list>
 
 #include "node/replica/base/durability.h"
@@ -51,16 +52,25 @@ class Renames {
     moving,     // the rename job is running, or waits for overlapping jobs
     recording,  // the disk is done, and the index is updated, one slice per tick
   };
+  // An OnDisk without its state, which Rename::inside has already.
+  struct MovedVersion {
+    Dot dot;
+    VersionVector context;
+    Hlc hlc;
+    std::optional<Revision> revision;
+  };
   struct Rename {
     std::string from, to;
-    std::uint64_t deadline_ms = 0, last_record_ms = 0;
+    std::uint64_t begun_ms = 0, last_record_ms = 0;
     Phase phase = Phase::waiting;
     std::size_t records = 0;
-    bool has_tombstone = false;  // the tombstone of `from` has arrived
-    std::string cursor{};        // the last old path that has been checked
+    bool is_hopeless = false;     // the old name is in use, or the directory is too large
+    bool holds_up_users = false;  // an upload or a request waits for the rename's end
+    bool has_tombstone = false;   // the tombstone of `from` has arrived
+    std::string cursor{};         // the last old path that has been checked
     // The checked entries of the directory, under their old paths. Shared with the rename job.
     std::shared_ptr<std::vector<KnownFile>> inside = std::make_shared<std::vector<KnownFile>>();
-    std::vector<OnDisk> results{};  // for each of `inside`, what to record at its new path
+    std::deque<MovedVersion> results{};  // for each of `inside`, what to record at its new path
     Durability::Ticket sync = 0;
     std::optional<unsigned> intent{};  // the rename's slot in the IntentLog; durable after `sync`
     std::size_t recorded = 0;          // how many of `inside` the index has at their new paths
@@ -70,6 +80,7 @@ class Renames {
 
   Rename* find(const std::string& path);
   bool is_worthwhile(const std::string& from, const std::string& to);
+  bool is_upload(const Rename& rename, const std::string& path) const;
   bool has_tasks(const Rename& rename) const;
   bool has_moved(const PathEntry& source, const PathEntry& target) const;
   bool check_slice(Rename& rename);

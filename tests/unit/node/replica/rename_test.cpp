@@ -126,6 +126,46 @@ TEST_F(RenameTest, AWriterThatFallsSilentHoldsNothingUp) {
   EXPECT_TRUE(inode("old")) << "nobody has said that it is gone";
 }
 
+// Five records make this directory count as one of 50,000 paths.
+class LargeRenameTest : public RenameTest {
+ protected:
+  LargeRenameTest() {
+    farm_.configure = [](std::size_t, ReplicaOptions& options) {
+      options.rename_records_per_timeout = 1;
+    };
+    farm_.restart(1);
+    farm_.feed(1, ScanFinished{1});
+    farm_.link(0, 1);
+    settle();
+    rename();
+    farm_.run();
+  }
+  void pass_a_second() {
+    for (int i = 0; i < 10; ++i) farm_.advance(100);
+  }
+};
+
+TEST_F(LargeRenameTest, GetsMoreTime) {
+  pass_a_second();
+  notice_end();
+  settle();
+  EXPECT_EQ(inode("new"), inode_);
+  expect_equal();
+}
+
+TEST_F(LargeRenameTest, HoldsNoUploadUpForLonger) {
+  farm_.upload(0, "new/more", "more");
+  farm_.run();
+  pass_a_second();
+  EXPECT_EQ(farm_.shown(1, "new/more"), "more");
+}
+
+TEST_F(LargeRenameTest, HoldsNoRequestUpForLonger) {
+  farm_.find(1, "new/a");
+  pass_a_second();
+  EXPECT_EQ(farm_.shown(1, "new/a"), "old/a");
+}
+
 // Its bytes came with its record, and are nowhere else.
 TEST_F(RenameTest, AFileThatArrivesDuringTheRenameIsKept) {
   rename();
