@@ -44,6 +44,9 @@ namespace syncline {
 namespace {
 
 constexpr std::chrono::milliseconds kRetrySlowCommit{20}, kRetryFailedCommit{1000};
+// How long a turn of the loop goes on taking the peers' messages, so that a stream of changes does
+// not keep the node from answering.
+constexpr std::chrono::milliseconds kDeliveryTime{10};
 
 // For std::visit. There is no catch-all: a request or effect without a handler does not compile.
 template <class... Handler>
@@ -261,7 +264,10 @@ void Daemon::update_members() {
 }
 
 void Daemon::process_events() {
-  for (links_.deliver(); driver_.has_events() || members_.dirty(); links_.deliver()) {
+  const auto deliver = [this, until = Clock::now() + kDeliveryTime] {
+    if (!links_.deliver(until)) loop_.post([] {});
+  };
+  for (deliver(); driver_.has_events() || members_.dirty(); deliver()) {
     if (members_.dirty()) update_members();
     driver_.step();
     if (!commit()) return;

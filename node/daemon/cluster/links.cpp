@@ -15,6 +15,8 @@ constexpr std::size_t kMaxOverflowBytes = 40 << 20;  // with requested data; abo
 constexpr std::size_t kMaxInboxBytes = 64 << 20, kMaxStalledBytes = 64 << 20;
 constexpr std::size_t kMaxReportedLatencies = 1024;
 constexpr std::size_t kDeliveryBatch = 8;  // small, since Replica::is_full() lags by one batch
+// A batch also ends at this size, because that may be hundreds of versions without contents.
+constexpr std::size_t kDeliveryBytes = 32 << 10;
 constexpr std::string_view kCloneRefuserKey = "refused as clone";
 
 Links::Links(const Home& home, Loop& loop, ReplicaDriver& driver, MemberDriver& members,
@@ -288,13 +290,19 @@ void Links::received(const NodeId& peer, Lane lane, SharedBytes message) {
 
 // A full replica drops the bytes of new files and fetches them again later. That is wasteful, but
 // better than delaying the other messages in the inbox for long.
-void Links::deliver() {
-  for (std::size_t n = 0; n < kDeliveryBatch && !inbox_.empty(); ++n) {
-    const bool overdue = Clock::now() - inbox_.front().since > kMaxInboxAge;
-    if (driver_.replica().is_full() && !overdue && inbox_bytes_ <= kMaxInboxBytes) return;
+bool Links::deliver(Clock::time_point until) {
+  std::size_t bytes = 0;
+  for (std::size_t n = 0; n < kDeliveryBatch && bytes < kDeliveryBytes && !inbox_.empty(); ++n) {
+    const Clock::time_point now = Clock::now();
+    if (inbox_bytes_ <= kMaxInboxBytes) {
+      if (driver_.replica().is_full() && now - inbox_.front().since <= kMaxInboxAge) break;
+      if (now >= until) return false;
+    }
+    bytes += inbox_.front().message.size();
     post(inbox_.front());
     inbox_.pop_front();
   }
+  return true;
 }
 
 void Links::post(Incoming& incoming) {

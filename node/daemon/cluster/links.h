@@ -53,8 +53,9 @@ class Links final : private TransportHandler {
   void receive();
   // Replaces receive() and flush() while commits fail. Keeps links alive if the disk is only slow.
   void keep_alive();
-  // Posts a few messages from the inbox, unless the replica is full.
-  void deliver();
+  // Posts a few messages from the inbox, unless the replica is full. From `until` on, it leaves
+  // them for the loop's next turn and returns false, unless the inbox has outgrown its limit.
+  bool deliver(Clock::time_point until);
   void report_round_trips();  // posts LinkPath events, at most once a second
   // Queues a message in order. Posts SendRefused if the queue is full.
   void send(Send& message);
