@@ -11,6 +11,12 @@ target_link_libraries(link_bench PRIVATE syncline_node)
 # The long line of scripts/bench.
 if(CMAKE_SYSTEM_NAME STREQUAL "Linux")
   add_executable(wan_line wan_line.cpp)
+  # Measures the steps of a node's event loop. It is preloaded, so it is built without sanitizers.
+  add_library(loop-meter MODULE loop_meter.c)
+  target_link_libraries(loop-meter PRIVATE ${CMAKE_DL_LIBS})
+  set_target_properties(loop-meter PROPERTIES
+                        PREFIX "" COMPILE_OPTIONS -Wall LINK_OPTIONS ""
+                        LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 endif()
 
 if(CMAKE_BUILD_TYPE STREQUAL "Debug")  # its figures would mean nothing

@@ -33,6 +33,7 @@ import rows_files  # noqa: E402
 import rows_limits  # noqa: E402
 import rows_links  # noqa: E402
 import rows_million  # noqa: E402
+import rows_removal  # noqa: E402
 import rows_site  # noqa: E402
 import rows_upload  # noqa: E402
 import rows_versions  # noqa: E402
@@ -56,6 +57,7 @@ ROWS = (
     *rows_deploy.ROWS,
     *rows_barrier.ROWS,
     *rows_barrier_trouble.ROWS,
+    *rows_removal.ROWS,
     *rows_million.ROWS,
 )
 START_S = 1800  # for a million files on both sides

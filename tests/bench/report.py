@@ -17,6 +17,8 @@ def size(value):
 # key: (label, how to print it, whether more is better), in the order of the table
 FIGURES = {
     "s": ("time", seconds, False),
+    "step_ms": ("longest step", lambda v: f"{v:.0f} ms", False),
+    "peer_step_ms": ("on the peer", lambda v: f"{v:.0f} ms", False),
     "cold_join_s": ("with a cold cache", seconds, False),
     "restart_s": ("after a restart", seconds, False),
     "cold_restart_s": ("with a cold cache", seconds, False),

@@ -4,6 +4,7 @@ import shutil
 import network
 import rows_barrier
 import rows_deploy
+import rows_removal
 import rows_site
 from contestant import Failed
 from contestant_rsync import Lsyncd, Rsync, RsyncCompressed, RsyncPull, RsyncSsh
@@ -72,7 +73,8 @@ class Stages:
         if stage not in (
             *rows_site.JOINS,
             "million-join",
-        ):  # there the start is what the row measures
+            rows_removal.STAGE,
+        ):  # there the row starts the nodes itself
             contestant.start()
             contestant.settle()
         return contestant
