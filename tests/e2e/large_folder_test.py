@@ -116,6 +116,30 @@ class ChangedCtime(LargeFolderTest):
         )
 
 
+class ReplacedDirectory(LargeFolderTest):
+    """A symlink takes the place of a directory, so that one read finds all of its files gone."""
+
+    nodes = 0
+    many_files = True
+    files = 6000  # a scan counts them in several slices
+
+    def test_the_start_publishes_it_in_slices_and_asks_nobody(self):
+        first, second = self.farm.form(2)
+        for number in range(self.files):
+            (first.folder / f"old/{number // 1000}").mkdir(parents=True, exist_ok=True)
+            (first.folder / f"old/{number // 1000}/{number}").touch()
+        self.wait_equal(240)
+        first.stop()
+        (first.folder / "old").rename(first.folder.with_name("elsewhere"))
+        (first.folder / "old").symlink_to("new")
+        first.start()
+        first.wait_ready(self.deadline(120))
+        first.command("wait", first.folder, "--timeout", f"{self.deadline(50)}s")
+        self.assertTrue((second.folder / "old").is_symlink())
+        self.assertEqual(first.status()["folders"][0]["state"], "ok")
+        self.assertEqual(first.conflicts(), [])
+
+
 class Verify(LargeFolderTest):
     nodes = 0
     total = 4200 * MIB

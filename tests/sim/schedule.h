@@ -175,6 +175,8 @@ inline constexpr QueueKnob kQueueKnobs[] = {
     {"scan_backlog", &QueueLimits::scan_backlog, 6},
     {"slice_entries", &QueueLimits::slice_entries, 8},
     {"events_at_once", &QueueLimits::events_at_once, 8},
+    {"removed_at_once", &QueueLimits::removed_at_once, 3},
+    {"waiting_deletions", &QueueLimits::waiting_deletions, 4},
 };
 
 struct Schedule {

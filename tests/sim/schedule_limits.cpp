@@ -2,12 +2,16 @@
 // the same way, because a schedule that reached the real limits would take too long.
 #include <fmt/format.h>
 
+#include <span>
+
 #include "tests/sim/schedule_parts.h"
 
 namespace syncline::sim {
 namespace {
 
 constexpr std::uint64_t kMaxBulkFiles = 10;
+// Further knobs are drawn after the steps, so that adding one leaves the steps of all seeds alone.
+constexpr std::size_t kKnobsBeforeSteps = 11;
 
 // Returns one operation on all files of `directory`. Updates `directory` if the files move.
 std::vector<Step> bulk_operation(Random& random, std::string& directory, std::uint64_t files) {
@@ -47,10 +51,15 @@ void add_bulk_operations(Random& random, Schedule& out) {
 Schedule with_small_limits(Schedule schedule) {
   // Neighbouring seeds share most numbers of a stream, so the seed is scrambled first.
   Random random(Random(schedule.seed, 70).next());
-  for (const QueueKnob& knob : kQueueKnobs) {
-    if (random.chance(500)) schedule.conditions.queues.*knob.field = random.between(1, knob.small);
-  }
+  const auto draw = [&](std::span<const QueueKnob> knobs) {
+    for (const QueueKnob& knob : knobs) {
+      if (random.chance(500))
+        schedule.conditions.queues.*knob.field = random.between(1, knob.small);
+    }
+  };
+  draw(std::span(kQueueKnobs).first(kKnobsBeforeSteps));
   add_bulk_operations(random, schedule);
+  draw(std::span(kQueueKnobs).subspan(kKnobsBeforeSteps));
   return schedule;
 }
 

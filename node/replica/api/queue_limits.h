@@ -14,6 +14,8 @@ struct QueueLimits {
   // If this many reads wait in a group (see PathTable::enqueue()), further ones are a *burst*, such
   // as an archive that is being unpacked, and get bulk priority.
   std::size_t burst_reads = 32;
+  // If this many deletions wait in one directory, a scan of it takes the place of further ones.
+  std::size_t waiting_deletions = 16'384;
   // A pass of PathTable::next_read() over the queue gives up after skipping this many blocked
   // reads. The next pass follows when a job ends.
   std::size_t passed_over = 256;
@@ -32,6 +34,8 @@ struct QueueLimits {
   std::size_t slice_entries = 2000;
   // How many events the loop takes from the watcher in one turn.
   std::size_t events_at_once = 512;
+  // How many paths below a removed directory are published as deleted in one step.
+  std::size_t removed_at_once = 256;
 };
 
 }  // namespace syncline

@@ -79,6 +79,19 @@ PathTable::Slot PathTable::slot_of(const PendingRead& read) {
   return {read.priority, comes_first ? 0 : read.due_ms, read.ticket};
 }
 
+std::string PathTable::group_of(char kind, std::string_view path) const {
+  const std::string_view directory = parent_path(path);
+  const PendingRead* above = waiting(directory);
+  std::string group(1, kind);
+  group += above && !above->group.empty() ? std::string_view(above->group).substr(1) : directory;
+  return group;
+}
+
+std::size_t PathTable::deletions_beside(std::string_view path) const {
+  const auto group = groups_.find(group_of('D', path));
+  return group == groups_.end() ? 0 : group->second;
+}
+
 // Gives the read its priority, and enters it in the queue.
 //
 // A *group* is the small files, the large files or the deletions of one directory. A directory that
@@ -89,12 +102,9 @@ void PathTable::enqueue(PendingRead& read) {
   const ReadRequest& request = read.request;
   bool is_crowded = false;
   if (read.busy_reads == 0 && priority_of(read, false) != Priority::background) {
-    const std::string_view directory = parent_path(request.path);
-    const PendingRead* above = waiting(directory);
-    read.group = is_large(request) ? "L" : "S";
-    if (RULE(deletion_overtakes_burst, is_deletion(read))) read.group = "D";
-    read.group +=
-        above && !above->group.empty() ? std::string_view(above->group).substr(1) : directory;
+    char kind = is_large(request) ? 'L' : 'S';
+    if (RULE(deletion_overtakes_burst, is_deletion(read))) kind = 'D';
+    read.group = group_of(kind, request.path);
     is_crowded = ++groups_[read.group] > limits_.burst_reads;
   }
   // The old name of a renamed file waits for the new name. If that is in a burst, the old name
@@ -263,6 +273,10 @@ std::vector<LongWait> PathTable::long_waits(std::uint64_t before_ms) const {
     if (since_ms <= before_ms) waits.push_back({read.request.path, since_ms, is_open});
   }
   return waits;
+}
+
+std::size_t PathTable::scan_backlog() const {
+  return scan_backlog_ + (RULE(removal_pauses_scans, removing_ > 0) ? limits_.scan_backlog : 0);
 }
 
 std::uint64_t PathTable::scan_backlog_bytes() const {

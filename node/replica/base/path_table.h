@@ -57,6 +57,8 @@ class PathTable {
   void mark(const std::string& path, ReadCause cause = ReadCause::retry);
   // Returns null if no read of the path waits. Valid until the table changes.
   const PendingRead* waiting(std::string_view path) const;
+  // Returns how many reported deletions wait for their reads in the path's group of deletions.
+  std::size_t deletions_beside(std::string_view path) const;
   // Returns the reads at and below a path that wait or are running. Valid until the table changes.
   std::vector<const PendingRead*> reads_below(const std::string& directory) const;
   // Returns the paths at and below `directory` that a job has claimed.
@@ -94,6 +96,9 @@ class PathTable {
   ReportTime report_time(const std::string& path) const;
   // Keeps the claim after the read, while a worker computes the delta that is sent with the change.
   void begin_publishing(const std::string& path);
+  // The same for a directory that is gone, while the deletions of its entries are published. So
+  // flushes wait for the last of them, and no job changes a path below the directory meanwhile.
+  void begin_removing(const std::string& path);
   // Ends the claim. Returns true if a closed file was found open again, and flush() has given up
   // waiting for its change.
   bool end_read(const Observation& seen, ReadEnd end);
@@ -141,8 +146,10 @@ class PathTable {
   // True while a read, a scan or a closed file may lead to a new version.
   bool is_reading() const { return running_reads_ > 0 || are_scans_running_ || !changes_.empty(); }
   bool has_waiting_reads() const { return !waiting_.empty(); }
-  // Returns the number of reads that scans have asked for, and that have not ended.
-  std::size_t scan_backlog() const { return scan_backlog_; }
+  // Returns the number of reads that scans have asked for, and that have not ended. The removal of
+  // a directory counts as a full backlog, which makes scans pause. They would find the rest of its
+  // entries missing, and might stop the folder for that.
+  std::size_t scan_backlog() const;
   // Returns the size of the files that those reads will probably hash. Visits every waiting read.
   std::uint64_t scan_backlog_bytes() const;
   // Returns a few of the paths whose file has been open, or whose read has been due, since
@@ -173,6 +180,7 @@ class PathTable {
     std::string old_name{};  // the second path that a rename has claimed
     bool covers_subtree = false;
     bool has_begun = false;               // no older claim is left below, so the job may run
+    bool is_removing = false;             // see begin_removing()
     std::vector<std::string> parked{};    // the paths of applies that wait for this claim's end
     std::unique_ptr<PendingRead> read{};  // set while reading and publishing
     ChangeTicket covers_upto = 0;         // the latest ticket at the time of the claim
@@ -189,6 +197,7 @@ class PathTable {
   static Slot slot_of(const PendingRead& read);
   Kind known_kind(std::string_view path) const;
   bool is_deletion(const PendingRead& read) const;
+  std::string group_of(char kind, std::string_view path) const;
   void enqueue(PendingRead& read);
   void dequeue(PendingRead& read);
   PendingRead take(Waiting::iterator at);
@@ -232,7 +241,7 @@ class PathTable {
   ReportTime last_report_;
   // The ordered scans that have not ended, by directory.
   std::map<std::string, ChangeTicket> scans_;
-  std::size_t running_reads_ = 0, publishing_ = 0, scan_backlog_ = 0;
+  std::size_t running_reads_ = 0, publishing_ = 0, removing_ = 0, scan_backlog_ = 0;
   std::map<Priority, std::uint64_t> read_ended_ms_;  // when each priority last made progress
   bool are_scans_running_ = false;
 };

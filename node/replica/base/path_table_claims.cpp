@@ -159,6 +159,12 @@ void PathTable::begin_publishing(const std::string& path) {
   ++publishing_;
 }
 
+void PathTable::begin_removing(const std::string& path) {
+  begin_publishing(path);
+  claims_.at(path).is_removing = true;
+  ++removing_;
+}
+
 // Returns a new attempt for a *read* (a check of a path for local changes) that could not publish
 // its file. The callbacks are not carried over, because end_read() has already answered them.
 static PendingRead repetition_of(PendingRead&& read, bool was_busy, std::uint64_t now_ms) {
@@ -184,6 +190,7 @@ bool PathTable::end_read(const Observation& seen, ReadEnd end) {
   } else {
     load_[read.priority] -= load_of(read.request);
   }
+  removing_ -= own.is_removing;
   --running_reads_;
   read_ended_ms_[read.priority] = env_.now.mono_ms;
   const ChangeTicket upto = own.covers_upto;

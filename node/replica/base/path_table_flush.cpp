@@ -115,7 +115,8 @@ Obstacle::Kind PathTable::flush(ClientRole role, ChangeTicket upto, const std::s
 }
 
 std::optional<PathReason> PathTable::why_unread(const std::string& path) const {
-  if (step_of(path) == Step::publishing) return PathReason::making_delta;
+  if (step_of(path) == Step::publishing && !claims_.at(claims_.at(path).owner).is_removing)
+    return PathReason::making_delta;
   const PendingRead* read = read_at(path) ? read_at(path) : waiting(path);
   if (read && read->busy_reads > 0) return std::nullopt;  // the caller checks if it is still open
   return read && read->request.closed ? std::optional(PathReason::not_read_yet) : std::nullopt;

@@ -47,7 +47,7 @@ void PathTable::check_claims(const InvariantCheck& expect) const {
 }
 
 void PathTable::check_counters(const InvariantCheck& expect) const {
-  std::size_t running = 0, publishing = 0, of_scans = 0;
+  std::size_t running = 0, publishing = 0, removing = 0, of_scans = 0;
   std::map<Priority, std::uint64_t> loads;
   for (const auto& [path, read] : waiting_) of_scans += read.is_of_scan;
   for (const auto& [path, claim] : claims_) {
@@ -55,10 +55,12 @@ void PathTable::check_counters(const InvariantCheck& expect) const {
     ++running;
     of_scans += claim.read->is_of_scan;
     publishing += claim.step == Step::publishing;
+    removing += claim.is_removing;
     if (claim.step == Step::reading) loads[claim.read->priority] += load_of(claim.read->request);
   }
   expect(running_reads_ == running, "running_reads_ counts the claims of reads");
   expect(publishing_ == publishing, "publishing_ counts the claims that are publishing");
+  expect(removing_ == removing, "removing_ counts the claims of removed directories");
   expect(scan_backlog_ == of_scans, "scan_backlog_ counts the waiting and running reads of scans");
   for (const auto& [priority, load] : load_) {
     const auto sum = loads.find(priority);

@@ -13,7 +13,8 @@ std::vector<LongWait> PathTable::stalled_jobs(std::uint64_t before_ms) const {
   std::vector<LongWait> jobs;
   std::uint64_t largest_bytes = 0;
   for (const auto& [path, claim] : claims_) {
-    if (claim.owner != path || claim.since_ms > before_ms) continue;
+    // A removal waits for no job, and takes minutes if the directory has millions of files.
+    if (claim.owner != path || claim.since_ms > before_ms || claim.is_removing) continue;
     jobs.push_back({path, claim.since_ms});
     const PathEntry* entry = env_.index.peek(folder_, path);
     largest_bytes = std::max({largest_bytes, entry ? disk_state(*entry).content.size : 0,

@@ -81,7 +81,7 @@ void Debouncer::on(const WatchEvent& event) {
   if (event.kind == EventKind::attributes && event.directory)
     return debounce(
         {.path = event.path.empty() ? std::string(kRootPath) : event.path, .directory = true});
-  on_entry(event);
+  if (!leaves_deletion_to_scan(event)) on_entry(event);
   if (event.kind == EventKind::arrived && event.directory) recheck_below(event.path);
 }
 
@@ -135,6 +135,20 @@ void Debouncer::on_modified(const WatchEvent& event) {
   if (!earlier) return mark(request_for(event), unclosed_delay_ms());
   if (earlier->request.modified && earlier->cause <= ReadCause::watcher) return;
   table_.mark({request_for(event), ReadCause::watcher, earlier->due_ms, earlier->delay});
+}
+
+// `rm -r` is many times faster than its reads. Without this, a huge directory would fill the
+// PathTable, which costs memory, and ends in a scan of the whole folder.
+bool Debouncer::leaves_deletion_to_scan(const WatchEvent& event) {
+  if (event.kind != EventKind::vanished || event.directory || table_.waiting(event.path) ||
+      table_.step_of(event.path) != PathTable::Step::idle ||
+      !RULE(many_deletions_become_a_scan,
+            table_.deletions_beside(event.path) >= env_.options.queues.waiting_deletions))
+    return false;
+  const std::string directory = parent_of(event.path);
+  if (scans_.empty() || scans_.back().directory != directory)
+    add_scan(directory, "", ChangeSize::small);
+  return true;
 }
 
 // Handles a name that was created, closed or removed, or whose attributes have changed.

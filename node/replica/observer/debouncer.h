@@ -42,6 +42,7 @@ class Debouncer {
   void on(const WatchEvent& event);
   bool backs_off(const WatchEvent& event);
   void on_modified(const WatchEvent& event);
+  bool leaves_deletion_to_scan(const WatchEvent& event);
   void on_entry(const WatchEvent& event);
   void on_moved(const WatchEvent& event);
   void on_subtree(const WatchEvent& event);

@@ -9,18 +9,28 @@ namespace syncline::core {
 // application could use such paths to stall the event loop.
 constexpr std::size_t kSweepEntries = 256, kSweepPathBytes = 8 << 10;
 
-template <class Visit>
-void Holds::for_each_held_below(const std::string& directory, Visit visit) {
-  std::string after = directory;
-  // Most directories have nothing held below them, so the first page is short.
-  for (std::size_t limit = 1;; limit = kPageEntries) {
-    const auto page = folder_.index.held(folder_.id, after, limit);
-    if (page.empty()) return;
+// Returns true after the last page.
+bool Holds::visit_page(HeldPass& pass) {
+  // Most directories have nothing held below them, so the first read is short.
+  for (const std::size_t limit : {std::size_t{1}, kSweepEntries}) {
+    const auto page = folder_.index.held(folder_.id, pass.cursor, limit);
     for (const std::string& path : page) {
-      if (SHORTCUT(!is_at_or_below(path, directory))) return;
-      visit(path, folder_.get(path));
+      if (SHORTCUT(!is_at_or_below(path, pass.directory))) return true;
+      pass.visit(path, folder_.get(path));
     }
-    after = page.back();
+    if (page.size() < limit) return true;
+    pass.cursor = page.back();
+  }
+  return false;
+}
+
+// Visits the first page now, and leaves the others to tick(). Replaces a pass with the same id.
+void Holds::begin_pass(PassId id, const std::string& directory, Visit visit) {
+  HeldPass pass{directory, directory, std::move(visit)};
+  if (visit_page(pass)) {
+    held_passes_.erase(id);
+  } else {
+    held_passes_.insert_or_assign(std::move(id), std::move(pass));
   }
 }
 
@@ -38,20 +48,26 @@ void Holds::on_rules(std::shared_ptr<const IgnoreRules> rules) {
 void Holds::on_scan_finished() {
   if (std::exchange(folder_.policy.awaits_scan, false)) sweep_ = Sweep{{}, true};
   // The folder may no longer be send-only or receive-only, so check what was held for that reason.
-  for_each_held_below("", [&](const std::string& path, const PathEntry& entry) {
-    if (entry.held == Held::unapplied) folder_.paths.update_hold(path);
-    // Publish only the local changes from the time when the folder was receive-only. At a path with
-    // a peer's unapplied change, the disk has just an outdated version.
-    if (RULE(scan_publishes_only_local_changes,
-             entry.held != Held::unpublished || folder_.policy.receive_only()))
-      return;
-    if (!entry.disk) return folder_.paths.release(path, Held::unpublished);
-    if (!is_on_disk(entry)) return publisher_.remove(path, entry, {.offline = true});
-    publisher_.publish({observation_of(path, entry.disk->state), entry, true});
-  });
+  begin_pass({Purpose::change_of_mode, ""}, "",
+             [this](const std::string& path, const PathEntry& entry) {
+               if (!folder_.scanned)
+                 return;  // the folder has stopped, and its next scan begins a new pass
+               if (entry.held == Held::unapplied) folder_.paths.update_hold(path);
+               // Publish only the local changes from the time when the folder was receive-only. At
+               // a path with a peer's unapplied change, the disk has just an outdated version.
+               if (RULE(scan_publishes_only_local_changes,
+                        entry.held != Held::unpublished || folder_.policy.receive_only()))
+                 return;
+               if (!entry.disk) return folder_.paths.release(path, Held::unpublished);
+               if (!is_on_disk(entry)) return publisher_.remove(path, entry, {.offline = true});
+               publisher_.publish({observation_of(path, entry.disk->state), entry, true});
+             });
 }
 
 bool Holds::tick() {
+  if (const auto first = held_passes_.begin(); first != held_passes_.end()) {
+    if (visit_page(first->second)) held_passes_.erase(first);
+  }
   if (!sweep_) return false;
   const bool releases = sweep_->releases;
   auto page = folder_.index.below(folder_.id, "", sweep_->cursor, kSweepEntries);
@@ -83,23 +99,39 @@ bool Holds::tick() {
 void Holds::release_below(const std::string& path) {
   const Policy& policy = folder_.policy;
   if ((!policy.receive_only() && !policy.send_only()) || folder_.counts().unapplied == 0) return;
-  for_each_held_below(path, [&](const std::string& below, const PathEntry& entry) {
-    if (policy.hold_for(below, entry) == Held::no) folder_.paths.release(below, Held::unapplied);
-  });
+  begin_pass({Purpose::release, path}, path,
+             [this](const std::string& below, const PathEntry& entry) {
+               if (folder_.policy.hold_for(below, entry) == Held::no)
+                 folder_.paths.release(below, Held::unapplied);
+             });
+}
+
+// The list of held paths also has peers' changes that were not applied.
+static bool is_local_change_below(const std::string& top, const std::string& path,
+                                  const PathEntry& entry) {
+  return !RULE(revert_takes_only_local_changes,
+               entry.held != Held::unpublished || !is_at_or_below(path, top));
+}
+
+std::size_t Holds::count_local_changes(const std::string& path) {
+  if (path.empty()) return folder_.counts().unpublished;
+  std::size_t count = 0;
+  HeldPass pass{"", "", [&](const std::string& held, const PathEntry& entry) {
+                  count += is_local_change_below(path, held, entry);
+                }};
+  while (!visit_page(pass)) {
+  }
+  return count;
 }
 
 Result<std::size_t> Holds::revert(const std::string& path) {
-  std::size_t count = 0;
-  for_each_held_below("", [&](const std::string& held, const PathEntry& entry) {
-    // The list also has peers' changes that were not applied, and paths outside of `path`.
-    if (RULE(revert_takes_only_local_changes,
-             entry.held != Held::unpublished || !is_at_or_below(held, path)))
-      return;
-    folder_.paths.revert(held);
-    ++count;
-  });
+  const std::size_t count = count_local_changes(path);
   if (count == 0)
     return fail(Error::Code::not_found, "nothing was changed here that could be reverted");
+  begin_pass({Purpose::revert, path}, "",
+             [this, path](const std::string& held, const PathEntry& entry) {
+               if (is_local_change_below(path, held, entry)) folder_.paths.revert(held);
+             });
   return count;
 }
 

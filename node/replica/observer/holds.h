@@ -1,4 +1,7 @@
 #pragma once
+#include <functional>
+#include <map>
+
 #include "node/replica/observer/publisher.h"
 
 namespace syncline::core {
@@ -15,12 +18,12 @@ class Holds {
   // at `path`.
   void release_below(const std::string& path);
   // Discards the local changes at and below `path` in a receive-only folder. Returns their number,
-  // or Error::not_found if there are none.
+  // or Error::not_found if there are none. Many changes take further ticks; see idle().
   Result<std::size_t> revert(const std::string& path);
 
-  // Continues the running Sweep. Returns true when one has ended that may have released paths.
+  // Continues the running passes. Returns true when a Sweep has ended that may have released paths.
   bool tick();
-  bool idle() const { return !sweep_; }
+  bool idle() const { return !sweep_ && held_passes_.empty(); }
 
  private:
   // A pass over all entries of the folder, one page per tick. New rules cause two passes. The first
@@ -30,13 +33,24 @@ class Holds {
     std::string cursor;
     bool releases = false;  // true for the second pass
   };
-  template <class Visit>
-  void for_each_held_below(const std::string& directory, Visit visit);
+  // A pass over the held paths at and below a directory, one page per tick.
+  using Visit = std::function<void(const std::string& path, const PathEntry& entry)>;
+  struct HeldPass {
+    std::string directory, cursor;
+    Visit visit;
+  };
+  enum class Purpose : std::uint8_t { change_of_mode, release, revert };
+  using PassId = std::pair<Purpose, std::string>;
+
+  void begin_pass(PassId id, const std::string& directory, Visit visit);
+  bool visit_page(HeldPass& pass);
+  std::size_t count_local_changes(const std::string& path);
   std::string rules_key() const { return "ignore/" + std::to_string(folder_.id); }
 
   FolderScope& folder_;
   Publisher& publisher_;
   std::optional<Sweep> sweep_;
+  std::map<PassId, HeldPass> held_passes_;
 };
 
 }  // namespace syncline::core

@@ -7,12 +7,14 @@
 
 namespace syncline::core {
 
-Observer::Observer(FolderScope& folder, const Peers& peers, DeltaCache& deltas, IntentLog& intents)
+Observer::Observer(FolderScope& folder, const Peers& peers, const LogSender& sender,
+                   DeltaCache& deltas, IntentLog& intents)
     : first_scan(folder),
       crash(folder, intents),
       power_loss(folder),
       publisher(folder, crash, power_loss),
       holds(folder, publisher),
+      removals(folder, publisher, sender),
       folder_(folder),
       peers_(peers),
       deltas_(deltas) {}
@@ -80,7 +82,7 @@ void Observer::on_ignored(PathObservation& observation) {
            observation.is_present() && is_on_disk(entry) && shows_version(entry) &&
                (entry.held == Held::no || entry.held == Held::ignored) &&
                !policy.ignores(path, entry))) {
-    publisher.remove_tree(observation);
+    if (!remove_tree(observation)) return;
     entry = folder_.get(path);
   }
   crash.forget(path);
@@ -161,11 +163,52 @@ void Observer::compare(PathObservation& observation) {
       return folder_.problems.report_unreadable(path, observation.seen.problem,
                                                 observation.seen.problem_kind, is_on_disk(entry));
     case Seen::absent:
-      if (path != kRootPath && is_on_disk(entry)) publisher.remove_tree(observation);
+      if (path != kRootPath && is_on_disk(entry) && remove_below(observation))
+        publisher.remove(observation);
       return;
     case Seen::present:
       return on_present(observation);
   }
+}
+
+// Publishes the removal of the entries, if the index has a directory at the observed path. Returns
+// false if that takes further steps. The caller must then stop, and on_emptied() calls it again.
+bool Observer::remove_below(const PathObservation& observation) {
+  if (disk_kind(observation.entry) != Kind::directory || observation.emptied) return true;
+  const auto make_callback = [&]() -> DirectoryRemovals::OnEmptied {
+    folder_.table.begin_removing(observation.path());
+    return [this, seen = observation.seen, offline = observation.offline,
+            interrupted = observation.interrupted, may_be_torn = observation.may_be_torn,
+            in_old_copy = observation.in_old_copy](const RemovalTime& time) {
+      on_emptied({.seen = seen,
+                  .entry = folder_.get(seen.path),
+                  .offline = offline,
+                  .interrupted = interrupted,
+                  .may_be_torn = may_be_torn,
+                  .in_old_copy = in_old_copy,
+                  .emptied = time});
+    };
+  };
+  return removals.begin(observation.path(), publisher.removal_time(observation), make_callback);
+}
+
+// Like remove_below(), but also publishes the removal of the path itself.
+bool Observer::remove_tree(const PathObservation& observation) {
+  if (!remove_below(observation)) return false;
+  publisher.remove(observation);
+  return true;
+}
+
+// The claim has kept the node's own jobs away, so the observation still follows all of them. The
+// ignore rules may have changed, though.
+void Observer::on_emptied(PathObservation observation) {
+  if (folder_.policy.ignores(observation.seen, observation.entry)) {
+    on_ignored(observation);
+  } else {
+    compare(observation);
+    folder_.post(observation.path(), PathInspected{.changed = observation.is_present()});
+  }
+  folder_.table.end_read(observation.seen, PathTable::ReadEnd::done);
 }
 
 // If the index has a file above the observed path, a directory has taken that file's place.
@@ -188,11 +231,11 @@ void Observer::on_present(PathObservation& observation) {
   // folder. A link that was synced before `safe_links` was turned on stays synced.
   if (auto why = folder_.policy.traits.refusal(path, observation.content());
       !why.empty() && !same_data(disk_state(entry).content, observation.content())) {
-    if (is_on_disk(entry)) publisher.remove_tree(observation);
+    if (is_on_disk(entry) && !remove_tree(observation)) return;
     return folder_.problems.report_unreadable(path, std::move(why), ProblemKind::unsupported_file,
                                               false);
   }
-  if (replaces_directory) publisher.remove_below(path, publisher.removal_time(observation));
+  if (replaces_directory && !remove_below(observation)) return;
   if (path == kRootPath && !is_on_disk(entry) && folder_.ledger.members.may_have_joined_later() &&
       !folder_.policy.receive_only()) {
     // A new member's root directory gets the earliest date, so that the cluster's attributes win.
@@ -329,6 +372,7 @@ bool Observer::do_peers_have(const PathObservation& observation) {
 bool Observer::proves_vacated(const Observation& moved) const {
   return !moved.vacated.empty() && moved.disk.content.kind == Kind::file &&
          disk_state(folder_.peek(moved.path)) == moved.disk &&
+         disk_kind(folder_.peek(moved.vacated)) != Kind::directory &&
          disk_state(folder_.peek(moved.vacated)).fingerprint.inode == moved.disk.fingerprint.inode;
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 #include "node/replica/contents/delta_cache.h"
+#include "node/replica/observer/directory_removals.h"
 #include "node/replica/observer/first_scan.h"
 #include "node/replica/observer/holds.h"
 #include "node/replica/peers/peers.h"
@@ -12,16 +13,19 @@ namespace syncline::core {
 // PathTable), so that none of this node's jobs can have outdated the result.
 class Observer {
  public:
-  Observer(FolderScope& folder, const Peers& peers, DeltaCache& deltas, IntentLog& intents);
+  Observer(FolderScope& folder, const Peers& peers, const LogSender& sender, DeltaCache& deltas,
+           IntentLog& intents);
 
   FirstScan first_scan;
   CrashRecovery crash;
   PowerLoss power_loss;
   Publisher publisher;
   Holds holds;
+  DirectoryRemovals removals;
 
   // Processes the result of a read. If a delta has to be computed before the change is published,
-  // the Observer keeps the read's claim on the path, and calls PathTable::end_read() itself later.
+  // or if a large directory has gone, the Observer keeps the read's claim on the path, and calls
+  // PathTable::end_read() itself later.
   void observe(const Observation& seen);
   // Processes a path that is missing while the file that identifies the folder, .syncline/folder,
   // is missing, too. The whole folder may be disappearing, so that must not be published as a
@@ -32,7 +36,8 @@ class Observer {
   // deleted without a read of its own.
   bool proves_vacated(const Observation& moved) const;
 
-  // True while a change of the path has been read, but waits for its delta before it is published.
+  // True while a change of the path has been read, but waits for its delta or for the removal of a
+  // directory's entries before it is published.
   bool is_publishing(const std::string& path) const {
     return folder_.table.step_of(path) == PathTable::Step::publishing;
   }
@@ -45,6 +50,9 @@ class Observer {
   void await_live_metadata(PathObservation& observation);
   bool is_left_by_crash(PathObservation& observation);
   void compare(PathObservation& observation);
+  [[nodiscard]] bool remove_below(const PathObservation& observation);
+  [[nodiscard]] bool remove_tree(const PathObservation& observation);
+  void on_emptied(PathObservation observation);
   void remove_files_above(const PathObservation& observation);
   void on_present(PathObservation& observation);
   bool is_unmodified(PathObservation& observation);

@@ -8,6 +8,14 @@ namespace syncline::core {
 
 using Seen = Observation::State;
 
+// What is known about the time at which an application removed a path. If neither field is set, the
+// removal is dated now.
+struct RemovalTime {
+  bool offline = false;  // the first scan has found it, so the time is unknown
+  std::optional<std::uint64_t> reported_ms{};  // when the watcher reported it, in ms since 1970
+  bool may_be_lost = false;  // perhaps no application has removed it; see PowerLoss::may_be_lost()
+};
+
 // The result of reading a path, together with the path's entry in the index. The steps of the
 // Observer pass it along, and keep `entry` up to date when they change the index.
 struct PathObservation {
@@ -21,6 +29,9 @@ struct PathObservation {
   std::optional<Hlc> interrupted{};
   bool may_be_torn = false;  // a power loss may have left the file incomplete
   bool in_old_copy = false;  // the file comes from a restored backup or a server image
+  // Set once DirectoryRemovals has deleted, in several slices, the entries of the directory that
+  // used to be at the path. The value is the time of those deletions.
+  std::optional<RemovalTime> emptied{};
 
   const std::string& path() const { return seen.path; }
   const Content& content() const { return seen.disk.content; }

@@ -248,25 +248,10 @@ void Publisher::fetch_again(const std::string& path, const PathEntry& entry) {
   folder_.post(path, PathChanged{});
 }
 
-// Deletes children before their parents, because the Ledger would bring a deleted directory back
-// while the index has an existing path below it.
-void Publisher::remove_below(const std::string& directory, const RemovalTime& time) {
-  std::vector<std::string> gone;
-  any_below(folder_.index, folder_.id, directory,
-            [&](const std::string& path, const PathEntry& entry) {
-              if (is_on_disk(entry)) gone.push_back(path);
-              return false;
-            });
-  std::ranges::sort(gone, preorder_less);  // the index orders very long paths differently
-  for (auto path = gone.rbegin(); path != gone.rend(); ++path) {
-    const PathEntry entry = folder_.get(*path);
-    if (entry.disk) remove(*path, entry, time);
-  }
-}
-
 // The read brings no time if something has taken the path's place, or if it has waited for longer
 // than the watcher's Removals are kept.
 RemovalTime Publisher::removal_time(const PathObservation& observation) const {
+  if (observation.emptied) return *observation.emptied;
   RemovalTime time{observation.offline, std::nullopt, power_loss_.may_be_lost(observation)};
   if (observation.is_absent() && observation.seen.removed_ms)
     time.reported_ms = observation.seen.removed_ms;
@@ -275,10 +260,8 @@ RemovalTime Publisher::removal_time(const PathObservation& observation) const {
   return time;
 }
 
-void Publisher::remove_tree(const PathObservation& observation) {
-  const RemovalTime time = removal_time(observation);
-  if (disk_kind(observation.entry) == Kind::directory) remove_below(observation.path(), time);
-  remove(observation.path(), observation.entry, time, observation.interrupted);
+void Publisher::remove(const PathObservation& observation) {
+  remove(observation.path(), observation.entry, removal_time(observation), observation.interrupted);
   discard_if_unused(parent_of(observation.path()));
 }
 

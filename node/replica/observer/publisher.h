@@ -4,14 +4,6 @@
 
 namespace syncline::core {
 
-// What is known about the time at which an application removed a path. If neither field is set, the
-// removal is dated now.
-struct RemovalTime {
-  bool offline = false;  // the first scan has found it, so the time is unknown
-  std::optional<std::uint64_t> reported_ms{};  // when the watcher reported it, in ms since 1970
-  bool may_be_lost = false;  // perhaps no application has removed it; see PowerLoss::may_be_lost()
-};
-
 // Turns an application's changes into versions: decides their dates, and which earlier versions
 // their writer had seen. In a receive-only folder, it only records the changes in the index.
 class Publisher {
@@ -26,10 +18,9 @@ class Publisher {
   // version that the node was applying there when it crashed; the removal is dated after it.
   void remove(const std::string& path, const PathEntry& entry, const RemovalTime& time,
               std::optional<Hlc> interrupted = {});
-  // Publishes the removal of everything below a directory.
-  void remove_below(const std::string& directory, const RemovalTime& time);
-  // Publishes the removal of the observed path, with everything below it.
-  void remove_tree(const PathObservation& observation);
+  // Publishes the removal of the observed path. If that was a directory, the removal of its entries
+  // must have been published before (see DirectoryRemovals).
+  void remove(const PathObservation& observation);
 
   // Returns when the application removed what the observation has found missing or replaced.
   RemovalTime removal_time(const PathObservation& observation) const;

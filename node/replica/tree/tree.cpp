@@ -10,7 +10,7 @@ Tree::Tree(Env& env, Ledger& ledger, const Gossip& gossip, TreeResources& shared
     : folder_(env, ledger, id, settings),
       transfers_(folder_, shared.budget),
       contents_(folder_, gossip.peers, shared.wants, shared.deltas, tasks_),
-      observer_(folder_, gossip.peers, shared.deltas, shared.intents),
+      observer_(folder_, gossip.peers, gossip.sender, shared.deltas, shared.intents),
       reader_(folder_, observer_, gossip.sender),
       applier_(folder_, tasks_, shared.budget, contents_, observer_, shared.intents,
                shared.durability, gossip.peers),
@@ -170,6 +170,7 @@ void Tree::tick() {
   folder_.damaged.tick();
   contents_.fetcher.tick();
   contents_.kept.tick(folder_.recovering || folder_.index.after_power_loss() || is_store_restored_);
+  observer_.removals.tick();
   if (observer_.holds.tick()) applier_.backlog.request_pass();
   applier_.space.tick();
   scheduler_.tick();
@@ -181,7 +182,8 @@ std::uint64_t Tree::next_tick_ms() const {
   if (!observer_.holds.idle()) return 0;
   return std::min({folder_.problems.next_tick_ms(), transfers_.next_tick_ms(),
                    applier_.retries.next_tick_ms(), applier_.backlog.next_tick_ms(),
-                   applier_.renames.next_tick_ms(), reader_.next_tick_ms()});
+                   applier_.renames.next_tick_ms(), reader_.next_tick_ms(),
+                   observer_.removals.next_tick_ms()});
 }
 
 Status Tree::repair(const std::string& path, const DiskState& known, const Hash128& found) {

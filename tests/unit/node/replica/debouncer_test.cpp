@@ -39,6 +39,22 @@ TEST_F(DebouncerTest, EachKindOfEventIsReadAfterItsOwnDelay) {
   }
 }
 
+TEST_F(DebouncerTest, AScanTakesOverFromTooManyDeletionsInOneDirectory) {
+  const std::size_t limit = QueueLimits{}.waiting_deletions;
+  std::vector<WatchEvent> events;
+  for (std::size_t n = 0; n < limit + 100; ++n)
+    events.push_back(file(EventKind::vanished, "d/" + std::to_string(n)));
+  events.push_back(file(EventKind::vanished, "other/f"));
+  for (const WatchEvent& event : events) know(event.path);
+  const auto first_excess = events.begin() + static_cast<std::ptrdiff_t>(limit);
+  hear({events.begin(), first_excess});
+  EXPECT_THAT(scans(), IsEmpty());
+  hear({first_excess, events.end()});
+  EXPECT_THAT(scans(), ElementsAre("d"));
+  EXPECT_EQ(table_.reads_below("d").size(), limit);
+  EXPECT_TRUE(table_.waiting("other/f"));
+}
+
 TEST_F(DebouncerTest, AnUploadIsOneReadAtItsClose) {
   hear({file(EventKind::vanished, "f"), file(EventKind::created, "f"),
         file(EventKind::modified, "f"), chmod("f"), closed("f")});

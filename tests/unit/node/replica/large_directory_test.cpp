@@ -1,0 +1,267 @@
+// Work on all paths of a directory is divided into slices, and has the result of a single step.
+#include "tests/unit/node/replica/farm.h"
+
+namespace syncline::testing::large_directory_cases {
+namespace {
+
+class LargeDirectoryTest : public ::testing::Test {
+ protected:
+  static constexpr std::size_t kSlice = 4, kFiles = 60;
+
+  LargeDirectoryTest() {
+    farm_.configure = [](std::size_t, ReplicaOptions& options) {
+      options.queues.removed_at_once = kSlice;
+    };
+    for (std::size_t n : {0u, 1u}) {
+      farm_.restart(n);
+      farm_.feed(n, ScanFinished{1});
+    }
+    farm_.link_all();
+  }
+  MemoryFileSystem& disk(std::size_t n) { return *farm_.machines[n].disk; }
+  Replica& replica(std::size_t n) { return *farm_.machines[n].replica; }
+  IndexCounts counts(std::size_t n) { return farm_.machines[n].index->counts(1); }
+  Kind kind_of(const std::string& path) {
+    return farm_.machines[0].index->get(1, path)->live->content.kind;
+  }
+  void settle() {
+    for (int i = 0; i < 100; ++i) farm_.advance(100);
+  }
+  void make_directory(const std::string& path) {
+    disk(0).app_make_directory(paths_.emplace_back(path));
+    farm_.observe(0, path);
+  }
+  // Fills `top` with subdirectories of ten files each, on both nodes.
+  void fill(const std::string& top) {
+    make_directory(top);
+    for (std::size_t n = 0; n < kFiles; ++n) {
+      const std::string directory = top + "/" + std::to_string(n / 10);
+      if (n % 10 == 0) make_directory(directory);
+      farm_.upload(0, paths_.emplace_back(directory + "/" + std::to_string(n % 10)), "old");
+    }
+    settle();
+    ASSERT_EQ(farm_.shown(1, top + "/5/9"), "old");
+  }
+  void remove_from_disk() {
+    for (auto path = paths_.rbegin(); path != paths_.rend(); ++path) disk(0).app_remove(*path);
+  }
+  // Ticks until `top` is no directory any more, and checks each slice.
+  void expect_slices(const std::string& top) {
+    for (int ticks = 0; kind_of(top) == Kind::directory; ++ticks) {
+      ASSERT_LT(ticks, 200);
+      const std::uint64_t before = counts(0).tombstones;
+      farm_.advance(1);
+      ASSERT_LE(counts(0).tombstones, before + kSlice + 1);
+      for (const std::string& path : paths_) {
+        if (path == top || kind_of(path) == Kind::deleted) continue;
+        ASSERT_EQ(kind_of(std::string(parent_path(path))), Kind::directory) << path;
+      }
+    }
+    for (const std::string& path : paths_) {
+      if (path == top) continue;
+      EXPECT_EQ(kind_of(path), Kind::deleted) << path;
+    }
+  }
+
+  ReplicaFarm farm_{2, true};
+  std::vector<std::string> paths_;  // parents first
+};
+
+TEST_F(LargeDirectoryTest, GoesInSlicesAndItselfLast) {
+  fill("d");
+  remove_from_disk();
+  farm_.observe(0, "d");
+  EXPECT_LE(counts(0).tombstones, 2 * kSlice);
+  expect_slices("d");
+  settle();
+  EXPECT_FALSE(disk(1).app_stat("d"));
+  EXPECT_TRUE(replica(0).idle());
+}
+
+// The index orders such paths by their hashes.
+TEST_F(LargeDirectoryTest, GoesChildrenFirstBelowAVeryLongPath) {
+  std::string path = "d";
+  for (int level = 0; level < 2; ++level, path += "/" + std::string(240, 'n')) make_directory(path);
+  fill(path);
+  remove_from_disk();
+  farm_.observe(0, "d");
+  EXPECT_LE(counts(0).tombstones, 2 * kSlice);
+  expect_slices("d");
+  settle();
+  EXPECT_FALSE(disk(1).app_stat("d"));
+}
+
+TEST_F(LargeDirectoryTest, AFileInItsPlaceFollowsTheLastSlice) {
+  fill("d");
+  remove_from_disk();
+  farm_.upload(0, "d", "a file now");
+  EXPECT_EQ(kind_of("d"), Kind::directory);
+  expect_slices("d");
+  settle();
+  EXPECT_EQ(farm_.shown(1, "d"), "a file now");
+  EXPECT_EQ(counts(1).open_conflicts, 0u);
+}
+
+TEST_F(LargeDirectoryTest, SmallDirectoriesThatGoAtOnceShareTheSlices) {
+  std::vector<Observed> results;
+  for (const std::string top : {"a", "b", "c", "d", "e", "f", "g", "h"}) {
+    make_directory(top);
+    for (const char* name : {"/1", "/2", "/3"})
+      farm_.upload(0, paths_.emplace_back(top + name), "x");
+  }
+  settle();
+  remove_from_disk();
+  for (const std::string& path : paths_) {
+    if (parent_path(path).empty()) results.push_back(farm_.begin_read(0, path));
+  }
+  for (const Observed& result : results) (void)replica(0).step(result, farm_.now(), true);
+  EXPECT_LE(counts(0).tombstones, 2 * kSlice);
+  settle();
+  EXPECT_EQ(counts(0).tombstones, paths_.size());
+}
+
+TEST_F(LargeDirectoryTest, AWriteElsewhereAfterTheFirstSliceWins) {
+  fill("d");
+  farm_.cut(0, 1);
+  remove_from_disk();
+  farm_.observe(0, "d");
+  ASSERT_EQ(kind_of("d/5/9"), Kind::file);
+  farm_.now_ms += 100;
+  farm_.upload(1, "d/5/9", "later");
+  settle();
+  ASSERT_EQ(kind_of("d/5/9"), Kind::deleted);
+  farm_.link(0, 1);
+  settle();
+  for (std::size_t n : {0u, 1u}) {
+    EXPECT_EQ(farm_.shown(n, "d/5/9"), "later");
+    EXPECT_EQ(counts(n).files, 1u);
+  }
+}
+
+TEST_F(LargeDirectoryTest, AnUploadIntoItDuringTheSlicesStays) {
+  fill("d");
+  remove_from_disk();
+  farm_.observe(0, "d");
+  farm_.upload(1, "d/5/new", "new");
+  settle();
+  for (std::size_t n : {0u, 1u}) {
+    EXPECT_EQ(farm_.shown(n, "d/5/new"), "new");
+    EXPECT_EQ(counts(n).files, 1u);
+  }
+}
+
+TEST_F(LargeDirectoryTest, WaitsAndBarriersCoverTheLastSlice) {
+  fill("d");
+  remove_from_disk();
+  farm_.feed(0, PathsChanged{1, {{WatchEvent::Kind::vanished, "d", {}, true, false, {}}}});
+  while (!farm_.machines[0].reads.empty()) farm_.read_once(0);
+  ASSERT_GT(counts(0).tombstones, 0u);
+  const core::PathTable& table = *replica(0).path_table(1);
+  EXPECT_FALSE(table.has_read_everything(UINT64_MAX, "d/5"));
+  const WaitGoal goal{.catches_up = true, .whole_folder = true};
+  const auto wait = replica(0).start_wait(1, "", goal, farm_.now());
+  ASSERT_TRUE(wait);
+  for (int ticks = 0; !replica(0).wait_state(*wait).over; ++ticks) {
+    ASSERT_LT(ticks, 1000);
+    // The watcher's change, which barriers wait for, ends with the read.
+    ASSERT_TRUE(kind_of("d") == Kind::deleted || table.read_at("d"));
+    farm_.advance(10);
+  }
+  EXPECT_TRUE(replica(0).wait_state(*wait).done);
+  EXPECT_FALSE(disk(1).app_stat("d"));
+}
+
+TEST_F(LargeDirectoryTest, ADrainCoversTheLastSlice) {
+  fill("d");
+  remove_from_disk();
+  ASSERT_TRUE(replica(0).drain(farm_.now()));
+  farm_.observe(0, "d");
+  farm_.now_ms += 60'000;  // the load balancer has had its time
+  for (int ticks = 0; replica(0).drain_view().phase != DrainView::Phase::drained; ++ticks) {
+    ASSERT_LT(ticks, 1000);
+    farm_.advance(10);
+  }
+  EXPECT_EQ(counts(1).files, 0u);
+}
+
+TEST_F(LargeDirectoryTest, ScansPauseUntilTheLastSlice) {
+  fill("d");
+  remove_from_disk();
+  farm_.observe(0, "d");
+  EXPECT_GE(replica(0).path_table(1)->scan_backlog(), QueueLimits{}.scan_backlog);
+  settle();
+  EXPECT_EQ(replica(0).path_table(1)->scan_backlog(), 0u);
+}
+
+TEST_F(LargeDirectoryTest, ALaggingPeerSlowsTheSlicesButDoesNotStopThem) {
+  constexpr std::size_t kMany = 600;
+  make_directory("d");
+  for (std::size_t n = 0; n < kMany; ++n)
+    farm_.upload(0, paths_.emplace_back("d/" + std::to_string(n)), "");
+  settle();
+  farm_.held = [](const ReplicaFarm::Packet& packet) { return packet.to == 1; };
+  remove_from_disk();
+  farm_.observe(0, "d");
+  for (std::size_t ticks = 0; ticks < 2 * kMany / kSlice; ++ticks) farm_.advance(1);
+  EXPECT_GT(counts(0).files, 0u);
+  settle();
+  EXPECT_EQ(kind_of("d"), Kind::deleted);
+}
+
+TEST_F(LargeDirectoryTest, TheScanAfterACrashBetweenSlicesRemovesTheRest) {
+  fill("d");
+  remove_from_disk();
+  farm_.observe(0, "d");
+  farm_.advance(1);
+  farm_.restart(0);
+  ASSERT_GT(counts(0).files, 0u);
+  ASSERT_LT(counts(0).files, kFiles);
+  farm_.link(0, 1);
+  farm_.observe(0, "d");
+  settle();
+  farm_.feed(0, ScanFinished{1});
+  settle();
+  for (std::size_t n : {0u, 1u}) {
+    EXPECT_FALSE(disk(n).app_stat("d"));
+    EXPECT_EQ(counts(n).open_conflicts, 0u);
+  }
+}
+
+class ManyLocalChangesTest : public ::testing::Test {
+ protected:
+  static constexpr std::size_t kFiles = 700;
+
+  ManyLocalChangesTest() {
+    farm_.feed(0, ScanFinished{1});
+    for (std::size_t n = 0; n < kFiles; ++n) farm_.upload(0, std::to_string(n), "");
+  }
+  std::uint64_t unpublished() { return farm_.machines[0].index->counts(1).unpublished; }
+  void expect_to_end_in_slices() {
+    EXPECT_GT(unpublished(), 0u);
+    EXPECT_LT(unpublished(), kFiles);
+    EXPECT_FALSE(farm_.machines[0].replica->idle());
+    for (int i = 0; i < 10; ++i) farm_.advance(200);
+    EXPECT_EQ(unpublished(), 0u);
+  }
+
+  ReplicaFarm farm_{1, false, {{0, FolderMode::receive_only}}};
+};
+
+TEST_F(ManyLocalChangesTest, AreRevertedInSlices) {
+  EXPECT_EQ(farm_.machines[0].replica->revert(1, "", farm_.now()).value_or(0), kFiles);
+  expect_to_end_in_slices();
+  EXPECT_FALSE(farm_.machines[0].disk->app_stat("699"));
+}
+
+TEST_F(ManyLocalChangesTest, ArePublishedInSlicesOnceTheFolderSends) {
+  farm_.configure = [](std::size_t, ReplicaOptions& options) {
+    options.folders[1].mode = FolderMode::send_receive;
+  };
+  farm_.restart(0);
+  farm_.feed(0, ScanFinished{1});
+  expect_to_end_in_slices();
+  EXPECT_EQ(farm_.machines[0].index->counts(1).files, kFiles);
+}
+
+}  // namespace
+}  // namespace syncline::testing::large_directory_cases
