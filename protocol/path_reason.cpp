@@ -43,6 +43,7 @@ constexpr PathReasonText kPathReasons[] = {
     {"not_received", "does not know of the latest version yet", "see: syncline status"},
     {"checking", "first checks whether its own copy has changed", ""},
     {"directory", "is waiting for the file's directory", ""},
+    {"rule", "is waiting for a .htaccess, web.config or .synclineignore above the file", ""},
     {"deleted_last", "deletes the file after the new files have arrived", ""},
     {"queued", "is waiting for other files that came first", ""},
     {"transfer_queue", "is waiting for other transfers to finish", ""},

@@ -38,6 +38,7 @@ enum class PathReason : std::uint8_t {
   not_received,
   checking,
   directory,
+  rule,
   deleted_last,
   queued,
   transfer_queue,

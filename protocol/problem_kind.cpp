@@ -78,6 +78,8 @@ constexpr ProblemTraits kProblemKinds[] = {
      "Upgrade the older server, one release at a time."},
     {ProblemKind::useless_rule, "useless_rule", Severity::note, false,
      "Correct that line of .synclineignore as the site's user."},
+    {ProblemKind::old_file, "old_file", Severity::note, false,
+     "Remove the file from the server and its image, or replicate it, as the message says."},
     {ProblemKind::repeated_conflicts, "repeated_conflicts", Severity::note, false,
      "Add the file to .synclineignore as the site's user, or let only one server write to it."},
     {ProblemKind::other_mount, "other_mount", Severity::note, true,

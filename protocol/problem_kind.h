@@ -47,6 +47,7 @@ enum class ProblemKind : std::uint8_t {
   one_way,
   old_release,
   useless_rule,
+  old_file,
   repeated_conflicts,
   other_mount,
   unread_file,

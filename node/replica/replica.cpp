@@ -22,6 +22,8 @@ Replica::Dispatcher& Replica::at(Now now) {
   return *core_;
 }
 
+ClockReading Replica::read_clock(Now now) { return {at(now).ledger.clock.now(), now.wall_ms}; }
+
 std::vector<Effect> Replica::step(const Event& event, Now now, bool more) {
   core_->step(event, now, more);
   return core_->env.take_effects();
@@ -57,8 +59,9 @@ const core::PathTable* Replica::path_table(FolderId folder) const {
 
 std::vector<LongWait> Replica::long_waits(FolderId folder, std::uint64_t now_ms,
                                           std::uint64_t age_ms) const {
-  const core::PathTable* table = path_table(folder);
-  return table && now_ms >= age_ms ? table->long_waits(now_ms - age_ms) : std::vector<LongWait>{};
+  const core::Tree* tree = core_->tree(folder);
+  if (!tree || !tree->folder().is_syncing() || now_ms < age_ms) return {};
+  return tree->folder().table.long_waits(now_ms - age_ms);
 }
 
 std::string Replica::growing_file(FolderId folder) const {
@@ -159,8 +162,11 @@ std::vector<std::string> Replica::awaited_from(const NodeId& writer, std::size_t
 }
 
 std::uint64_t Replica::deletions_forgotten_before_ms(Now now) const {
-  if (core_->ledger.gc_watermark.held().empty()) return 0;
-  return now.wall_ms - std::min(now.wall_ms, core::kTombstoneMs);
+  return core_->ledger.gc_watermark.forgotten_before_ms(now.wall_ms);
+}
+
+void Replica::publish_old_files(FolderId folder) {
+  if (core::Tree* tree = core_->tree(folder)) tree->old_files().publish();
 }
 
 void Replica::refused_by(const NodeId& member, std::string why, bool mutual) {
@@ -349,7 +355,7 @@ std::vector<TransferView> Replica::transfers() const {
 static void append_stalls(const core::FolderScope& folder, std::vector<ProblemView>& views) {
   constexpr std::uint64_t kStalledMs = 60'000;
   const Now now = folder.env.now;
-  if (now.mono_ms < kStalledMs) return;
+  if (now.mono_ms < kStalledMs || !folder.is_syncing()) return;
   for (LongWait& stall : folder.table.stalls(now.mono_ms - kStalledMs)) {
     views.push_back({folder.id, std::move(stall.path),
                      "reading or writing this path has been stalled for over a minute, so changes "
@@ -381,6 +387,7 @@ std::vector<ProblemView> Replica::problems() const {
     append_stalls(tree.folder(), views);
     tree.folder().damaged.append_to(views);
     tree.blocked().append_to(views);
+    tree.old_files().append_to(views);
     tree.folder().problems.append_to(views);
   }
   return views;

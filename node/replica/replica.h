@@ -43,6 +43,8 @@ class Replica {
   void committed(std::uint64_t batch);
   // Returns the monotonic time by which the next Tick is due.
   std::uint64_t next_tick_ms() const;
+  // Does not advance the clock. See PathsChanged::reported.
+  ClockReading read_clock(Now now);
 
   // Back-pressure: true while the disk is so busy that the caller should stop delivering messages
   // that carry file contents.
@@ -119,6 +121,8 @@ class Replica {
   // Returns the time (ms since the Unix epoch) before which a path may have been deleted although
   // the index has no tombstone for it, or 0 if the cluster has not erased any tombstones yet.
   std::uint64_t deletions_forgotten_before_ms(Now now) const;
+  // Has the files published that this node has withheld since it joined; see core::OldFiles.
+  void publish_old_files(FolderId folder);
 
   // Resolves a conflict in favor of the winner. Error::not_found: there is no such open conflict.
   Status drop_conflict(FolderId folder, const std::string& path, const Dot& loser, Now now);

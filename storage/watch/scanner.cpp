@@ -144,6 +144,7 @@ bool Scanner::believes(std::size_t budget, ScanSlice& slice) {
 void Scanner::begin_again() {
   counting_ = giving_absences_ = index_begun_ = index_ended_ = begun_ = false;
   absences_.clear();
+  early_rules_.clear();
   page_.clear();
   blocked_.clear();
   index_after_.clear();
@@ -194,21 +195,47 @@ void Scanner::join_one(ScanSlice& slice) {
     ++page_at_;
   } else if (entry != nullptr && !is_ordered(entry->path)) {
     const auto found = index_.get(options_.folder, entry->path);
-    met(*entry, found ? &*found : nullptr, slice);
-    walk_->advance();
+    pass(*entry, found ? &*found : nullptr, slice);
   } else if (entry != nullptr && known != nullptr && entry->path == known->first) {
-    met(*entry, &known->second, slice);
+    pass(*entry, &known->second, slice);
     ++totals_.indexed;
     ++page_at_;
-    walk_->advance();
   } else if (entry != nullptr && (known == nullptr || preorder_less(entry->path, known->first))) {
-    met(*entry, nullptr, slice);
-    walk_->advance();
+    pass(*entry, nullptr, slice);
   } else {
     ++totals_.indexed;
     missing(*known);
     ++page_at_;
   }
+}
+
+// Handles the walk's current entry, and moves on. A changed access rule is reported along with its
+// directory, because the files before it would otherwise be published without it.
+void Scanner::pass(const WalkEntry& entry, const PathEntry* known, ScanSlice& slice) {
+  met(entry, known, slice);
+  for (std::string& rule : walk_->take_access_rules()) {
+    if (counting_ || rule == entry.path || !is_canonical_path(rule) ||
+        (options_.ignore && options_.ignore->excludes(rule, false)))
+      continue;
+    const auto stat = fs_.stat(rule);
+    const auto indexed = index_.get(options_.folder, rule);
+    if (!stat || stat->type == FileType::directory ||
+        !differs(indexed ? &*indexed : nullptr, *stat, fs_.traits()))
+      continue;
+    slice.reads.push_back(read_of(rule, *stat));
+    early_rules_.push_back(std::move(rule));
+  }
+  walk_->advance();
+}
+
+ReadRequest Scanner::read_of(const std::string& path, const FileStat& stat) const {
+  ReadRequest read{.path = path,
+                   .directory = stat.type == FileType::directory,
+                   .file = stat.type == FileType::file};
+  if (read.file) read.file_bytes = stat.fingerprint.size;
+  if (!options_.moved_from.empty())
+    read.moved_from = options_.moved_from + path.substr(options_.subtree.size());
+  return read;
 }
 
 // Checks only whether the entry is absent. The walk visits its path at another time.
@@ -223,6 +250,7 @@ void Scanner::out_of_order(const Indexed& item) {
 
 void Scanner::met(const WalkEntry& entry, const PathEntry* known, ScanSlice& slice) {
   ++totals_.entries;
+  const bool is_reported = std::erase(early_rules_, entry.path) > 0;
   totals_.present += known != nullptr && is_present(*known);
   known_files_ += known != nullptr && is_file(*known);
   if (entry.state == WalkEntry::State::elsewhere) {
@@ -245,18 +273,13 @@ void Scanner::met(const WalkEntry& entry, const PathEntry* known, ScanSlice& sli
     return;
   }
   ++totals_.changed;
-  if (counting_) return;
-  ReadRequest read{.path = entry.path,
-                   .directory = entry.stat.type == FileType::directory,
-                   .file = entry.stat.type == FileType::file};
-  if (read.file) read.file_bytes = entry.stat.fingerprint.size;
+  if (counting_ || is_reported) return;
+  ReadRequest read = read_of(entry.path, entry.stat);
   read.only_attributes = read.file && has_only_new_ctime(known, entry.stat);
   if (read.only_attributes && *read.file_bytes + kBytesPerEntry <= spare_hash_bytes_) {
     spare_hash_bytes_ -= *read.file_bytes + kBytesPerEntry;
     read.only_attributes = false;
   }
-  if (!options_.moved_from.empty())
-    read.moved_from = options_.moved_from + entry.path.substr(options_.subtree.size());
   slice.reads.push_back(std::move(read));
 }
 

@@ -84,8 +84,8 @@ struct ScanTotals {
 class Scanner {
  public:
   Scanner(FileSystem& fs, const IndexReader& index, ScanOptions options);
-  // Scans about `budget` entries, and returns at most that many reads. Call it only while the state
-  // is `more`.
+  // Scans about `budget` entries, and returns about that many reads at most. Call it only while the
+  // state is `more`.
   ScanSlice step(std::size_t budget);
   const ScanTotals& totals() const { return totals_; }
 
@@ -100,6 +100,8 @@ class Scanner {
   const Indexed* indexed();
   void join_one(ScanSlice& slice);
   void met(const WalkEntry& entry, const PathEntry* known, ScanSlice& slice);
+  void pass(const WalkEntry& entry, const PathEntry* known, ScanSlice& slice);
+  ReadRequest read_of(const std::string& path, const FileStat& stat) const;
   void missing(const Indexed& item);
   void out_of_order(const Indexed& item);
   void report(const WalkEntry& entry, std::string reason, ScanSlice& slice);
@@ -115,9 +117,10 @@ class Scanner {
   std::size_t page_at_ = 0;
   bool index_begun_ = false, index_ended_ = false;
   std::string index_after_;
-  std::string blocked_;                // An unreadable directory that is being skipped, or empty.
-  std::vector<ReadRequest> absences_;  // held back
-  bool absences_mixed_ = false;        // not in preorder
+  std::string blocked_;  // An unreadable directory that is being skipped, or empty.
+  std::vector<std::string> early_rules_;  // access rules whose reads have come ahead of the walk
+  std::vector<ReadRequest> absences_;     // held back
+  bool absences_mixed_ = false;           // not in preorder
   bool giving_absences_ = false;
   bool believed_ = false;  // The mass-deletion check has passed.
   bool counting_ = false;  // This walk only counts missing paths.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <span>
 
+#include "protocol/access_rule.h"
 #include "protocol/limits.h"
 #include "protocol/record.h"
 
@@ -42,6 +43,10 @@ Status TreeWalk::enter(std::string directory) {
   std::erase_if(*items, [](const DirectoryItem& item) { return is_own_name(item.name); });
   std::sort(items->begin(), items->end(),
             [](const DirectoryItem& a, const DirectoryItem& b) { return a.name < b.name; });
+  for (const std::string_view name : kAccessRuleNames) {
+    if (std::ranges::binary_search(*items, name, {}, &DirectoryItem::name))
+      access_rules_.push_back((directory.empty() ? "" : directory + '/').append(name));
+  }
   levels_.push_back({std::move(directory), *std::move(items), {}, 0, 0});
   return {};
 }

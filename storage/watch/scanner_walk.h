@@ -1,6 +1,7 @@
 #pragma once
 #include <cstddef>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "protocol/error.h"
@@ -40,6 +41,9 @@ class TreeWalk {
   // Returns the current entry, or null at the end. Valid until advance().
   const WalkEntry* current() const { return at_end_ ? nullptr : &current_; }
   void advance();
+  // Returns the access rules (see protocol/access_rule.h) of the directories that the walk has
+  // entered since the last call. It will come to them later, in their order.
+  std::vector<std::string> take_access_rules() { return std::exchange(access_rules_, {}); }
 
  private:
   struct Level {
@@ -57,6 +61,7 @@ class TreeWalk {
   std::string start_;
   const IgnoreRules* ignore_;
   std::vector<Level> levels_;
+  std::vector<std::string> access_rules_;
   WalkEntry current_;
   bool at_end_ = false;
 };

@@ -14,6 +14,7 @@
 #include <tuple>
 #include <vector>
 
+#include "protocol/access_rule.h"
 #include "protocol/limits.h"
 #include "protocol/record.h"
 #include "storage/posix/foreign_mount.h"
@@ -98,6 +99,21 @@ WatchEvent event(EventKind kind, std::string path, bool directory, std::string r
 
 WatchEvent vanished_subtree(std::string path) {
   return {EventKind::vanished, std::move(path), {}, true, true, {}};
+}
+
+// Reports the access rules of a directory that has just got its watch. Its listing may come to them
+// long after the files that they protect have been reported.
+void report_access_rules(const Fd& directory, const std::string& path, const Watcher::Sink& sink) {
+  for (const std::string_view name : kAccessRuleNames) {
+    struct stat found {};
+    if (fstatat(directory.get(), std::string(name).c_str(), &found, AT_SYMLINK_NOFOLLOW) != 0 ||
+        S_ISDIR(found.st_mode))
+      continue;
+    sink(event(EventKind::arrived, path, true));
+    WatchEvent rule = event(EventKind::arrived, join(path, name), false);
+    rule.file = S_ISREG(found.st_mode);
+    sink(std::move(rule));
+  }
 }
 
 std::string explain(int error, const std::string& path) {
@@ -233,6 +249,7 @@ void DirectoryWatches::attach(const Name& at, const Fd& directory, Walk walk, co
   if (watch < 0) return cannot_watch(at, -watch, walk, sink);
   const Id added = tree_.add(at.parent, at.name);
   tree_.set_watch(added, watch);
+  if (walk != Walk::initial) report_access_rules(directory, path, sink);
   if (walk != Walk::initial || !has_no_directory(directory) ||
       has_changed_since_start(directory.get(), ""))
     queue_walk(added, walk == Walk::again ? Walk::fresh : walk);

@@ -1,5 +1,6 @@
 """A server returns after the others have forgotten what they deleted while it was away."""
 import os
+import re
 
 import e2e_case
 import leaping_farm
@@ -54,6 +55,41 @@ class Absence(leaping_farm.LeapingFarmTest):
         (site / "2001.jpg").write_text("old")
         os.utime(site / "2001.jpg", (1e9, 1e9))
         first.command("folder", "add", site)
+
+    def test_a_server_with_a_key_and_an_old_image_revives_no_file(self):
+        first = self.farm.nodes[0]
+        self.write(first, "uploads/gone/deleted.jpg")
+        self.wait_replicated()
+        self.delete(first, "uploads/gone/deleted.jpg")
+        (first.folder / "gone").rmdir()
+        for _ in range(3):
+            self.pass_time(32 * 24 * leaping_farm.HOUR)
+        self.until(lambda: self.has_forgotten(first, "uploads/gone"), "the deletion is forgotten")
+        key = self.farm.directory / "key"
+        key.touch(0o600)
+        key.write_text(first.command("key", "issue"))
+        new = self.farm.new_node()
+        (new.folder / "gone").mkdir(parents=True)
+        (new.folder / "gone/deleted.jpg").write_text("old")
+        for path in ("gone/deleted.jpg", "gone"):
+            os.utime(new.folder / path, (1e9, 1e9))
+        new.use_key(key, [f"127.0.0.1:{first.port}"])
+        new.variables["SYNCLINE_MORE_FOLDERS"] = str(new.folder.with_name("sessions"))
+
+        self.say("it becomes ready, names the file, and hands over; then the same after a restart")
+        for _ in range(2):
+            new.start()
+            new.wait_ready(self.deadline(90))
+            self.until(lambda: "gone/deleted.jpg" in new.cli("status").stdout, "it names the file")
+            self.assertEqual(0, new.stop(self.deadline(90)))
+            self.assertFalse((first.folder / "gone").exists())
+            (new.folder / "gone/deleted.jpg").chmod(0o640)
+
+        new.start()
+        new.wait_ready(self.deadline(90))
+        new.command(*re.search("`syncline (folder .*?)`", new.cli("status").stdout)[1].split())
+        self.until((first.folder / "gone/deleted.jpg").exists, "the advised command publishes it")
+        self.assertEqual([], new.status()["problems"])
 
 
 if __name__ == "__main__":

@@ -477,7 +477,6 @@ class Health(e2e_case.ClusterTest):
 
     @e2e_case.own_folders
     def test_both_sides_of_a_conflict_survive_an_index_without_space(self):
-        """The earlier write may win, because it is dated when the index can be written again."""
         first, second = self.farm.nodes
         (first.folder / "page").write_text("original")
         self.wait_equal(30)
@@ -498,18 +497,20 @@ class Health(e2e_case.ClusterTest):
         )
 
     @e2e_case.own_folders
-    def test_expected_failure_a_write_beside_a_full_index_is_dated_late(self):
-        """See tests/sim/KNOWN.md. If this is ever repaired, the later write will win."""
+    def test_a_file_that_is_emptied_beside_a_full_index_loses_to_later_changes(self):
         first, second = self.farm.nodes
-        (first.folder / "page").write_text("original")
+        for name in ("page", "old"):
+            (first.folder / name).write_text("original")
         self.wait_equal(30)
         ballast = self.stop_the_second_index()
+        for name in ("page", "old"):
+            (second.folder / name).write_text("")
         e2e_case.wait_until(
             lambda: not any(peer["linked"] for peer in first.status()["peers"]),
             "the other node misses it",
             self.deadline(30),
         )
-        (second.folder / "page").write_text("earlier")
+        (first.folder / "old").unlink()
         (first.folder / "page").write_text("later")
         e2e_case.wait_until(
             lambda: first.json("history", "page")["versions"][0]["size"] == len("later"),
@@ -517,8 +518,9 @@ class Health(e2e_case.ClusterTest):
             self.deadline(30),
         )
         ballast.unlink()
-        self.wait_equal(30, also=first.conflicts)
-        self.assertEqual("earlier", (first.folder / "page").read_text())
+        self.wait_equal(30)
+        self.assertEqual("later", (first.folder / "page").read_text())
+        self.assertFalse((first.folder / "old").exists())
 
     def test_an_index_that_cannot_be_written(self):
         first = self.farm.nodes[0]

@@ -44,6 +44,8 @@ static ReplicaOptions replica_options(const Home& home) {
     if (!folder.removing) replica.folders[folder.id] = folder.settings;
   randombytes_buf(&replica.random_seed, sizeof replica.random_seed);
   replica.founder = home.founder;
+  // An invitation brings the list of members along.
+  replica.joins_by_key = !home.founder && home.members.size() == 1;
   replica.bootstraps = home.config.bootstrap;
   replica.ephemeral = home.config.ephemeral;
   replica.archive = home.config.archive;
@@ -70,6 +72,14 @@ Status ReplicaDriver::open(const Home& home, const KvOptions& options) {
   actor_ = settings.actor;
   replica_ = std::make_unique<Replica>(*index_, std::move(settings));
   return {};
+}
+
+// Events wait for as long as the index cannot be written. A change must not win against what other
+// servers write meanwhile.
+void ReplicaDriver::post(Event event) {
+  if (auto* changed = std::get_if<PathsChanged>(&event))
+    changed->reported = replica_->read_clock(current_time());
+  events_.push_back(std::move(event));
 }
 
 void ReplicaDriver::run_next_deferred() {

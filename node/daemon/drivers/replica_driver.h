@@ -23,7 +23,7 @@ class ReplicaDriver {
   const ActorId& actor() const { return actor_; }  // of this run
 
   // Queues an event. Post a Tick after changing the replica directly, to get the change committed.
-  void post(Event event) { events_.push_back(std::move(event)); }
+  void post(Event event);
   bool has_events() const { return !events_.empty(); }
   // Calls `fn` once the queued events are committed, or their commit has failed.
   void defer(std::function<void()> fn) { deferred_.push_back(std::move(fn)); }

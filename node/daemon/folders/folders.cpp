@@ -478,6 +478,7 @@ Result<ControlReply> Folders::resume(const FolderResumeRequest& request) {
   }
   if (runner.stopped().empty()) {
     (*f)->lost_store->give_up();
+    if (request.accept_deletions) driver_.replica().publish_old_files((*f)->id());
     // Whoever follows the advice for a stopped folder has not accepted the loss of any files.
     if (!request.refill || runner.restores().missing_files() == 0) runner.restores().dismiss();
   }

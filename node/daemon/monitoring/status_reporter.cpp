@@ -43,6 +43,13 @@ static std::string missing_folder_text(const std::string& name) {
       shell_word(name), printable(name));
 }
 
+static std::string old_files_advice(const std::string& name) {
+  return fmt::format(
+      "; to replicate all such files, run `syncline folder resume {} --accept-changes` on this "
+      "server",
+      shell_word(name));
+}
+
 // The directory of a site that has closed is gone for good, and would keep its server unready.
 static std::string removal_advice(const FolderStatus& f, const StatusReply& s) {
   std::error_code error;
@@ -366,8 +373,11 @@ void StatusReporter::add_problems(StatusReply& s, const std::vector<NodeProblem>
     for (const auto& [kind, text] : group)
       if (!text.empty()) s.problems.push_back({"", "", text, s.now, kind});
   }
-  for (const ProblemView& p : driver_.replica().problems())
-    s.problems.push_back({folders_.name_of(p.folder), p.path, p.text, {p.since_wall_ms}, p.kind});
+  for (const ProblemView& p : driver_.replica().problems()) {
+    const std::string folder = folders_.name_of(p.folder);
+    const std::string advice = p.kind == ProblemKind::old_file ? old_files_advice(folder) : "";
+    s.problems.push_back({folder, p.path, p.text + advice, {p.since_wall_ms}, p.kind});
+  }
   std::ranges::stable_sort(s.problems, std::greater{},
                            [](const ProblemStatus& p) { return traits_of(p.kind).severity; });
   s.totals.problems = s.problems.size();

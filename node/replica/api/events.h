@@ -3,6 +3,7 @@
 // so that the daemon and the simulator can drive the same core.
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -24,6 +25,12 @@ namespace syncline {
 struct Now {
   std::uint64_t mono_ms = 0;  // never goes back
   std::uint64_t wall_ms = 0;  // since 1970, by the machine's clock
+};
+
+// The logical clock and the wall clock at one moment.
+struct ClockReading {
+  Hlc logical{};
+  std::uint64_t wall_ms = 0;  // since 1970
 };
 
 // ---- File jobs
@@ -198,6 +205,8 @@ struct LaneWritable {
 struct PathsChanged {
   FolderId folder = 0;
   std::vector<WatchEvent> events;
+  // Replica::read_clock() when the events were reported. Nullopt: just now.
+  std::optional<ClockReading> reported{};
 };
 // A part of a scan's result: the paths at which the disk seems to differ from the index.
 struct ScanFound {

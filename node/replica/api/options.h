@@ -52,10 +52,11 @@ struct ReplicaOptions {
   std::map<FolderId, FolderSettings> folders{};
   std::vector<NodeId> members{};  // the members that are known before their records have arrived
   std::uint64_t random_seed = 0;  // for jitter and the choice among peers
-  bool founder = true;      // the node was created by `init`, so it had all files from the start
-  bool bootstraps = false;  // declares its own copy complete if it meets no member with one
-  bool ephemeral = false;   // the node's disk is discarded with it, as in a container
-  bool archive = false;     // the node keeps past versions, which no other member can erase
+  bool founder = true;        // the node was created by `init`, so it had all files from the start
+  bool bootstraps = false;    // declares its own copy complete if it meets no member with one
+  bool ephemeral = false;     // the node's disk is discarded with it, as in a container
+  bool archive = false;       // the node keeps past versions, which no other member can erase
+  bool joins_by_key = false;  // it is new, and nobody has confirmed the files that it brings
   ReadyLimits limits{};
   GossipLimits gossip{};
   QueueLimits queues{};

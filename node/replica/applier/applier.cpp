@@ -217,6 +217,16 @@ void Applier::on_fetched(Task& task, const FetchResult& result) {
     on_content_lost(folder_, contents_, target.path, target.content.hash);
 }
 
+void Applier::set_urgent(const std::string& path, bool urgent) {
+  if (!urgent) {
+    folder_.urgent.extract(path);
+    return;
+  }
+  folder_.urgent.insert(path);
+  if (const auto task = tasks_.find(path); task != tasks_.end())
+    contents_.fetcher.expedite(task->second.target.content.hash);
+}
+
 void Applier::cancel_fetch(const std::string& path, const Content& wanted) {
   Task& task = tasks_.at(path);
   const Hash128& hash = task.target.content.hash;
@@ -227,12 +237,14 @@ void Applier::cancel_fetch(const std::string& path, const Content& wanted) {
   end(task);
 }
 
-// True if the path has `content`, is to be deleted, and nothing else needs its file.
+// True if the path has `content`, is to be deleted, and nothing else needs its file. An access rule
+// is needed until the files beside it have gone.
 bool Applier::is_move_source(const std::string& path, const Content& content) {
   const PathEntry entry = folder_.get(path);
   return entry.pending() && !exists(entry) && entry.disk->state.content == content &&
-         !tasks_.contains(path) && !observer_.is_publishing(path) && !renames.covers(path) &&
-         !folder_.index.conflict_needs(content.hash) && !folder_.paths.update_hold(path);
+         !is_access_rule(path) && !tasks_.contains(path) && !observer_.is_publishing(path) &&
+         !renames.covers(path) && !folder_.index.conflict_needs(content.hash) &&
+         !folder_.paths.update_hold(path);
 }
 
 // Applies another node's rename of a file as one move, instead of a copy and a deletion. The old

@@ -5,6 +5,7 @@
 #include "node/replica/applier/renames.h"
 #include "node/replica/contents/contents.h"
 #include "node/replica/observer/observer.h"
+#include "protocol/access_rule.h"
 
 namespace syncline::core {
 
@@ -33,6 +34,8 @@ class Applier {
   void on_lock_granted(const std::string& path) { find_content(tasks_.at(path)); }
   void on_turn(const std::string& path);
   void on_durable();
+  // Notes that something begins or ceases to wait for the path. Calls must be paired.
+  void set_urgent(const std::string& path, bool urgent);
   // Ends the path's task if it is fetching another content than `wanted`.
   void cancel_fetch(const std::string& path, const Content& wanted);
   // Removes all running jobs from the IntentLog. Call it when the folder is removed from this node.

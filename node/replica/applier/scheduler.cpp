@@ -29,10 +29,11 @@ void Scheduler::await_read(const std::string& path, Payload payload) {
   if (!awaiting_read_.contains(path)) {
     const Priority priority = priority_of(*folder_.peek(path).live, folder_.env.now.wall_ms);
     const std::size_t extra = priority == Priority::awaited ? kMaxUrgentPaths : 0;
+    // On a new member, the other reads wait for the ignore file.
+    const bool is_full = awaiting_read_.size() >= Budget::kMaxTasks + extra && path != kIgnoreFile;
     // A stopped folder reads nothing, and `awaiting_read_` is bounded. The backlog offers the path
     // again later.
-    if (RULE(stopped_folder_defers_paths,
-             folder_.stopped() || awaiting_read_.size() >= Budget::kMaxTasks + extra))
+    if (RULE(stopped_folder_defers_paths, folder_.stopped() || is_full))
       return applier_.backlog.defer();
     awaiting_read_.insert(path);
     folder_.table.mark(path, priority == Priority::awaited    ? ReadCause::visitor
@@ -138,8 +139,14 @@ PathReason Scheduler::try_to_begin(const PathEntry& entry, Payload payload) {
     return PathReason::applying;
   }
   if (exists(entry) && awaits_directory(path)) return PathReason::directory;
+  if (RULE(file_waits_for_its_rule, rules_.holds_back(entry))) {
+    park(path, std::move(payload));
+    applier_.backlog.defer();
+    return PathReason::rule;
+  }
   if (!exists(entry) && defers_deletion(entry)) return PathReason::deleted_last;
-  if (yields_to_uploads(entry) || awaits_other_attributes(folder_, entry)) {
+  if (yields_to_uploads(entry) || awaits_other_attributes(folder_, entry) ||
+      RULE(rule_is_deleted_last, rules_.is_still_needed(entry))) {
     applier_.backlog.request_pass();
     return PathReason::queued;
   }
@@ -232,6 +239,7 @@ void Scheduler::on(const std::string& path, VersionArrived arrival) {
   // up, because that may never happen, for example with a peer whose clock is wrong.
   if (awaits_logs_ && arrival.kind == Kind::directory && folder_.has_live_child(path))
     applier_.backlog.request_pass();
+  rules_.on_changed(path);
   applier_.renames.on(path, arrival);
   arrived_.emplace_back(path, std::move(arrival));
 }
@@ -240,6 +248,7 @@ void Scheduler::on(const std::string& path, VersionArrived arrival) {
 // case. So the paths that this disk could not represent are retried soon. The delay grows by 1 ms
 // for each of them, to bound the load.
 void Scheduler::on_changed(const std::string& path) {
+  rules_.on_changed(path);
   schedule(path);
   const std::size_t waiting = folder_.problems.unsupported_count();
   if (waiting > 0 && !is_on_disk(folder_.peek(path)))
@@ -333,6 +342,23 @@ void Scheduler::tick() {
   transfers_.tick([this](const std::string& path) {
     if (!applier_.retries.is_backing_off(path)) try_again(path);
   });
+  follow_rules();
+}
+
+// Begins the paths that have waited with their bytes for a rule, and the rules that are awaited.
+void Scheduler::follow_rules() {
+  for (const std::string& rule : rules_.take_ended()) {
+    applier_.backlog.request_pass();
+    const std::string prefix = rule.substr(0, rule.rfind('/') + 1);
+    std::vector<std::string> waiting;
+    for (auto at = parked_.lower_bound(prefix);
+         at != parked_.end() && at->first.starts_with(prefix); ++at)
+      waiting.push_back(at->first);
+    for (const std::string& path : waiting) schedule(path);
+  }
+  for (const std::string& rule : std::set(rules_.awaited())) {
+    if (!tasks_.contains(rule) && !applier_.retries.is_backing_off(rule)) schedule(rule);
+  }
 }
 
 void Scheduler::try_again(const std::string& path) {

@@ -3,6 +3,7 @@
 #include <set>
 
 #include "node/replica/applier/applier.h"
+#include "node/replica/applier/rule_waits.h"
 #include "node/replica/applier/transfer_queue.h"
 
 namespace syncline::core {
@@ -79,6 +80,7 @@ class Scheduler {
   bool has_capacity(const std::string& path, std::size_t bytes) const;
   std::optional<TransferGrant> admit_transfer(const PathEntry& entry, const Payload& payload);
   void try_again(const std::string& path);
+  void follow_rules();
 
   FolderScope& folder_;
   const Tasks& tasks_;
@@ -88,12 +90,13 @@ class Scheduler {
   Observer& observer_;
   Applier& applier_;
   const Peers& peers_;
+  RuleWaits rules_{folder_, applier_};
   bool awaits_logs_ = false;  // a path may be waiting for a parent directory's version to arrive
   std::vector<std::pair<std::string, VersionArrived>> arrived_;
   std::set<std::string> awaiting_read_;
   std::uint64_t recheck_ms_ = 0;  // when to retry the paths that this disk cannot represent
-  // The received bytes of paths that wait for a read, a rename or an older task. They are kept
-  // because their writer may be unreachable by the time the task begins.
+  // The received bytes of paths that wait for a read, a rename, a rule or an older task. They are
+  // kept because their writer may be unreachable by the time the task begins.
   std::map<std::string, Parked> parked_;
 };
 

@@ -62,6 +62,10 @@ inline bool is_on_disk(const PathEntry& e) { return disk_kind(e) != Kind::delete
 inline bool is_leaf_on_disk(const PathEntry& e) {
   return is_on_disk(e) && disk_kind(e) != Kind::directory;
 }
+// True for a file or symlink of which no server has a version; see OldFiles.
+inline bool is_local_leaf(const PathEntry& e) {
+  return !e.live && e.held == Held::no && is_leaf_on_disk(e);
+}
 inline bool exists(const PathEntry& e) { return live_kind(e) != Kind::deleted; }
 inline bool has_tombstone(const PathEntry& e) { return e.live && !exists(e); }
 inline DiskState disk_state(const PathEntry& e) { return e.disk ? e.disk->state : DiskState{}; }

@@ -47,9 +47,9 @@ class PathTable {
 
   // ---- Paths that have to be read
 
-  // Call before each batch of the watcher's events, with the logical clock's reading. It dates the
-  // reads and changes that the batch brings.
-  void begin_report(Hlc now) { last_report_ = {now, now, env_.now.wall_ms}; }
+  // Call before each batch of the watcher's events. It dates the reads and changes that the batch
+  // brings.
+  void begin_report(ClockReading at) { last_report_ = {at.logical, at.logical, at.wall_ms}; }
   // Queues a read of `read.request.path`, or merges it into the path's waiting read. A read that is
   // running already does not count, because it may have missed the change.
   void mark(PendingRead read);

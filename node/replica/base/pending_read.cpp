@@ -39,6 +39,7 @@ static void merge_due_time(PendingRead& read, const PendingRead& later) {
 
 void merge(PendingRead& read, PendingRead&& later) {
   merge_due_time(read, later);
+  read.renewed_ms = std::max({read.renewed_ms, later.renewed_ms, later.due_ms});
   if (later.request.closed || later.request.whole || later.request.missing) read.busy_reads = 0;
   merge_request(read.request, std::move(later.request), later.cause);
   read.cause = std::min(read.cause, later.cause);

@@ -40,13 +40,14 @@ struct PendingRead {
   std::vector<Callback> callbacks{};
 
   // The following fields belong to the PathTable. Callers of mark() leave them alone.
-  ChangeTicket ticket = 0;      // the sequence number of the first request
-  std::uint64_t since_ms = 0;   // when it was first requested, or first found the file open
-  unsigned busy_reads = 0;      // consecutive attempts that found the file open for writing
-  bool is_of_scan = false;      // a scan has requested the read, and lasts until it is done
-  bool is_expedited = false;    // PathTable::flush() waits for it, so nothing may postpone it
-  bool is_paced = false;        // lowered to bulk priority because the peers cannot keep up
-  bool claims_subtree = false;  // no job may run below the path during the read
+  ChangeTicket ticket = 0;       // the sequence number of the first request
+  std::uint64_t since_ms = 0;    // when it was first requested, or first found the file open
+  std::uint64_t renewed_ms = 0;  // when the latest request that was merged into it was due
+  unsigned busy_reads = 0;       // consecutive attempts that found the file open for writing
+  bool is_of_scan = false;       // a scan has requested the read, and lasts until it is done
+  bool is_expedited = false;     // PathTable::flush() waits for it, so nothing may postpone it
+  bool is_paced = false;         // lowered to bulk priority because the peers cannot keep up
+  bool claims_subtree = false;   // no job may run below the path during the read
   Priority priority = Priority::ordinary;
   std::string group{};  // the group of similar reads that it counts towards, or ""
   ReportTime reported{};

@@ -82,9 +82,14 @@ bool Health::judge_caught_up(DrainView::Phase drain) {
   if (!verdict && is_stopping_) verdict = {State::drained, "Syncline is stopping"};
   if (!verdict && drain >= Phase::leaving)
     verdict = {State::drained, "out of service until you run `syncline resume`"};
-  if (!verdict && scans) verdict = {State::starting, "first scan in progress"};
+  // The scan of a new folder waits for the other servers, so they are the better explanation.
+  const bool awaits_rules =
+      any_tree(trees_, [](const Tree& t) { return !t.folder().is_syncing(); });
+  if (!verdict && scans && !awaits_rules) verdict = {State::starting, "first scan in progress"};
   if (!verdict) verdict = find_isolation();
   if (!verdict) verdict = find_lag();
+  if (!verdict && awaits_rules)
+    verdict = {State::starting, "waiting for the cluster's .synclineignore"};
   if (!verdict && drain == Phase::replicating)
     verdict = {State::draining, "waiting until another server has all files"};
   std::tie(readiness_.state, readiness_.reason) = verdict.value_or(Verdict{State::ready, ""});

@@ -50,15 +50,23 @@ class FolderScope {
   Jobs jobs;
   PathTable table;
 
-  // Only the Tree changes these four.
-  std::string stop_reason;            // empty while the folder is synced
-  bool paused = false;                // an administrator has stopped it
-  bool scanned = false;               // a scan has ended since the start, or since the last stop
-  std::multiset<std::string> urgent;  // paths that requests wait for, once for each request
+  // Only the Tree changes these three.
+  std::string stop_reason;  // empty while the folder is synced
+  bool paused = false;      // an administrator has stopped it
+  bool scanned = false;     // a scan has ended since the start, or since the last stop
+
+  // The paths that requests or other paths wait for, once for each; see Applier::set_urgent().
+  std::multiset<std::string> urgent;
+
+  // FirstContact sets these two. Only a folder that is `syncing` publishes files.
+  enum class Stage : std::uint8_t { awaits_logs, awaits_rules, syncing };
+  Stage stage = Stage::syncing;
+  bool lacks_ignore_rules = false;  // the cluster has an ignore file that is not in effect here
 
   bool recovering = false;        // the folder is recovering from a power loss; set by PowerLoss
   std::uint64_t progress_ms = 0;  // when a peer's bytes last arrived, or a version was applied
 
+  bool is_syncing() const { return stage == Stage::syncing; }
   bool stopped() const { return !stop_reason.empty(); }
   static std::string scanned_key(FolderId folder) { return "scanned/" + std::to_string(folder); }
   bool was_never_scanned() const { return env.load(scanned_key(id)).empty(); }

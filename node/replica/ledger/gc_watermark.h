@@ -24,6 +24,10 @@ class GcWatermark {
   const VersionVector& held() const { return held_; }
   bool covers(const Dot& dot) const { return claimed_.covers(dot); }
   bool covers(const VersionVector& vector) const { return claimed_.covers(vector); }
+  // Returns the wall-clock time before which the cluster may have forgotten deletions, or 0.
+  std::uint64_t forgotten_before_ms(std::uint64_t now_ms) const {
+    return claimed_.empty() ? 0 : now_ms - std::min(now_ms, kTombstoneMs);
+  }
   // Returns a counter that is incremented whenever held() rises. It is zero while held() is empty.
   std::uint64_t rises() const { return rises_; }
 

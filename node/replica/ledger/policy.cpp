@@ -158,7 +158,8 @@ bool Policy::has_only_held(const std::string& directory) const {
     if (RULE(absent_entry_keeps_no_directory, !is_on_disk(entry))) return false;
     has_entries = true;
     const bool only_holds_children = disk_kind(entry) == Kind::directory && !exists(entry);
-    return entry.held == Held::no && !only_holds_children && !ignores(path, entry);
+    return entry.held == Held::no && !only_holds_children && !is_local_leaf(entry) &&
+           !ignores(path, entry);
   };
   return !any_below(index_, folder_, directory, is_removable) && has_entries;
 }

@@ -1,6 +1,7 @@
 #include "node/replica/observer/path_reader.h"
 
 #include "node/replica/observer/inheritance.h"
+#include "protocol/access_rule.h"
 #include "protocol/rule.h"
 
 namespace syncline::core {
@@ -8,14 +9,65 @@ namespace syncline::core {
 using ReadEnd = PathTable::ReadEnd;
 
 void PathReader::on(const PathsChanged& event) {
-  folder_.table.begin_report(folder_.ledger.clock.now());
+  const ClockReading now{folder_.ledger.clock.now(), folder_.env.now.wall_ms};
+  folder_.table.begin_report(event.reported.value_or(now));
   debouncer.on(event.events);
+}
+
+void PathReader::tick() {
+  first_contact_.tick();
+  old_files.tick();
 }
 
 void PathReader::start_reads() {
   debouncer.order_scans();
   pacer_.begin_step();
-  for (const Priority priority : kPriorities) start_reads(priority);
+  free_directory_.reset();
+  if (folder_.is_syncing()) {
+    postponed_.clear();
+    for (const Priority priority : kPriorities) start_reads(priority);
+    if (awaited_rules_.empty()) return;
+    for (const std::string& rule : std::exchange(awaited_rules_, {})) promote(rule);
+  } else {
+    promote(std::string(kRootPath));  // so that the scan of an empty folder ends
+    if (folder_.stage == FolderScope::Stage::awaits_rules) {
+      postponed_.erase(std::string(kIgnoreFile));
+      promote(std::string(kIgnoreFile));
+    }
+  }
+  start_reads(Priority::awaited);
+}
+
+// Gives the path's waiting read the highest priority, if it is due.
+void PathReader::promote(const std::string& path) {
+  const PendingRead* read = folder_.table.waiting(path);
+  if (read && read->due_ms <= folder_.now_ms() && read->cause != ReadCause::visitor)
+    folder_.table.mark({read->request, ReadCause::visitor});
+}
+
+// True if the file may have been written after an access rule above it that is not published yet.
+// A rule that stays open, or that changes again and again, does not hold files back for ever.
+bool PathReader::awaits_access_rule(const PendingRead& read) {
+  const ReadRequest& request = read.request;
+  if (request.directory || request.missing || request.only_attributes ||
+      request.path == kRootPath || free_directory_ == parent_path(request.path) ||
+      is_access_rule(request.path))
+    return false;
+  const PathTable& table = folder_.table;
+  bool has_read = false;
+  const auto comes_first = [&](const PendingRead* rule) {
+    has_read |= rule != nullptr;
+    return rule && rule->busy_reads == 0 && !rule->request.missing &&
+           !rule->request.only_attributes && !rule->request.directory &&
+           rule->since_ms <= std::max(read.due_ms, read.renewed_ms);
+  };
+  std::string rule = find_access_rule_above(request.path, [&](const std::string& path) {
+    return comes_first(table.read_at(path)) || comes_first(table.waiting(path));
+  });
+  if (!has_read) free_directory_ = parent_path(request.path);
+  if (rule.empty()) return false;
+  awaited_rules_.insert(std::move(rule));
+  return true;
 }
 
 void PathReader::start_reads(Priority priority) {
@@ -27,6 +79,11 @@ void PathReader::start_reads(Priority priority) {
   PathTable::Cursor cursor;
   while (const PendingRead* read = table.next_read(priority, cursor)) {
     const std::string path = read->request.path;
+    if (postponed_.contains(path)) continue;
+    if (RULE(file_is_read_after_its_rule, folder_.is_syncing() && awaits_access_rule(*read))) {
+      ++cursor.passed_over;
+      continue;
+    }
     const BurstPacer::Verdict verdict = pacer_.decide(priority, *read);
     if (verdict == BurstPacer::Verdict::wait) break;
     if (verdict == BurstPacer::Verdict::skip) ++cursor.passed_over;
@@ -34,6 +91,11 @@ void PathReader::start_reads(Priority priority) {
     if (verdict != BurstPacer::Verdict::start) continue;
     const bool is_alone = is_large(read->request) || priority == Priority::awaited;
     if (!table.begin_read(path, priority)) continue;
+    // Uploads may come to wait for a rule, so its job must not queue behind bulk work.
+    if (is_access_rule(path)) {
+      on_turn(path);
+      continue;
+    }
     if (is_alone) send();
     batch.push_back(order_for(path));
     if (is_alone || batch.size() == folder_.env.options.queues.reads_per_batch) send();
@@ -74,6 +136,13 @@ bool PathReader::is_stale_result(const PendingRead& read, const Observation& see
          seen.disk.content.kind == Kind::file;
 }
 
+// True if the result would publish something that the cluster's ignore rules may exclude.
+bool PathReader::is_too_early(const Observation& seen) const {
+  if (folder_.is_syncing() || seen.state != Seen::present || seen.path == kRootPath) return false;
+  if (seen.path == kIgnoreFile && folder_.stage == FolderScope::Stage::awaits_rules) return false;
+  return seen.disk.content != disk_state(folder_.peek(seen.path)).content;
+}
+
 // A rule can exclude a file, but not the directory that has or had the same name.
 static bool is_ignored_file(const FolderScope& folder, const ReadRequest& request) {
   return folder.policy.ignores(request.path, Kind::file) && !request.directory &&
@@ -94,6 +163,9 @@ void PathReader::on(const Observed& event) {
   ReadEnd end = ReadEnd::done;
   if (is_stale_result(read, seen)) {
     end = ReadEnd::stale;
+  } else if (is_too_early(seen)) {
+    end = ReadEnd::stale;
+    postponed_.insert(seen.path);
   } else if (RULE(ignored_open_file_is_not_awaited,
                   seen.state == Seen::busy && is_ignored_file(folder_, request))) {
     // A log is never closed, so its read would be repeated, and reported as overdue, for ever.
@@ -123,9 +195,11 @@ void PathReader::publish(const Observation& found) {
       completed.emplace(found).disk.content = std::move(content);
   }
   const Observation& seen = completed ? *completed : found;
+  if (old_files.withholds(seen)) return;
   observer_.observe(seen);
-  // Both paths of a renamed file go out in one message, so that the peers can move their file.
-  if (!observer_.proves_vacated(seen)) return;
+  // Both paths of a renamed file go out in one message, so that the peers can move their file. But
+  // an access rule is read first, and the files beside its old name need it until they have moved.
+  if (!observer_.proves_vacated(seen) || is_access_rule(seen.vacated)) return;
   Observation vacancy = observation_of(seen.vacated);
   vacancy.removed_ms = seen.removed_ms;
   observer_.observe(vacancy);

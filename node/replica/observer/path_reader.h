@@ -1,8 +1,9 @@
 #pragma once
 #include "node/replica/observer/burst_pacer.h"
 #include "node/replica/observer/debouncer.h"
+#include "node/replica/observer/first_contact.h"
 #include "node/replica/observer/observer.h"
-#include "node/replica/peers/log_sender.h"
+#include "node/replica/observer/old_files.h"
 
 namespace syncline::core {
 
@@ -15,14 +16,18 @@ namespace syncline::core {
 // a stat proves that without reading the file.
 class PathReader {
  public:
-  PathReader(FolderScope& folder, Observer& observer, const LogSender& sender)
+  PathReader(FolderScope& folder, Observer& observer, const Gossip& gossip)
       : debouncer(folder.env, folder.id, folder.table),
+        old_files(folder, gossip.announcer.role),
         folder_(folder),
         observer_(observer),
-        pacer_(folder, sender) {}
+        pacer_(folder, gossip.sender),
+        first_contact_(folder, gossip) {}
 
   Debouncer debouncer;
+  OldFiles old_files;
 
+  void tick();
   // Call at the end of each step.
   void start_reads();
   // Starts a read that has waited for the jobs below its directory.
@@ -32,11 +37,15 @@ class PathReader {
   // Ends a read without looking at its result.
   void discard(const Observation& seen);
   std::uint64_t next_tick_ms() const {
-    return std::min(pacer_.next_tick_ms(), folder_.table.next_tick_ms());
+    return std::min(
+        {pacer_.next_tick_ms(), folder_.table.next_tick_ms(), old_files.next_tick_ms()});
   }
 
  private:
   void start_reads(Priority priority);
+  void promote(const std::string& path);
+  bool awaits_access_rule(const PendingRead& read);
+  bool is_too_early(const Observation& seen) const;
   ReadOrder order_for(const std::string& path) const;
   bool is_stale_result(const PendingRead& read, const Observation& seen) const;
   void publish(const Observation& seen);
@@ -44,6 +53,12 @@ class PathReader {
   FolderScope& folder_;
   Observer& observer_;
   BurstPacer pacer_;
+  FirstContact first_contact_;
+  // The paths that were read for a request, but could not be published yet; see FirstContact.
+  std::set<std::string> postponed_;
+  std::set<std::string> awaited_rules_;  // the access rules that start_reads() is to promote
+  // The last directory above which no access rule had a read, during this call of start_reads().
+  std::optional<std::string> free_directory_;
 };
 
 }  // namespace syncline::core

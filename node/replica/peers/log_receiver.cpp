@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "node/replica/peers/disposer.h"
+#include "node/replica/peers/rules_ahead.h"
 #include "protocol/rule.h"
 
 namespace syncline::core {
@@ -143,8 +144,10 @@ void LogReceiver::take_entries(Peer& peer, Entries& entries) {
   // flight, and would defer our next request for two seconds.
   const bool asked_elsewhere = requests_.contains(actor) && requests_[actor].peer != peer.node;
   if (gap && actor == peer.actor && asked_elsewhere) requests_.erase(actor);
-  if (entries.after >= taken + limits::entries_per_message) take_ahead(peer, entries);
-  if (gap) return fill_gaps(peer, true);
+  if (gap) {
+    take_ahead(peer, entries);
+    return fill_gaps(peer, true);
+  }
   if (!clock_.admit(peer, entries)) {
     gap_since_ms_.erase(actor);
     requests_.erase(actor);
@@ -169,16 +172,24 @@ void LogReceiver::take_entries(Peer& peer, Entries& entries) {
 }
 
 // Merges fresh uploads that a peer sends out of order while this node is joining (see
-// LogSender::send_ahead()). Only unknown paths are accepted. The version vector stays as it is,
-// because the entries before these are still missing.
+// LogSender::send_ahead()), if their paths are unknown, and rules (see rules_ahead.h). The version
+// vector stays as it is, because the entries before these are still missing.
 void LogReceiver::take_ahead(Peer& peer, Entries& entries) {
-  if (announcer_.role.fully_synced || !clock_.admit(peer, entries)) return;
+  const bool is_fully_synced = announcer_.role.fully_synced;
+  const bool takes_uploads =
+      !is_fully_synced &&
+      entries.after >= provisional_.taken_upto(entries.actor) + limits::entries_per_message;
+  const auto is_taken = [&](const Entries::Item& item) {
+    const auto* record = std::get_if<Record>(&item.entry);
+    if (!record || record->folder == kClusterFolder || record->content.kind == Kind::deleted)
+      return false;
+    return is_rule_to_take_ahead(*record, is_fully_synced) ||
+           (takes_uploads && !env_.index.peek(record->folder, record->path));
+  };
+  if (std::ranges::none_of(entries.items, is_taken) || !clock_.admit(peer, entries)) return;
   early.add(entries.actor);
   for (Entries::Item& item : entries.items) {
-    const auto* record = std::get_if<Record>(&item.entry);
-    if (record && record->folder != kClusterFolder && record->content.kind != Kind::deleted &&
-        !env_.index.peek(record->folder, record->path))
-      ledger_.accept(std::move(item), peer.node);
+    if (is_taken(item)) ledger_.accept(std::move(item), peer.node);
   }
 }
 

@@ -1,6 +1,8 @@
 #include "node/replica/peers/log_sender.h"
 
 #include "node/replica/base/priority_of.h"
+#include "node/replica/peers/rules_ahead.h"
+#include "protocol/rule.h"
 
 namespace syncline::core {
 
@@ -38,6 +40,26 @@ void LogSender::push() {
   }
 }
 
+void LogSender::send_out_of_order(Peer& peer, const Entries::Item& item) {
+  const auto [actor, seq] = std::get<Record>(item.entry).dot;
+  env_.send(peer.node, Lane::small,
+            Entries{actor, seq - 1, seq, {item}, {}, ledger_.guard.head(actor)});
+}
+
+// Sends the rules that the peer may not know (see rules_ahead.h), except those in the given part of
+// the actor's log, which reach it in time anyway.
+void LogSender::send_rules_ahead(Peer& peer, const std::vector<Record>& rules, const ActorId& actor,
+                                 std::uint64_t after, std::uint64_t upto) {
+  for (const Record& rule : rules) {
+    const Dot& dot = rule.dot;
+    const bool is_in_time = dot.actor == actor && after < dot.seq && dot.seq <= upto;
+    if (is_in_time || !is_rule_to_take_ahead(rule, peer.role.fully_synced)) continue;
+    if (RULE(rule_is_sent_ahead, !peer.vector.covers(dot) && env_.index.vector().covers(dot) &&
+                                     !clock_.is_redating(dot.actor)))
+      send_out_of_order(peer, {rule, std::nullopt});
+  }
+}
+
 // Sends a fresh upload to a joining peer out of order, preceded by its parent directories. The peer
 // might otherwise have to receive a million old records first. It gets the same records again when
 // it reaches them in the logs.
@@ -54,15 +76,17 @@ void LogSender::send_ahead(Peer& peer, const Entries::Item& item) {
         seq > env_.index.vector().get(actor))
       return;
     push.ahead_bytes += wire_bytes(early);
-    env_.send(peer.node, Lane::small,
-              Entries{actor, seq - 1, seq, {early}, {}, ledger_.guard.head(actor)});
+    send_out_of_order(peer, early);
   };
   const std::string& path = upload->path;
   for (auto slash = path.find('/'); slash != path.npos; slash = path.find('/', slash + 1)) {
     if (const auto directory = ledger_.get(upload->folder, path.substr(0, slash)).live)
       send({*directory, std::nullopt});
   }
-  if (!push.on) send(item);
+  if (push.on) return;  // broadcast() sends the upload and its rules
+  const Dot& dot = upload->dot;
+  send_rules_ahead(peer, rules_covering(env_.index, {&item, 1}), dot.actor, dot.seq - 1, dot.seq);
+  send(item);
 }
 
 // Calls send_ahead() for the latest entries, to cover the uploads from just before the peer
@@ -88,9 +112,13 @@ void LogSender::broadcast(Entries entries) {
     const Record& record = std::get<Record>(item.entry);
     window_.add(record.dot.seq, record.folder, record.path, cost);
   }
+  const std::uint64_t after = entries.after;
+  const std::vector<Record> rules = rules_covering(env_.index, entries.items);
   const SharedParts encoded = pack(encode_shared(Message(std::move(entries))));
   for (auto& [node, peer] : peers_) {
     if (!takes_pushes(peer)) continue;
+    // Only a joining peer takes a push without having the earlier ones.
+    send_rules_ahead(peer, rules, env_.options.actor, peer.role.fully_synced ? 0 : after, upto);
     env_.emit(Send{node, Lane::small, encoded, false});
     peer.told.own_seq = std::max(peer.told.own_seq, upto);
     auto& flights = peer.push.flights;
@@ -197,6 +225,7 @@ void LogSender::answer(Peer& peer, const Need::Item& need) {
     peer.push.on = reply.upto == held;
     peer.push.from_seq = need.after;
   }
+  send_rules_ahead(peer, rules_covering(env_.index, reply.items), need.actor, 0, reply.upto);
   env_.send(peer.node, Lane::small, reply);
   if (took_pushes && !peer.push.on && !peer.role.fully_synced) send_latest_ahead(peer);
 }

@@ -30,6 +30,9 @@ class LogSender {
   std::size_t least_flight_bytes() const;
   void broadcast(Entries entries);
   void send_ahead(Peer& peer, const Entries::Item& item);
+  void send_out_of_order(Peer& peer, const Entries::Item& item);
+  void send_rules_ahead(Peer& peer, const std::vector<Record>& rules, const ActorId& actor,
+                        std::uint64_t after, std::uint64_t upto);
   void send_latest_ahead(Peer& peer);
   bool is_being_pushed(Peer& peer, const Need::Item& need);
   void add_needs(Peer& peer, Entries& reply);

@@ -11,7 +11,7 @@ Tree::Tree(Env& env, Ledger& ledger, const Gossip& gossip, TreeResources& shared
       transfers_(folder_, shared.budget),
       contents_(folder_, gossip.peers, shared.wants, shared.deltas, tasks_),
       observer_(folder_, gossip.peers, gossip.sender, shared.deltas, shared.intents),
-      reader_(folder_, observer_, gossip.sender),
+      reader_(folder_, observer_, gossip),
       applier_(folder_, tasks_, shared.budget, contents_, observer_, shared.intents,
                shared.durability, gossip.peers),
       scheduler_(folder_, tasks_, shared.budget, transfers_, contents_.locks, observer_, applier_,
@@ -167,6 +167,7 @@ void Tree::set_clock_wrong(bool wrong) {
 
 void Tree::tick() {
   for (const std::string& path : folder_.problems.take_due_rereads()) folder_.table.mark(path);
+  reader_.tick();
   folder_.damaged.tick();
   contents_.fetcher.tick();
   contents_.kept.tick(folder_.recovering || folder_.index.after_power_loss() || is_store_restored_);
@@ -209,16 +210,6 @@ bool Tree::is_busy() const {
 bool Tree::idle() const {
   return !is_busy() && applier_.renames.idle() && contents_.fetcher.idle() &&
          contents_.kept.idle() && observer_.holds.idle();
-}
-
-void Tree::set_urgent(const std::string& path, bool urgent) {
-  if (!urgent) {
-    folder_.urgent.extract(path);
-    return;
-  }
-  folder_.urgent.insert(path);
-  if (const auto task = tasks_.find(path); task != tasks_.end())
-    contents_.fetcher.expedite(task->second.target.content.hash);
 }
 
 void Tree::expedite(const std::string& path, bool skip_backoff) {

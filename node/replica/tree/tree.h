@@ -41,6 +41,8 @@ class Tree {
   const Contents& contents() const { return contents_; }
   OutstandingChanges& changes() { return changes_; }
   const BlockedPaths& blocked() const { return blocked_; }
+  OldFiles& old_files() { return reader_.old_files; }
+  const OldFiles& old_files() const { return reader_.old_files; }
 
   void on(const PathsChanged& event);
   void on(const ScanFound& event);
@@ -81,7 +83,7 @@ class Tree {
   bool idle() const;
 
   // Notes that a user's request begins or ceases to wait for the path. Calls must be paired.
-  void set_urgent(const std::string& path, bool urgent);
+  void set_urgent(const std::string& path, bool urgent) { applier_.set_urgent(path, urgent); }
   // Tries to begin applying a *pending* path (one whose winning version is not on the disk yet)
   // now, ahead of the older ones.
   void expedite(const std::string& path, bool skip_backoff);

@@ -1,0 +1,56 @@
+#include "node/replica/observer/first_contact.h"
+
+#include "protocol/rule.h"
+
+namespace syncline::core {
+
+using Stage = FolderScope::Stage;
+
+FirstContact::FirstContact(FolderScope& folder, const Gossip& gossip)
+    : folder_(folder), gossip_(gossip) {
+  if (RULE(new_folder_awaits_ignore_rules,
+           !gossip.announcer.role.fully_synced || folder.was_never_scanned()))
+    folder.stage = Stage::awaits_logs;
+  tick();
+}
+
+bool FirstContact::has_logs() const {
+  const Peers& peers = gossip_.peers;
+  return gossip_.announcer.role.fully_synced || peers.any([&](const Peer& peer) {
+    return peer.role.is_source() && peers.has_caught_up_with(peer);
+  });
+}
+
+// True if the index has an ignore file that is not in effect yet, and can be expected to be.
+bool FirstContact::lacks_rules() {
+  const std::string path(kIgnoreFile);
+  const PathEntry entry = folder_.get(path);
+  if (live_kind(entry) != Kind::file || entry.held != Held::no) return false;
+  const Content& file = entry.live->content;
+  const auto& rules = folder_.policy.rules;
+  const Problems& problems = folder_.problems;
+  if (entry.pending()) {
+    if (is_on_disk(entry) && !same_bytes(entry.disk->state.content, file)) {
+      replacement_ = file.hash;
+      replaced_rules_ = rules;
+    }
+    // A new member is not ready either while a peer may still send the file.
+    return !problems.is_stuck(path) || (!gossip_.announcer.role.fully_synced &&
+                                        problems.is_unavailable(path) && !problems.is_denied(path));
+  }
+  if (!rules || file.size > limits::ignore_file_bytes || problems.has_problem(path)) return false;
+  // The core never sees the file's text. The same size proves nothing if the file was replaced.
+  return rules->file_bytes() != file.size ||
+         (file.hash == replacement_ && rules == replaced_rules_);
+}
+
+void FirstContact::tick() {
+  if (folder_.stage == Stage::syncing) return;
+  folder_.lacks_ignore_rules = lacks_rules();
+  if (!has_logs())
+    folder_.stage = Stage::awaits_logs;
+  else
+    folder_.stage = folder_.lacks_ignore_rules ? Stage::awaits_rules : Stage::syncing;
+}
+
+}  // namespace syncline::core

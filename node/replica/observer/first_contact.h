@@ -1,0 +1,28 @@
+#pragma once
+#include "node/replica/ledger/folder_scope.h"
+#include "node/replica/peers/gossip.h"
+
+namespace syncline::core {
+
+// Keeps a new member, or a folder that was just added, from publishing or fetching files until the
+// cluster's ignore rules are in effect. Otherwise a file that is meant to stay on its server would
+// leave it for good. Only a peer's whole log shows that there are no rules, so a new member waits
+// for that first. This class sets FolderScope::stage, and PathReader and RuleWaits act on it.
+class FirstContact {
+ public:
+  FirstContact(FolderScope& folder, const Gossip& gossip);
+
+  void tick();
+
+ private:
+  bool has_logs() const;
+  bool lacks_rules();
+
+  FolderScope& folder_;
+  const Gossip& gossip_;
+  // If the cluster's ignore file replaces another one here: its hash, and the rules of the other.
+  Hash128 replacement_{};
+  std::shared_ptr<const IgnoreRules> replaced_rules_;
+};
+
+}  // namespace syncline::core

@@ -1,0 +1,110 @@
+"""No file overtakes the .htaccess, web.config or .synclineignore that covers it."""
+import os
+
+import e2e_case
+from farm import cluster
+
+RULES = (".htaccess", "web.config")
+
+
+class RulesFirst(e2e_case.ClusterTest):
+    nodes = 2
+
+    def fill(self, directory, rule, documents):
+        """Half of the documents sort before each rule, and half are in a subdirectory."""
+        (directory / "-sub").mkdir(parents=True)
+        (directory / rule).write_text("deny")
+        for n in range(documents):
+            (directory / ("-sub" if n % 2 else "") / f"{n}.pdf").write_bytes(os.urandom(3000))
+
+    def assert_rules_came_first(self, node, count):
+        """A file gets its ctime when it is renamed into the folder."""
+        rules = [path for name in RULES for path in node.folder.rglob(name)]
+        self.assertEqual(count, len(rules))
+        early = [
+            str(document.relative_to(node.folder))
+            for rule in rules
+            for document in rule.parent.rglob("*.pdf")
+            if document.stat().st_ctime_ns < rule.stat().st_ctime_ns
+        ]
+        self.assertEqual([], early[:10], f"{len(early)} documents came before their rule")
+
+    def test_documents_that_are_written_after_their_rule(self):
+        first, second = self.farm.nodes
+        for n in range(20):
+            self.fill(first.folder / f"customers/{n}", RULES[n % 2], 20)
+        self.wait_equal()
+        self.assert_rules_came_first(second, 20)
+
+    def test_directories_that_are_moved_into_the_folder(self):
+        first, second = self.farm.nodes
+        outside = first.folder.with_name("export")
+        for rule in RULES:
+            self.fill(outside / f"for{rule}", rule, 600)
+        outside.rename(first.folder / "export")
+        self.wait_equal()
+        self.assert_rules_came_first(second, 2)
+
+    def test_documents_that_a_scan_finds(self):
+        first, second = self.farm.nodes
+        first.command("folder", "pause")
+        self.fill(first.folder / "export", "web.config", 2500)
+        first.command("folder", "resume")
+        self.wait_equal(120)
+        self.assert_rules_came_first(second, 1)
+
+    def test_a_server_that_catches_up(self):
+        first, second = self.farm.nodes
+        second.stop()
+        self.fill(first.folder / "export", "web.config", 2500)
+        first.command("wait", first.folder / "export", "--timeout", "60s")
+        (first.folder / "export/web.config").write_text("deny all")
+        first.command("wait", "export/web.config", "--timeout", "60s")
+        second.start()
+        self.wait_equal(120)
+        self.assert_rules_came_first(second, 1)
+
+    def exclude(self, node, folder):
+        (folder / ".synclineignore").write_text("/local.config\n/private/\n")
+        node.command("wait", folder / ".synclineignore", "--timeout", "60s")
+
+    def bring_files(self, folder):
+        (folder / "private").mkdir(parents=True)
+        for path in ("local.config", "private/1.pdf", "shared.jpg"):
+            (folder / path).write_text("of the new server")
+        cluster.give_to_site(folder)
+
+    def assert_only_the_shared_file_left(self, node, folder):
+        e2e_case.wait_until((folder / "shared.jpg").exists, "it arrives", self.deadline(60))
+        self.farm.wait_linked(self.deadline(60))
+        for path in ("local.config", "private", "private/1.pdf"):
+            self.assertIsNone(self.record_of(node, folder / path), path)
+
+    def record_of(self, node, path):
+        done = node.cli("history", path, "--json")
+        return done.stdout if '"size"' in done.stdout else None
+
+    def test_a_joining_server_publishes_no_excluded_file(self):
+        first = self.farm.nodes[0]
+        self.exclude(first, first.folder)
+        new = self.farm.new_node()
+        self.bring_files(new.folder)
+        new.join(first.invite())
+        new.start()
+        self.assert_only_the_shared_file_left(first, first.folder)
+
+    def test_an_added_folder_publishes_no_excluded_file(self):
+        first, second = self.farm.nodes
+        here, there = (node.folder.with_name("media") for node in self.farm.nodes)
+        first.command("folder", "add", here)
+        (here / ".synclineignore").write_text("/local.config\n/private/\n")
+        e2e_case.wait_until(
+            lambda: self.record_of(first, here / ".synclineignore"), "it is read", self.deadline(60)
+        )
+        self.bring_files(there)
+        second.command("folder", "add", there, "--yes")
+        self.assert_only_the_shared_file_left(first, here)
+
+
+if __name__ == "__main__":
+    e2e_case.main()

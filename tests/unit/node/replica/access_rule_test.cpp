@@ -1,0 +1,145 @@
+// No file overtakes the .htaccess or web.config above it.
+#include "tests/unit/node/replica/farm.h"
+
+namespace syncline::testing::access_rule_cases {
+namespace {
+
+class AccessRuleTest : public ::testing::Test {
+ protected:
+  // Nodes 0 and 1 are linked, and have the directory d. Node 2 is not linked.
+  AccessRuleTest() {
+    for (std::size_t n = 0; n < 3; ++n) farm_.feed(n, ScanFinished{1});
+    farm_.link(0, 1);
+    make_directory("d");
+  }
+  MemoryFileSystem& disk(std::size_t n) { return *farm_.machines[n].disk; }
+  void settle(int rounds = 5) {
+    for (farm_.run(); rounds > 0; --rounds) farm_.advance(200);
+  }
+  void make_directory(const std::string& path) {
+    disk(0).app_make_directory(path);
+    farm_.observe(0, path);
+    settle();
+  }
+  // Returns the order in which node 0 starts the reads of files that are closed together.
+  std::vector<std::string> close_together(const std::vector<std::string>& paths) {
+    PathsChanged event{1, {}};
+    for (const std::string& path : paths) {
+      disk(0).app_write(path, path);
+      event.events.push_back({WatchEvent::Kind::closed_write, path, {}, false, false, {}});
+    }
+    farm_.feed(0, event);
+    std::vector<std::string> started;
+    for (const auto& read : farm_.machines[0].reads) started.push_back(read.request.path);
+    return started;
+  }
+  // Node 0 writes a rule that is too large to come with its version, and whose bytes are held up.
+  void write_slow_rule() {
+    farm_.held = [](const ReplicaFarm::Packet& packet) { return packet.is<Piece>(); };
+    farm_.upload(0, "d/.htaccess", std::string(300'000, '#'));
+  }
+  ActorId writer_of(const std::string& path) {
+    return farm_.machines[0].index->get(1, path)->live->dot.actor;
+  }
+
+  ReplicaFarm farm_{3, true};
+};
+
+TEST_F(AccessRuleTest, OnlyTheFilesBelowARuleAreReadAfterIt) {
+  make_directory("d/sub");
+  const std::vector<std::string> first{"d/web.config", "public.jpg"};
+  EXPECT_EQ(close_together({"d/sub/a.pdf", "d/web.config", "d/b.pdf", "public.jpg"}), first);
+  settle();
+  EXPECT_EQ(farm_.shown(1, "d/sub/a.pdf"), "d/sub/a.pdf");
+}
+
+TEST_F(AccessRuleTest, ARuleThatStaysOpenHoldsNoFileBack) {
+  close_together({"d/.htaccess", "d/a.pdf"});
+  const auto writer = disk(0).app_open("d/.htaccess");
+  settle();
+  EXPECT_EQ(farm_.shown(1, "d/a.pdf"), "d/a.pdf");
+}
+
+TEST_F(AccessRuleTest, OnlyTheFilesBelowARuleAreAppliedAfterIt) {
+  write_slow_rule();
+  farm_.upload(0, "d/a.pdf", "secret");
+  farm_.upload(0, "public.jpg", "public");
+  settle();
+  EXPECT_EQ(farm_.shown(1, "d/a.pdf"), "(nothing)");
+  EXPECT_EQ(farm_.shown(1, "public.jpg"), "public");
+  farm_.held = nullptr;
+  farm_.run();
+  EXPECT_EQ(farm_.shown(1, "d/a.pdf"), "secret") << "without waiting for a timer";
+}
+
+TEST_F(AccessRuleTest, AFetchOnMissWaitsForTheRule) {
+  write_slow_rule();
+  farm_.upload(0, "d/a.pdf", "secret");
+  const std::uint64_t find = farm_.find(1, "d/a.pdf");
+  settle(1);
+  EXPECT_EQ(farm_.state(1, find), FindView::State::under_way);
+  farm_.held = nullptr;
+  farm_.run();
+  EXPECT_EQ(farm_.state(1, find), FindView::State::here);
+  EXPECT_TRUE(disk(1).app_stat("d/.htaccess"));
+}
+
+TEST_F(AccessRuleTest, ARuleThatNobodyCanSendIsReportedAndHoldsNothingBack) {
+  farm_.cut(0, 1);
+  farm_.upload(0, "d/.htaccess", "deny");
+  farm_.upload(0, "d/a.pdf", "secret");
+  disk(0).app_remove("d/.htaccess");
+  farm_.machines[0].blind = true;
+  farm_.link(0, 1);
+  settle(200);
+  EXPECT_EQ(farm_.shown(1, "d/a.pdf"), "secret");
+  const auto problems = farm_.machines[1].replica->problems();
+  EXPECT_EQ(std::ranges::count(problems, "d/.htaccess", &ProblemView::path), 1);
+}
+
+TEST_F(AccessRuleTest, ANodeThatCatchesUpGetsTheRuleFromAnotherLogFirst) {
+  farm_.upload(1, "d/first", "bytes");
+  farm_.upload(1, "d/.htaccess", "deny");
+  settle();
+  farm_.upload(0, "d/a.pdf", "secret");
+  farm_.held = [late = writer_of("d/.htaccess")](const ReplicaFarm::Packet& packet) {
+    if (packet.to != 2 || !packet.is<Entries>()) return false;
+    const auto entries = std::get<Entries>(*decode(packet.message));
+    return entries.actor == late && entries.after == 0;
+  };
+  farm_.link(0, 2);
+  settle();
+  ASSERT_EQ(farm_.shown(2, "d/first"), "(nothing)");
+  EXPECT_EQ(farm_.shown(2, "d/a.pdf"), "secret");
+  EXPECT_EQ(farm_.shown(2, "d/.htaccess"), "deny");
+}
+
+TEST_F(AccessRuleTest, AnUploadBringsTheRuleOfAThirdNodeAlong) {
+  farm_.link(0, 2);
+  settle();
+  farm_.upload(1, "d/.htaccess", "deny");
+  farm_.run();
+  farm_.upload(0, "d/a.pdf", "secret");
+  farm_.run();
+  EXPECT_EQ(farm_.shown(2, "d/a.pdf"), "secret");
+  EXPECT_EQ(farm_.shown(2, "d/.htaccess"), "deny");
+}
+
+TEST_F(AccessRuleTest, ARuleIsDeletedAfterItsFiles) {
+  farm_.upload(0, "d/.htaccess", "deny");
+  farm_.upload(0, "d/a.pdf", "secret");
+  settle();
+  const auto lock = disk(1).app_lock("d/a.pdf");
+  for (const char* path : {"d/a.pdf", "d/.htaccess"}) {
+    disk(0).app_remove(path);
+    farm_.observe(0, path);
+  }
+  settle(1);
+  ASSERT_TRUE(disk(1).app_stat("d/a.pdf"));
+  EXPECT_TRUE(disk(1).app_stat("d/.htaccess"));
+  settle(200);
+  EXPECT_FALSE(disk(1).app_stat("d/.htaccess")) << "a reported file does not keep it for ever";
+}
+
+}  // namespace
+}  // namespace syncline::testing::access_rule_cases

@@ -1,0 +1,181 @@
+// What a new member keeps to itself: excluded files, and those that may have been deleted.
+#include <gmock/gmock.h>
+
+#include "tests/unit/node/replica/farm.h"
+
+namespace syncline::testing::joining_cases {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::IsEmpty;
+using ::testing::SizeIs;
+
+// Node 0 is the cluster, and node 1 is replaced by a new member.
+class JoiningTest : public ::testing::Test {
+ protected:
+  JoiningTest() {
+    for (std::size_t n = 0; n < 2; ++n) farm_.feed(n, ScanFinished{1});
+    farm_.link_all();
+    farm_.upload(0, "known", "known");
+    settle();
+  }
+  MemoryFileSystem& disk() { return *farm_.machines[1].disk; }
+  Replica& joiner() { return *farm_.machines[1].replica; }
+  bool is_published(const std::string& path) {
+    const auto entry = farm_.machines[0].index->get(1, path);
+    return entry && entry->live;
+  }
+  void settle(int seconds = 5) {
+    for (farm_.run(); seconds > 0; --seconds) farm_.advance(1000);
+  }
+  void forget_deletions() {
+    for (int hour = 0; hour < 31 * 24; ++hour) farm_.advance(3'600'000);
+  }
+  void replace_member(bool by_key) {
+    farm_.configure = [by_key](std::size_t, ReplicaOptions& options) {
+      options.founder = false;
+      options.joins_by_key = by_key;
+    };
+    farm_.replace(1);
+    set_rules("");
+  }
+  void set_rules(std::string_view text) {
+    farm_.feed(1, IgnoreChanged{1, std::make_shared<IgnoreRules>(IgnoreRules::parse(text))});
+  }
+  void scan(const std::vector<std::string>& paths) {
+    ScanFound found{1, {}};
+    for (const std::string& path : paths) found.reads.push_back({.path = path});
+    farm_.feed(1, found);
+    settle();
+  }
+  // Joins with these files, which are a year old, and with a new one. "d" is a directory.
+  void join_with(std::vector<std::string> paths, bool by_key = true) {
+    replace_member(by_key);
+    for (const std::string& path : paths) {
+      if (path == "d")
+        disk().app_make_directory(path);
+      else
+        disk().app_write(path, path);
+    }
+    const auto year_ago_ms = static_cast<std::int64_t>(farm_.now().wall_ms - 365 * 86'400'000ULL);
+    for (const std::string& path : paths) disk().app_set_mtime(path, year_ago_ms * 1'000'000);
+    disk().app_write(paths.emplace_back("new"), "new");
+    scan(paths);
+    farm_.link_all();
+    settle();
+    farm_.feed(1, ScanFinished{1});
+    settle();
+    ASSERT_TRUE(is_published("new"));
+  }
+  std::vector<std::string> named() {
+    std::vector<std::string> paths;
+    for (const ProblemView& problem : joiner().problems()) paths.push_back(problem.path);
+    return paths;
+  }
+
+  ReplicaFarm farm_{2, true};
+};
+
+TEST_F(JoiningTest, NothingIsPublishedOrFetchedBeforeTheIgnoreRulesAreInEffect) {
+  farm_.upload(0, "cached", "was published before it was excluded");
+  farm_.upload(0, ".synclineignore", "/local\n/cached\n");
+  replace_member(false);
+  for (const char* path : {"local", "shared"}) disk().app_write(path, path);
+  scan({"local", "shared"});
+  joiner().read_path(
+      1, "local", [](bool) {}, farm_.now());
+  farm_.link_all();
+  settle();
+  EXPECT_TRUE(disk().app_stat(".synclineignore"));
+  EXPECT_FALSE(disk().app_stat("known"));
+  EXPECT_FALSE(is_published("shared"));
+  set_rules("/local\n/cached\n");
+  settle();
+  EXPECT_TRUE(disk().app_stat("known"));
+  EXPECT_TRUE(is_published("shared"));
+  EXPECT_FALSE(disk().app_stat("cached"));
+  EXPECT_FALSE(is_published("local"));
+}
+
+TEST_F(JoiningTest, ItsOwnRulesOfTheSameSizeDoNotPassForTheClusters) {
+  replace_member(false);
+  disk().app_write(".synclineignore", "/other\n");
+  set_rules("/other\n");
+  disk().app_write("local", "local");
+  scan({".synclineignore", "local"});
+  farm_.upload(0, ".synclineignore", "/local\n");
+  farm_.link_all();
+  settle();
+  ASSERT_EQ(farm_.shown(1, ".synclineignore"), "/local\n");
+  EXPECT_FALSE(is_published("local"));
+  set_rules("/local\n");
+  settle();
+  EXPECT_TRUE(disk().app_stat("known"));
+}
+
+TEST_F(JoiningTest, AFirstServerIsToldToBootstrapAndThenPublishes) {
+  replace_member(true);
+  disk().app_write("first", "first");
+  scan({"first"});
+  settle(70);
+  EXPECT_THAT(joiner().readiness().reason, ::testing::HasSubstr("syncline bootstrap"));
+  EXPECT_THAT(named(), IsEmpty());
+  joiner().bootstrap(farm_.now());
+  settle();
+  EXPECT_TRUE(farm_.machines[1].index->get(1, "first"));
+}
+
+TEST_F(JoiningTest, OldFilesStayOnAServerWithAKey) {
+  forget_deletions();
+  join_with({"d", "d/old"});
+  EXPECT_TRUE(joiner().readiness().takes_readers());
+  farm_.restart(1);
+  farm_.link_all();
+  disk().app_chmod("d", 0700);
+  disk().app_chmod("d/old", 0600);
+  scan({"d", "d/old"});
+  EXPECT_FALSE(is_published("d"));
+  EXPECT_FALSE(is_published("d/old"));
+  EXPECT_EQ(farm_.shown(1, "d/old"), "d/old");
+  EXPECT_THAT(named(), ElementsAre("d/old"));
+}
+
+TEST_F(JoiningTest, AYoungClusterTakesOldFiles) {
+  join_with({"old"});
+  EXPECT_TRUE(is_published("old"));
+}
+
+TEST_F(JoiningTest, AnInvitedServerPublishesItsOldFiles) {
+  forget_deletions();
+  join_with({"old"}, false);
+  EXPECT_TRUE(is_published("old"));
+}
+
+TEST_F(JoiningTest, AnOldFileIsPublishedWhenItIsTouchedAndReplacedWhenItIsUploadedAgain) {
+  forget_deletions();
+  join_with({"d", "d/touched", "uploaded"});
+  disk().app_set_mtime("d/touched", static_cast<std::int64_t>(farm_.now().wall_ms) * 1'000'000);
+  farm_.observe(1, "d/touched");
+  farm_.upload(0, "uploaded", "again");
+  settle();
+  EXPECT_EQ(farm_.shown(0, "d/touched"), "d/touched");
+  EXPECT_EQ(farm_.shown(1, "uploaded"), "again");
+  EXPECT_THAT(named(), IsEmpty());
+}
+
+TEST_F(JoiningTest, ManyOldFilesAreNamedInPartAndPublishedTogether) {
+  forget_deletions();
+  std::vector<std::string> paths;
+  for (int n = 100; n < 400; ++n) paths.push_back(std::to_string(n));
+  join_with(paths);
+  EXPECT_THAT(named(), SizeIs(11));
+  joiner().publish_old_files(1);
+  settle();
+  ASSERT_THAT(farm_.machines[1].scans, SizeIs(1));
+  scan(paths);
+  EXPECT_TRUE(std::ranges::all_of(paths, [&](const auto& path) { return is_published(path); }));
+  EXPECT_THAT(named(), IsEmpty());
+}
+
+}  // namespace
+}  // namespace syncline::testing::joining_cases
