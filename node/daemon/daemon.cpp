@@ -38,6 +38,7 @@
 #include "node/loop/log.h"
 #include "node/loop/service_manager.h"
 #include "node/server/http_server.h"
+#include "storage/kv/reserve.h"
 
 namespace syncline {
 
@@ -149,7 +150,9 @@ KvOptions Daemon::kv_options() {
 }
 
 Status Daemon::start_servers() {
-  auto control = ControlServer::start(loop_.uv(), home_.path + "/control.sock", *this);
+  auto control = Reserve(home_.path + "/index").spend_on_start([this] {
+    return ControlServer::start(loop_.uv(), home_.path + "/control.sock", *this);
+  });
   if (!control) return tl::unexpected(control.error());
   control_ = std::move(*control);
   const auto token = http_token(home_.path);

@@ -218,8 +218,8 @@ Result<HomeLock> HomeLock::take(const std::string& home) {
     }, named{};
     if (::fstat(fd.get(), &locked) != 0) return failed(path, "cannot be examined", errno);
     if (::stat(path.c_str(), &named) != 0 || named.st_ino != locked.st_ino) continue;
-    if (::ftruncate(fd.get(), 0) != 0 || write_all(fd.get(), fmt::format("{}\n", ::getpid())) != 0)
-      return failed(path, "cannot be written", errno);
+    // The pid only improves the message above, so a full disk does not have to take it.
+    if (::ftruncate(fd.get(), 0) == 0) write_all(fd.get(), fmt::format("{}\n", ::getpid()));
     return HomeLock(fd.release());
   }
 }

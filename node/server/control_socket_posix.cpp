@@ -7,6 +7,7 @@
 #include <cstring>
 
 #include "node/server/control_socket.h"
+#include "storage/kv/file.h"
 
 namespace syncline {
 
@@ -24,10 +25,11 @@ static Status check_socket_path(const std::string& path) {
 Status bind_private_socket(uv_pipe_t& pipe, const std::string& path) {
   if (const Status good = check_socket_path(path); !good) return good;
   remove_socket(path);
-  if (const int error = uv_pipe_bind(&pipe, path.c_str()); error != 0)
-    return fail(Error::Code::io, fmt::format("{}: {}", path, uv_strerror(error)));
-  if (::chmod(path.c_str(), 0600) == 0) return {};
-  return fail(Error::Code::io, fmt::format("{}: {}", path, std::strerror(errno)));
+  int error = -uv_pipe_bind(&pipe, path.c_str());  // libuv's codes are negated errno values
+  if (error == 0 && ::chmod(path.c_str(), 0600) != 0) error = errno;
+  if (error == 0) return {};
+  return fail(is_no_space(error) ? Error::Code::full : Error::Code::io,
+              fmt::format("{}: {}", path, std::strerror(error)));
 }
 
 void remove_socket(const std::string& path) {

@@ -5,6 +5,7 @@
 #include <ctime>
 #include <filesystem>
 #include <mutex>
+#include <random>
 #include <shared_mutex>
 #include <thread>
 
@@ -389,6 +390,15 @@ Status check_directory(const std::string& directory) {
   return {};
 }
 
+// An unknown boot counts as another boot. To take a crash for a power loss only costs a careful
+// scan, but the opposite mistake would publish files that the power loss has torn.
+Bytes boot_id_for(const KvOptions& options) {
+  Bytes id = options.boot_id.empty() ? system_boot_id() : options.boot_id;
+  if (!id.empty()) return id;
+  std::random_device random;
+  return fmt::format("unknown {:08x}{:08x}", random(), random());
+}
+
 }  // namespace
 
 Result<std::unique_ptr<Kv>> open_lmdb_kv(KvOptions options) {
@@ -405,7 +415,7 @@ Result<std::unique_ptr<Kv>> open_lmdb_kv(KvOptions options) {
     if (Status s = sync_directory(of); !s) return tl::unexpected(s.error());
   }
 
-  const Bytes boot = options.boot_id.empty() ? system_boot_id() : options.boot_id;
+  const Bytes boot = boot_id_for(options);
   const LmdbStore::State state = (*store)->state();
   KvOverlay replayed, lost;
   std::uint64_t last = state.batch;
@@ -422,7 +432,7 @@ Result<std::unique_ptr<Kv>> open_lmdb_kv(KvOptions options) {
       .batch = state.batch, .clean = false, .boot = recovery.power_loss ? state.boot : boot};
   if (open_state != state) {
     const auto commit = [&] { return (*store)->commit({}, open_state); };
-    if (Status s = Reserve(directory).spend_on(commit); !s) return tl::unexpected(s.error());
+    if (Status s = Reserve(directory).spend_on_start(commit); !s) return tl::unexpected(s.error());
   }
   return std::make_unique<LmdbKv>(std::move(options), std::move(*lock), std::move(*store),
                                   std::move(*wal), std::move(replayed), last, boot,

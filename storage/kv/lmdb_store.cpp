@@ -97,6 +97,7 @@ Result<std::unique_ptr<LmdbStore>> LmdbStore::open(const std::string& directory,
   if (Status s = store->check_file(); !s) return tl::unexpected(s.error());
   if (Status s = store->open_environment(map_bytes); !s) return tl::unexpected(s.error());
   if (Status s = store->open_databases(); !s) return tl::unexpected(s.error());
+  if (Status s = store->open_readers(); !s) return tl::unexpected(s.error());
   return store;
 }
 
@@ -110,14 +111,20 @@ Status LmdbStore::open_environment(std::uint64_t map_bytes) {
     env_ = nullptr;
     if (rc = mdb_env_create(&env_); rc != 0) return error(rc, "cannot open");
     mdb_env_set_maxdbs(env_, 2);
-    mdb_env_set_maxreaders(env_, static_cast<unsigned>(limits::kv_readers + 2));
     mdb_env_set_mapsize(env_, map_bytes);
-    rc = mdb_env_open(env_, directory_.c_str(), MDB_NOTLS, 0600);
+    rc = mdb_env_open(env_, directory_.c_str(), MDB_NOTLS | MDB_NOLOCK, 0600);
     map_bytes /= 2;
   } while (rc == ENOMEM && map_bytes >= kMapBytesMin);
-  if (rc != 0) return error(rc, "cannot open");
-  int stale = 0;
-  mdb_reader_check(env_, &stale);
+  return rc == 0 ? Status{} : Status(error(rc, "cannot open"));
+}
+
+Status LmdbStore::open_readers() {
+  while (idle_.size() < limits::kv_readers) {
+    PooledRead read;
+    if (const int rc = mdb_txn_begin(env_, nullptr, MDB_RDONLY, &read.txn); rc != 0)
+      return error(rc, "cannot read");
+    idle_.push_back(read);
+  }
   return {};
 }
 
@@ -198,7 +205,7 @@ std::uint64_t LmdbStore::used_bytes() const {
 }
 
 LmdbStore::~LmdbStore() {
-  for (MDB_txn* txn : idle_) mdb_txn_abort(txn);
+  for (const PooledRead& read : idle_) mdb_txn_abort(read.txn);
   if (env_ != nullptr) mdb_env_close(env_);
 }
 
@@ -212,7 +219,27 @@ int LmdbStore::put(MDB_txn* txn, BytesView key, BytesView value) {
   return 0;
 }
 
+// The caller holds the lock, and no write is running.
+void LmdbStore::renew(PooledRead& read) const {
+  mdb_txn_reset(read.txn);
+  read.error = mdb_txn_renew(read.txn);
+  read.commits = commits_;
+}
+
 Status LmdbStore::commit(const KvOverlay& changes, const State& state) {
+  std::unique_lock lock(readers_mutex_);
+  // The write may reuse the pages that the last commit has freed.
+  reader_back_.wait(lock, [this] { return outdated_ == 0; });
+  lock.unlock();
+  Status written = write(changes, state);
+  lock.lock();
+  ++commits_;
+  for (PooledRead& read : idle_) renew(read);
+  outdated_ = limits::kv_readers - idle_.size();
+  return written;
+}
+
+Status LmdbStore::write(const KvOverlay& changes, const State& state) {
   MDB_txn* txn = nullptr;
   int rc = mdb_txn_begin(env_, nullptr, 0, &txn);
   if (rc != 0) return error(rc, "cannot write");
@@ -236,38 +263,32 @@ Status LmdbStore::commit(const KvOverlay& changes, const State& state) {
 void LmdbStore::release_memory() {
   const Snapshot now(*this);
   MDB_val key = val(kStateKey), value;
-  if (now.error_ == 0 && mdb_get(now.txn_, meta_, &key, &value) == 0)
+  if (now.read_.error == 0 && mdb_get(now.read_.txn, meta_, &key, &value) == 0)
     release_mapped_file(value.mv_data);
 }
 
 LmdbStore::Snapshot::Snapshot(LmdbStore& store) : store_(store) {
   std::unique_lock lock(store.readers_mutex_);
-  store.reader_back_.wait(
-      lock, [&] { return !store.idle_.empty() || store.readers_ < limits::kv_readers; });
-  if (!store.idle_.empty()) {
-    txn_ = store.idle_.back();
-    store.idle_.pop_back();
-    lock.unlock();
-    error_ = mdb_txn_renew(txn_);
-    return;
-  }
-  error_ = mdb_txn_begin(store.env_, nullptr, MDB_RDONLY, &txn_);
-  if (error_ == 0) ++store.readers_;
+  store.reader_back_.wait(lock, [&] { return !store.idle_.empty(); });
+  read_ = store.idle_.back();
+  store.idle_.pop_back();
 }
 
 LmdbStore::Snapshot::~Snapshot() {
-  if (txn_ == nullptr) return;
-  mdb_txn_reset(txn_);
   const std::lock_guard lock(store_.readers_mutex_);
-  store_.idle_.push_back(txn_);
-  store_.reader_back_.notify_one();
+  if (read_.commits != store_.commits_) {
+    store_.renew(read_);
+    --store_.outdated_;
+  }
+  store_.idle_.push_back(read_);
+  store_.reader_back_.notify_all();
 }
 
 Result<std::optional<Bytes>> LmdbStore::Snapshot::get(BytesView key) {
-  if (error_ != 0) return store_.error(error_, "cannot read");
+  if (read_.error != 0) return store_.error(read_.error, "cannot read");
   if (key.empty()) return std::nullopt;  // LMDB has no empty keys and calls one an error
   MDB_val k = val(key), v;
-  const int rc = mdb_get(txn_, store_.items_, &k, &v);
+  const int rc = mdb_get(read_.txn, store_.items_, &k, &v);
   if (rc == MDB_NOTFOUND) return std::nullopt;
   if (rc != 0) return store_.error(rc, "cannot read");
   const auto value = checked(key, view(v));
@@ -279,8 +300,8 @@ Result<std::optional<Bytes>> LmdbStore::get(BytesView key) { return Snapshot(*th
 
 LmdbStore::Cursor::Cursor(Snapshot& snapshot, BytesView first, BytesView last)
     : store_(snapshot.store_), first_(first), last_(last) {
-  int rc = snapshot.error_;
-  if (rc == 0) rc = mdb_cursor_open(snapshot.txn_, store_.items_, &cursor_);
+  int rc = snapshot.read_.error;
+  if (rc == 0) rc = mdb_cursor_open(snapshot.read_.txn, store_.items_, &cursor_);
   if (rc != 0) {
     status_ = store_.error(rc, "cannot read");
     return;

@@ -13,7 +13,12 @@
 namespace syncline {
 
 // The LMDB database, with a checksum on every value (FORMAT.md, "Database"). Any thread may read;
-// one thread commits.
+// one thread commits. The caller must keep other processes out of the directory.
+//
+// LMDB runs without its lock file, because it writes to that file through a mapping, which kills
+// the process with SIGBUS if a copy-on-write file system is full. This class keeps LMDB's two rules
+// instead: no read transaction begins during a write, and no write begins while a read transaction
+// is older than the last commit.
 class LmdbStore {
  public:
   struct State {
@@ -41,7 +46,14 @@ class LmdbStore {
   // because it has the size of the memory map. Call it on the thread that commits.
   std::uint64_t used_bytes() const;
 
-  // A read transaction. Keep it short: pages freed while it lives cannot be reused.
+  // A read transaction of the pool. It stays open between its uses.
+  struct PooledRead {
+    MDB_txn* txn = nullptr;
+    int error = 0;              // of its last renewal
+    std::uint64_t commits = 0;  // that had ended by then
+  };
+
+  // The database as of the last commit. Keep it short: the next commit but one waits for its end.
   class Snapshot {
    public:
     explicit Snapshot(LmdbStore& store);
@@ -55,8 +67,7 @@ class LmdbStore {
     // Iterates over first <= key < last. An empty `last` is no bound. The snapshot must outlive it.
     friend class Cursor;
     LmdbStore& store_;
-    MDB_txn* txn_ = nullptr;
-    int error_ = 0;
+    PooledRead read_;
   };
 
   class Cursor {
@@ -83,7 +94,10 @@ class LmdbStore {
   Status open_environment(std::uint64_t map_bytes);
   Status open_databases();
   Status load_or_create(MDB_txn* txn);
+  Status open_readers();
   Status check_file() const;
+  Status write(const KvOverlay& changes, const State& state);
+  void renew(PooledRead& read) const;
   tl::unexpected<Error> error(int rc, const char* doing) const;
   tl::unexpected<Error> damaged(const char* what) const;
   int put(MDB_txn* txn, BytesView key, BytesView value);
@@ -94,11 +108,11 @@ class LmdbStore {
   MDB_dbi items_ = 0, meta_ = 0;
   State state_;
 
-  // A pool of read transactions. Renewing one needs no allocation and no inter-process lock.
   std::mutex readers_mutex_;
   std::condition_variable reader_back_;
-  std::vector<MDB_txn*> idle_;
-  std::size_t readers_ = 0;
+  std::vector<PooledRead> idle_;
+  std::uint64_t commits_ = 0;  // including the failed ones
+  std::size_t outdated_ = 0;   // snapshots from before the last commit
 };
 
 }  // namespace syncline

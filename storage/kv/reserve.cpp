@@ -8,7 +8,7 @@
 namespace syncline {
 
 constexpr std::uint64_t kReserveFileBytes = 1 << 20;
-constexpr std::uint64_t kMinReserveFiles = 4, kMaxReserveFiles = 256;
+constexpr std::uint64_t kMinReserveFiles = 6, kMaxReserveFiles = 256;
 
 Reserve::Reserve(std::string directory) : directory_(std::move(directory)) {
   std::error_code ignored;
@@ -24,6 +24,8 @@ void Reserve::refill(std::uint64_t database_bytes) {
   const std::uint64_t wanted =
       std::min(kMinReserveFiles + database_bytes / 4 / kReserveFileBytes, kMaxReserveFiles);
   const std::lock_guard lock(mutex_);
+  // The start spends files through an object of its own.
+  while (files_ > 0 && !std::filesystem::exists(path_of(files_ - 1), error)) --files_;
   while (files_ > wanted) std::filesystem::remove(path_of(--files_), error);
   if (files_ == wanted) return;
   const std::uint64_t free_bytes = std::filesystem::space(directory_, error).available;
@@ -32,9 +34,9 @@ void Reserve::refill(std::uint64_t database_bytes) {
   std::filesystem::remove(path_of(files_), error);  // the one that has failed
 }
 
-bool Reserve::release() {
+bool Reserve::release(std::size_t kept_files) {
   const std::lock_guard lock(mutex_);
-  if (files_ == 0) return false;
+  if (files_ <= kept_files) return false;
   std::error_code ignored;
   std::filesystem::remove(path_of(--files_), ignored);
   return true;

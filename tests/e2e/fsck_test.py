@@ -38,9 +38,9 @@ class Fsck(e2e_case.ClusterTest):
         self.boot_again()
         self.crashing.start()
 
-    def boot_again(self):
+    def boot_again(self, is_readable=True):
         boot_id = self.farm.directory / "boot_id"
-        boot_id.write_text(f"{uuid.uuid4()}\n")
+        boot_id.write_text(f"{uuid.uuid4()}\n" if is_readable else "")
         subprocess.run(["mount", "--bind", boot_id, BOOT_ID], check=True)
         self.addCleanup(subprocess.run, ["umount", BOOT_ID], check=True)
 
@@ -48,6 +48,24 @@ class Fsck(e2e_case.ClusterTest):
         self.crashing.wait_ready(self.deadline(60))
         self.wait_equal()
         self.assert_contents(expected, self.farm.nodes[0])
+
+    def test_an_unknown_boot_counts_as_another_boot(self):
+        self.crashing.stop()
+        self.boot_again(is_readable=False)
+        self.crashing.start()
+        self.assert_all_have(self.expected)
+        self.crashing.kill9()
+        shutil.rmtree(self.crashing.folder / "2019")
+        self.crashing.start()
+        self.assert_all_have(self.expected)
+
+    def test_a_deletion_after_a_clean_stop_needs_no_boot_id(self):
+        self.crashing.stop()
+        self.boot_again(is_readable=False)
+        (self.crashing.folder / "2019/01/0.jpg").unlink()
+        del self.expected["2019/01/0.jpg"]
+        self.crashing.start()
+        self.assert_all_have(self.expected)
 
     def test_a_lost_directory_comes_back(self):
         self.crash_and_lose("2019")

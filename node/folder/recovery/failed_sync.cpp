@@ -29,12 +29,13 @@ Status check_mounted_again(const Index& index, FolderId id, FileSystem& fs) {
   if (!saved || tree_mark(index, id) != TreeMark::unsynced) return {};
   Reader in(*saved);
   if (in.bytes(limits::message_bytes) != page_cache_id(fs)) return {};
+  const bool notices_remount = !fs.mount_id().empty() && !system_boot_id().empty();
   return fail(Error::Code::refused,
               fmt::format("the disk has failed to store data ({}); repair the disk, then reboot, "
                           "or unmount the disk and mount it again{}",
                           in.bytes(limits::message_bytes),
-                          fs.mount_id().empty() ? " and run `syncline folder resume --restored`"
-                                                : "; Syncline then fetches the damaged files"));
+                          notices_remount ? "; Syncline then fetches the damaged files"
+                                          : " and run `syncline folder resume --restored`"));
 }
 
 }  // namespace syncline

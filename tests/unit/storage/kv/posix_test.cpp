@@ -24,7 +24,7 @@ TEST(KvLmdb, DirectoryAndFilesArePrivate) {
         << item.path();
     ++files;
   }
-  EXPECT_EQ(files, 4u);  // lock, data.mdb, lock.mdb, a log file
+  EXPECT_EQ(files, 3u);  // lock, data.mdb, a log file
 }
 
 // A soft limit on the size of any file stands for a full disk: the kernel then answers EFBIG, or
