@@ -76,6 +76,13 @@ tl::unexpected<Error> os_error(int error, std::string_view verb, std::string_vie
   return fail(Error::Code::io, fmt::format("cannot {} '{}': {}", verb, path, std::strerror(error)));
 }
 
+tl::unexpected<Error> owner_error(int error, std::string_view verb, std::string_view path) {
+  if (error != EDQUOT) return os_error(error, verb, path);
+  return fail(Error::Code::io,
+              "the disk quota of its owner or group is exceeded on this server; raise that quota "
+              "(see `repquota -aug`), or delete some of that user's files");
+}
+
 namespace {
 
 constexpr std::int64_t kSecondNs = 1'000'000'000;
@@ -243,7 +250,7 @@ class PosixFile : public File {
   }
 
   Status set_owner(std::uint32_t uid, std::uint32_t gid) override {
-    if (::fchown(fd_.get(), uid, gid) != 0) return os_error(errno, "set the owner of", path_);
+    if (::fchown(fd_.get(), uid, gid) != 0) return owner_error(errno, "set the owner of", path_);
     return {};
   }
 

@@ -360,7 +360,8 @@ Status PosixFileSystem::make_directory(std::string_view path, std::uint32_t mode
   auto at = place(path);
   if (!at) return tl::unexpected(at.error());
   if (::mkdirat(at->fd(), at->c_name(), static_cast<mode_t>(mode)) != 0) {
-    return os_error(errno, "make the directory", path);
+    const auto report = posix::is_private_path(path) ? os_error : posix::owner_error;
+    return report(errno, "make the directory", path);
   }
   return {};
 }
@@ -405,7 +406,9 @@ Status PosixFileSystem::rename(std::string_view from, std::string_view to, unsig
   if (error == 0) return {};
   if (flags == RENAME_NOREPLACE && (error == EINVAL || error == ENOSYS))
     return rename_new_by_link(*source, *target, to);
-  return os_error(error, verb, posix::is_private_path(to) ? from : to);
+  // A new name can enlarge its directory, at the expense of the directory's owner.
+  return posix::is_private_path(to) ? os_error(error, verb, from)
+                                    : posix::owner_error(error, verb, to);
 }
 
 // For file systems without RENAME_NOREPLACE (NFS, some FUSE).
@@ -417,7 +420,7 @@ Status PosixFileSystem::rename_new_by_link(const Place& from, const Place& to,
   // An unlink in the tree could hit an application's new file, and no application takes our names.
   if (!S_ISDIR(raw.st_mode) && !posix::is_private_path(path)) {
     if (::linkat(from.fd(), from.c_name(), to.fd(), to.c_name(), 0) != 0)
-      return os_error(errno, "create", path);
+      return posix::owner_error(errno, "create", path);
     ::unlinkat(from.fd(), from.c_name(), 0);
     return {};
   }
@@ -521,7 +524,7 @@ Status PosixFileSystem::set_owner(std::string_view path, std::uint32_t uid, std:
   if (raw.st_uid != ::geteuid() && raw.st_uid != uid)
     return os_error(EPERM, "set the owner of", path);
   if (::fchownat(fd->get(), "", uid, gid, AT_EMPTY_PATH) != 0)
-    return os_error(errno, "set the owner of", path);
+    return posix::owner_error(errno, "set the owner of", path);
   return {};
 }
 

@@ -67,7 +67,7 @@ Status write_xattr(int fd, std::string_view path, const std::string& name,
   struct statvfs disk;
   const bool too_large = error == E2BIG || error == ERANGE ||
                          (error == ENOSPC && ::fstatvfs(fd, &disk) == 0 && disk.f_bavail > 0);
-  return os_error(too_large ? EFBIG : error, "set the attributes of", path);
+  return owner_error(too_large ? EFBIG : error, "set the attributes of", path);
 }
 
 }  // namespace syncline::posix

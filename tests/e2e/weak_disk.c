@@ -1,6 +1,8 @@
 // For LD_PRELOAD: imitates a file system that cannot keep $WEAK_DISK: nanoseconds, modes or case.
+// While the file $WEAK_DISK_QUOTA exists, the user 5001 is at the disk quota.
 #define _GNU_SOURCE
 #include <ctype.h>
+#include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -26,6 +28,14 @@ int utimensat(int directory, const char* path, const struct timespec times[2], i
 int futimens(int fd, const struct timespec times[2]) { return set_times(fd, NULL, times, 0); }
 
 int fchmod(int fd, mode_t mode) { return lacks("modes") ? 0 : (int)syscall(SYS_fchmod, fd, mode); }
+
+int fchown(int fd, uid_t user, gid_t group) {
+  const char* flag = getenv("WEAK_DISK_QUOTA");
+  if (user != 5001 || !flag || access(flag, F_OK) != 0)
+    return (int)syscall(SYS_fchown, fd, user, group);
+  errno = EDQUOT;
+  return -1;
+}
 
 int fstatat(int directory, const char* path, struct stat* found, int flags) {
   char lower[PATH_MAX] = "";

@@ -3,6 +3,7 @@ import os
 import unittest.mock
 
 import e2e_case
+import needs
 
 MTIME_NS = 1_600_000_000_123_456_789
 
@@ -39,6 +40,41 @@ class WeakDisk(e2e_case.ClusterTest):
         second.command("wait", "a", "--nodes", "2")
         found = (first.folder / "a").stat()
         self.assertEqual((0o600, MTIME_NS), (found.st_mode & 0o777, found.st_mtime_ns))
+
+    def test_one_users_quota_holds_up_only_that_users_files(self):
+        needs.root()
+        first, second = self.farm.nodes[0], self.farm.new_node()
+        at_quota = self.farm.directory / "at-quota"
+        at_quota.touch()
+        second.variables["WEAK_DISK_QUOTA"] = str(at_quota)
+        second.join(first.invite())
+        with self.without(""):
+            second.start()
+        self.farm.wait_linked()
+
+        def upload(name, user, size):
+            draft = self.farm.directory / name
+            draft.write_bytes(self.random.randbytes(size))
+            os.chown(draft, user, user)
+            draft.rename(first.folder / name)
+
+        def told():
+            return {p["path"] for p in second.status()["problems"] if "quota" in p["problem"]}
+
+        upload("small", 5001, 1000)
+        upload("large", 5001, 1_000_000)
+        e2e_case.wait_until(
+            lambda: told() == {"small", "large"},
+            lambda: second.cli("status").stdout,
+            self.deadline(30),
+        )
+        upload("other", 5002, 1000)
+        first.command("wait", "other", "--nodes", "2", "--timeout", int(self.deadline(10)))
+        self.assertTrue(second.ready())
+        self.assertEqual(200, second.http("/healthz")[0])
+        at_quota.unlink()
+        self.wait_equal(also=lambda: not told())
+        self.assertEqual(5001, (second.folder / "large").stat().st_uid)
 
     def test_a_disk_without_modes_or_case_is_refused_before_the_admission(self):
         first = self.farm.nodes[0]
