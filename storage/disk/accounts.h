@@ -26,7 +26,8 @@ std::string group_name(std::uint32_t gid);
 std::optional<std::uint32_t> user_id(const std::string& name);
 std::optional<std::uint32_t> group_id(const std::string& name);
 
-// Like the four above, but fail with Error::io if the system cannot answer now.
+// Like the four above, but fail with Error::io if the system cannot answer now. Error::not_found is
+// ambiguous: some sources report a missing account that way, and nslcd an outage of its server.
 Result<std::string> find_account_name(std::uint32_t id, bool is_group);
 Result<std::optional<std::uint32_t>> find_account_id(const std::string& name, bool is_group);
 

@@ -23,14 +23,16 @@ struct AccountLookup {
            buffer.size() < kAccountEntryBytesMax)
       buffer.resize(4 * buffer.size());
   }
-  // Returns a field of the entry, or `otherwise` if there is none. Some sources say so by an error.
+  // Returns a field of the entry, or `otherwise` if there is none.
   template <class Field, class Value>
   Result<Value> get(Field field, Value otherwise) const {
     if (found) return Value(entry.*field);
-    if (error == 0 || error == ENOENT || error == ESRCH || error == EBADF || error == EPERM)
-      return otherwise;
-    return fail(Error::Code::io, std::string("cannot look up its owner or ACL: ") +
-                                     std::strerror(error) + "; see: getent passwd");
+    if (error == 0) return otherwise;
+    const bool may_be_missing =
+        error == ENOENT || error == ESRCH || error == EBADF || error == EPERM;
+    return fail(may_be_missing ? Error::Code::not_found : Error::Code::io,
+                std::string("cannot look up its owner or ACL: ") + std::strerror(error) +
+                    "; see: getent passwd");
   }
   int error = 0;
   std::vector<char> buffer;

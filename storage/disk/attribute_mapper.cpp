@@ -91,7 +91,7 @@ std::string AttributeMapper::name_of(std::uint32_t id, bool is_group, Status& lo
   if (traits.owners == Owners::number || traits.named_owners == Owners::number)
     return std::to_string(id);
   const auto name = names_(id, is_group);
-  if (!name) lookups = tl::unexpected(name.error());
+  if (!name && name.error().code != Error::Code::not_found) lookups = tl::unexpected(name.error());
   return !name || name->empty() || name->size() > limits::name_bytes ? std::to_string(id) : *name;
 }
 
@@ -99,7 +99,7 @@ std::optional<std::uint32_t> AttributeMapper::id_of(const std::string& name, boo
                                                     Status& lookups) {
   if (name.empty()) return std::nullopt;
   const auto id = ids_(name, is_group);
-  if (!id) lookups = tl::unexpected(id.error());
+  if (!id && id.error().code != Error::Code::not_found) lookups = tl::unexpected(id.error());
   return !id || *id == UINT32_MAX ? std::nullopt : *id;  // to chown(), that number means "as it is"
 }
 

@@ -37,12 +37,20 @@ bool may_shut_out(const Ownership& ownership, const PathEntry& entry) {
   return has_own_rights && ((content.mode & Account::kRead) == 0 || ownership.id == 0);
 }
 
+// An account that may be missing is reported as missing, because Syncline cannot use it either way.
+static Result<std::optional<std::uint32_t>> usable_account_id(const std::string& name,
+                                                              bool is_group) {
+  auto id = find_account_id(name, is_group);
+  if (!id && id.error().code == Error::Code::not_found) return std::nullopt;
+  return id;
+}
+
 static Result<std::optional<Remedy>> find_access_remedy(const Ownership& ownership,
                                                         const DiskTraits& traits) {
   const bool is_set =
       ownership.role == Ownership::Role::group ? traits.owners != Owners::off : traits.acls;
   if (!is_set) return std::nullopt;
-  const auto id = find_account_id(ownership.name, ownership.is_group());
+  const auto id = usable_account_id(ownership.name, ownership.is_group());
   if (!id) return tl::unexpected(id.error());
   return Remedy{*id ? Remedy::Kind::possible : Remedy::Kind::needs_account};
 }
@@ -53,7 +61,7 @@ Result<std::optional<Remedy>> find_remedy(const Ownership& ownership, const Disk
   // A node that cannot set owners has made only the entries that belong to its own user.
   if (!can_set && (traits.named_owners == Owners::off || ownership.id != traits.own_uid))
     return std::nullopt;
-  const auto uid = find_account_id(ownership.name, false);
+  const auto uid = usable_account_id(ownership.name, false);
   if (!uid) return tl::unexpected(uid.error());
   if (*uid == ownership.id) return std::nullopt;
   if (!*uid) return Remedy{Remedy::Kind::needs_account};
