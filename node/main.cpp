@@ -51,11 +51,19 @@ int report(const Home& home, const std::string& inviter, bool changed) {
 }
 
 // Only this user can read the environment. "-" stands for the first line of standard input.
-std::string read_token() {
+Result<std::string> read_token() {
   std::string line(limits::token_bytes + 1, '\0');
   std::size_t size = line.size();
   line.resize(uv_os_getenv("SYNCLINE_JOIN_TOKEN", line.data(), &size) == 0 ? size : 0);
-  if (line == "-") std::getline(std::cin, line);
+  if (line != "-") return line;
+  line.clear();
+  for (char c = 0; std::cin.get(c) && c != '\n'; line += c) {
+    if (line.size() == limits::token_bytes)
+      return fail(Error::Code::invalid,
+                  fmt::format("the first line of standard input is longer than {} bytes, so it is "
+                              "not a join token",
+                              limits::token_bytes));
+  }
   return line;
 }
 
@@ -164,9 +172,8 @@ Result<std::string> losses_of_join(const std::string& token, const Arguments& a)
 }
 
 // A repeated command succeeds, also while the node runs and after the token has expired.
-int set_up(bool founding, const Arguments& a) {
+int set_up(bool founding, const std::string& text, const Arguments& a) {
   const SetupOptions& options = a.setup;
-  const std::string text = founding ? "" : read_token();
   std::optional<ClusterId> cluster;
   if (!founding) cluster = parse_token(text).value_or(Token{}).cluster;
   if (const auto same = find_same_home(options, cluster)) return report(*same, "", false);
@@ -201,13 +208,16 @@ int run_command(const CLI::App& app, Arguments& a) {
   a.setup.home = *home;
   if (app.got_subcommand("run")) return run_node({*home});
   if (app.got_subcommand("needs")) return print_needs(*home);
+  const bool founding = app.got_subcommand("init");
+  const auto token = founding ? Result<std::string>("") : read_token();
+  if (!token) return failed(token.error());
   if (a.dry_run) {
-    const auto preview = preview_join(read_token(), a.setup, &Transport::create);
+    const auto preview = preview_join(*token, a.setup, &Transport::create);
     if (!preview) return failed(preview.error());
     fmt::print("{}\n", encode_reply(*preview));
     return kDone;
   }
-  return set_up(app.got_subcommand("init"), a);
+  return set_up(founding, *token, a);
 }
 
 }  // namespace

@@ -116,10 +116,44 @@ Status take_variables(std::string_view section, Settings settings, const Environ
   return {};
 }
 
+// Returns the position after the TOML string that begins at `at`.
+std::size_t end_of_toml_string(std::string_view text, std::size_t at) {
+  const char quote = text[at];
+  const std::string triple(3, quote);
+  const std::string_view end =
+      std::string_view(triple).substr(0, text.substr(at, 3) == triple ? 3 : 1);
+  for (at += end.size(); at < text.size() && !text.substr(at).starts_with(end); ++at) {
+    if (quote == '"' && text[at] == '\\') ++at;
+  }
+  // A multi-line string may have quotes just before its closing ones.
+  return end.size() == 1 ? at + 1 : text.find_first_not_of(quote, at);
+}
+
+// The TOML library makes a nested table of each part of a dotted key, and walks them recursively.
+Status check_key_depth(const Loader& loader, std::string_view text) {
+  constexpr std::size_t kMaxKeyParts = 8;
+  std::size_t parts = 1;
+  for (std::size_t at = 0; at < text.size();) {
+    const char c = text[at];
+    if (c == '=' || c == ',' || c == '\n') parts = 1;
+    if (c == '.' && ++parts > kMaxKeyParts)
+      return loader.bad(
+          static_cast<std::uint32_t>(1 + std::ranges::count(text.substr(0, at), '\n')),
+          fmt::format("a key may have at most {} parts between dots", kMaxKeyParts));
+    if (c == '"' || c == '\'')
+      at = end_of_toml_string(text, at);
+    else
+      at = c == '#' ? text.find('\n', at) : at + 1;
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<Config> parse_config(std::string_view text, const std::string& file) {
   const Loader loader(file);
+  if (const Status depth = check_key_depth(loader, text); !depth)
+    return tl::unexpected(depth.error());
   toml::parse_result parsed = toml::parse(text, std::string_view(file));
   if (!parsed)
     return loader.bad(parsed.error().source().begin.line, printable(parsed.error().description()));

@@ -8,6 +8,7 @@ import re
 import resource
 import shutil
 import socket
+import subprocess
 import time
 
 import e2e_case
@@ -45,6 +46,18 @@ class Join(e2e_case.ClusterTest):
         inviter.start()
         inviter.wait_ready()
         self.newcomer_is_refused(token)
+
+    def test_an_endless_line_instead_of_a_token(self):
+        node = self.farm.new_node()
+        words = ["cluster", "join", "-", node.folder, "--home", node.home]
+        with open("/dev/zero", "rb") as zeros:
+            done = subprocess.run(
+                ["prlimit", "--cpu=5", self.farm.binaries / "syncline", *words],
+                stdin=zeros,
+                capture_output=True,
+                text=True,
+            )
+        self.assert_refused(done, 1, "longer than 8192 bytes")
 
     def test_expired_token(self):
         token = self.farm.nodes[0].invite("--ttl", "1s")
@@ -172,6 +185,7 @@ class Home(e2e_case.ClusterTest):
             ("listen = = 3", None),
             ('no_such_key = "x"', "no_such_key"),
             ('listen = "nonsense"', None),
+            ("a" + 400_000 * ".a" + " = 1", "at most 8 parts"),
         ):
             lines = [
                 line

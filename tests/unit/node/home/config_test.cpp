@@ -26,6 +26,20 @@ TEST(Config, MissingSettingsHaveTheirDefaults) {
   EXPECT_EQ(c->http, "127.0.0.1:7441");
 }
 
+TEST(Config, ADeeplyDottedKeyIsRefusedButDotsInTextAreNot) {
+  std::string key = "a";
+  for (int i = 0; i < 200'000; ++i) key += ".a";
+  for (const std::string& line :
+       {key + " = 1", "[" + key + "]", "x = {y = '''#'''', " + key + " = 1}",
+        R"(x = {y = "\"#", "=".)" + key + " = 1}"}) {
+    const auto c = parse(kLeast + line);
+    ASSERT_FALSE(c);
+    EXPECT_THAT(c.error().message, HasSubstr("config.toml:4: a key may have at most 8 parts"));
+  }
+  EXPECT_TRUE(
+      parse("name = 'web1' # it's " + key + "\nfolders.up.path = \"/srv/a.b.c.d.e.f.g.h.i.j\"\n"));
+}
+
 Result<Config> with_variables(std::map<std::string, std::string> variables) {
   const auto written = parse("advertise = [\"old:1\"]\n" + std::string(kLeast));
   return with_environment(*written, "up", [&](const char* name) { return variables[name]; });
