@@ -115,6 +115,31 @@ class Addresses(e2e_case.ClusterTest):
         self.wait_balanced_at("10.77.0.{}")
         self.assertIn("10.77.0.2:7440", [peer["address"] for peer in first.status()["peers"]])
 
+    def test_a_private_address_that_is_late_at_boot_is_used_again(self):
+        self.give_two_networks("10.77.0.{}")
+        first, second = self.form(2)
+        self.wait_balanced_at("10.77.0.{}")
+        for node in (second, first):
+            address = f"10.77.0.{node.number}"
+            node.stop()
+            self.ip(node.host, f"addr del {address}/24 dev eth0")
+            node.start()
+            self.assert_syncs()
+            self.ip(node.host, f"addr add {address}/24 dev eth0")
+            e2e_case.wait_until(
+                lambda: all(
+                    f"{address}:7440" in n.command("members", "--json") for n in (first, second)
+                ),
+                "the address is published again",
+                self.deadline(20),
+            )
+        for node in (first, second):
+            node.stop()
+            node.start()
+            self.assert_syncs()
+        self.wait_balanced_at("10.77.0.{}")
+        self.assertEqual("10.77.0.2:7440", first.status()["peers"][0]["address"])
+
     def test_a_network_that_works_stays_until_another_is_chosen(self):
         def restart_and_expect(network):
             for node, other in (nodes, nodes[::-1]):

@@ -229,7 +229,9 @@ void Links::heard_at(const NodeId& peer, const std::string& address) {
     const auto is_published = [&](const auto& a) {
       return std::ranges::count(member->addresses, a) > 0;
     };
-    if (before && is_published(*before) && is_published(address)) return;
+    // A peer withdraws its private address while that is down, for example early in a boot.
+    const bool is_fallback = before && !is_public_address(*before) && is_public_address(address);
+    if (before && (is_published(*before) || is_fallback) && is_published(address)) return;
   }
   remember_address(peer, address);
 }
