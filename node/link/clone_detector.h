@@ -34,7 +34,7 @@ struct CloneDetector {
   // refusal.
   struct Contest {
     std::uint64_t link = 0;
-    Endpoint caller;
+    UdpRoute caller;
     Bytes refusal;  // the datagram that refuses this init
   };
 

@@ -28,6 +28,16 @@ struct Endpoint {
   Bytes key() const;  // a unique encoding of the endpoint
 };
 
+// How to send datagrams to a peer.
+struct UdpRoute {
+  Endpoint to;
+  // The local IP address to send from, without a port. The system chooses one if this is_any(), or
+  // if the machine no longer has that address.
+  Endpoint source{};
+  bool may_batch = true;  // with UDP_SEGMENT
+  bool operator==(const UdpRoute&) const = default;
+};
+
 std::string to_string(const Endpoint& endpoint);  // "1.2.3.4:5" or "[2001:db8::1]:5"
 
 // A parsed "HOST:PORT" or "[V6]:PORT". An empty host or "*" means every address.

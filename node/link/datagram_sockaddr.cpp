@@ -42,18 +42,32 @@ Result<std::vector<Endpoint>> look_up(const HostPort& address, int flags) {
 
 }  // namespace
 
-std::optional<Endpoint> from_sockaddr(const sockaddr& address) {
+Endpoint from_ip(const in_addr& ip) {
   Endpoint out;
+  out.ip[10] = out.ip[11] = 0xff;
+  std::memcpy(&out.ip[12], &ip, 4);
+  return out;
+}
+
+Endpoint from_ip(const in6_addr& ip) {
+  Endpoint out;
+  std::memcpy(out.ip.data(), &ip, 16);
+  return out;
+}
+
+void to_ip(const Endpoint& endpoint, in_addr& out) { std::memcpy(&out, &endpoint.ip[12], 4); }
+void to_ip(const Endpoint& endpoint, in6_addr& out) { std::memcpy(&out, endpoint.ip.data(), 16); }
+
+std::optional<Endpoint> from_sockaddr(const sockaddr& address) {
   if (address.sa_family == AF_INET) {
     const auto& v4 = reinterpret_cast<const sockaddr_in&>(address);
-    out.ip[10] = out.ip[11] = 0xff;
-    std::memcpy(&out.ip[12], &v4.sin_addr, 4);
+    Endpoint out = from_ip(v4.sin_addr);
     out.port = ntohs(v4.sin_port);
     return out;
   }
   if (address.sa_family != AF_INET6) return std::nullopt;
   const auto& v6 = reinterpret_cast<const sockaddr_in6&>(address);
-  std::memcpy(out.ip.data(), &v6.sin6_addr, 16);
+  Endpoint out = from_ip(v6.sin6_addr);
   out.port = ntohs(v6.sin6_port);
   out.scope = IN6_IS_ADDR_LINKLOCAL(&v6.sin6_addr) ? v6.sin6_scope_id : 0;
   return out;
@@ -66,14 +80,14 @@ socklen_t to_sockaddr(const Endpoint& endpoint, int family, sockaddr_storage& ou
     v4 = {};
     v4.sin_family = AF_INET;
     v4.sin_port = htons(endpoint.port);
-    std::memcpy(&v4.sin_addr, &endpoint.ip[12], 4);
+    to_ip(endpoint, v4.sin_addr);
     return sizeof v4;
   }
   auto& v6 = reinterpret_cast<sockaddr_in6&>(out);
   v6 = {};
   v6.sin6_family = AF_INET6;
   v6.sin6_port = htons(endpoint.port);
-  std::memcpy(&v6.sin6_addr, endpoint.ip.data(), 16);
+  to_ip(endpoint, v6.sin6_addr);
   v6.sin6_scope_id = endpoint.scope;
   return sizeof v6;
 }

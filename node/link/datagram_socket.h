@@ -30,9 +30,9 @@ class DatagramSocket {
 
   // Returns a buffer of kDatagramBytes. Fill it and commit() before any other call.
   virtual std::span<std::uint8_t> reserve() = 0;
-  virtual void commit(const Endpoint& to, std::size_t size) = 0;
+  virtual void commit(const UdpRoute& route, std::size_t size) = 0;
   // Sends one datagram now with "don't fragment". Returns false if it exceeds the local MTU.
-  virtual bool send_unfragmented(const Endpoint& to, std::span<const std::uint8_t> datagram) = 0;
+  virtual bool send_unfragmented(const UdpRoute& route, std::span<const std::uint8_t> datagram) = 0;
   // Sends the committed datagrams. Returns false if the kernel's buffer is full; call again soon.
   // Unsent datagrams are kept until reserve() needs their space.
   virtual bool flush() = 0;
@@ -40,6 +40,10 @@ class DatagramSocket {
   struct Received {
     BytesView bytes;  // valid until pop()
     Endpoint from;
+    Endpoint
+        at{};  // the local IP address that it was sent to; may be left out if there is only one
+    // A NAT or a stateful firewall drops an answer that comes from another address.
+    UdpRoute way_back() const { return {from, at}; }
   };
   // Returns the next datagram. After returning null once, it returns null until woken().
   virtual const Received* peek() = 0;

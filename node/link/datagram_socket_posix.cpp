@@ -37,14 +37,74 @@ constexpr std::chrono::milliseconds kNear{200};
 // Datagrams of one size to one address (the last may be shorter), next to each other: one
 // UDP_SEGMENT message.
 struct Run {
-  Endpoint to;
+  UdpRoute route;
   std::size_t begin = 0, bytes = 0, segment = 0, count = 0;
   bool closed = false;
 };
 
 struct alignas(cmsghdr) Control {
-  std::array<char, CMSG_SPACE(sizeof(int))> bytes;
+  std::array<char, CMSG_SPACE(sizeof(int)) + CMSG_SPACE(sizeof(in6_pktinfo))> bytes;
 };
+
+// What the msghdr of an outgoing message points to.
+struct Envelope {
+  iovec part;
+  sockaddr_storage address;
+  Control control;
+};
+
+template <class Value>
+void add_control(msghdr& header, int level, int type, const Value& value) {
+  char* end = static_cast<char*>(header.msg_control) + header.msg_controllen;
+  std::memset(end, 0, CMSG_SPACE(sizeof value));
+  auto* control = reinterpret_cast<cmsghdr*>(end);
+  control->cmsg_level = level;
+  control->cmsg_type = type;
+  control->cmsg_len = CMSG_LEN(sizeof value);
+  std::memcpy(CMSG_DATA(control), &value, sizeof value);
+  header.msg_controllen += CMSG_SPACE(sizeof value);
+}
+
+template <class Value>
+std::optional<Value> find_control(msghdr& header, int level, int type) {
+  for (cmsghdr* c = CMSG_FIRSTHDR(&header); c; c = CMSG_NXTHDR(&header, c)) {
+    if (c->cmsg_level != level || c->cmsg_type != type) continue;
+    Value value;
+    std::memcpy(&value, CMSG_DATA(c), sizeof value);
+    return value;
+  }
+  return std::nullopt;
+}
+
+// An IPv6 socket uses IPV6_PKTINFO for IPv4, too, with mapped addresses.
+msghdr header_for(const UdpRoute& route, int family, std::span<const std::uint8_t> bytes,
+                  Envelope& envelope) {
+  envelope.part = {const_cast<std::uint8_t*>(bytes.data()), bytes.size()};
+  msghdr header{};
+  header.msg_iov = &envelope.part;
+  header.msg_iovlen = 1;
+  header.msg_name = &envelope.address;
+  header.msg_namelen = to_sockaddr(route.to, family, envelope.address);
+  header.msg_control = envelope.control.bytes.data();
+  if (route.source.is_any()) return header;
+  if (family == AF_INET) {
+    in_pktinfo info{};
+    to_ip(route.source, info.ipi_spec_dst);
+    add_control(header, IPPROTO_IP, IP_PKTINFO, info);
+  } else {
+    in6_pktinfo info{};
+    to_ip(route.source, info.ipi6_addr);
+    add_control(header, IPPROTO_IPV6, IPV6_PKTINFO, info);
+  }
+  return header;
+}
+
+Endpoint local_address_in(msghdr& header) {
+  if (const auto v4 = find_control<in_pktinfo>(header, IPPROTO_IP, IP_PKTINFO))
+    return from_ip(v4->ipi_spec_dst);
+  const auto v6 = find_control<in6_pktinfo>(header, IPPROTO_IPV6, IPV6_PKTINFO);
+  return v6 ? from_ip(v6->ipi6_addr) : Endpoint{};
+}
 
 bool set(int fd, int level, int name, int value) {
   return setsockopt(fd, level, name, &value, sizeof value) == 0;
@@ -94,8 +154,8 @@ class PosixSocket final : public DatagramSocket {
   Endpoint local() const override;
   bool can_reach(const Endpoint& to) const override { return family_ == AF_INET6 || to.is_v4(); }
   std::span<std::uint8_t> reserve() override;
-  void commit(const Endpoint& to, std::size_t size) override;
-  bool send_unfragmented(const Endpoint& to, std::span<const std::uint8_t> datagram) override;
+  void commit(const UdpRoute& route, std::size_t size) override;
+  bool send_unfragmented(const UdpRoute& route, std::span<const std::uint8_t> datagram) override;
   bool flush() override;
   const Received* peek() override;
   void pop() override { received_.bytes = {}; }
@@ -108,11 +168,13 @@ class PosixSocket final : public DatagramSocket {
   struct Incoming {
     sockaddr_storage address;
     std::optional<Endpoint> from;
+    Endpoint local;
     Control control;
     std::size_t bytes = 0, segment = 0, at = 0;
   };
 
   void allow_fragments(bool allowed);
+  int send_one(const UdpRoute& route, std::span<const std::uint8_t> datagram);
 
   enum class Sent { yes, full, split };
   std::size_t send_runs(std::size_t from, Sent& outcome);
@@ -152,6 +214,8 @@ PosixSocket::PosixSocket(Fd socket, Fd epoll, Fd timer, int family, const Option
   set_buffers(fd);
   set(fd, IPPROTO_IP, IP_RECVERR, 1);
   if (family == AF_INET6) set(fd, IPPROTO_IPV6, IPV6_RECVERR, 1);
+  if (local().is_any() && family == AF_INET) set(fd, IPPROTO_IP, IP_PKTINFO, 1);
+  if (local().is_any() && family == AF_INET6) set(fd, IPPROTO_IPV6, IPV6_RECVPKTINFO, 1);
   if (options.batches) {
 #ifdef UDP_SEGMENT
     int probe = 0;
@@ -174,17 +238,22 @@ void PosixSocket::allow_fragments(bool allowed) {
 #endif
 }
 
-bool PosixSocket::send_unfragmented(const Endpoint& to, std::span<const std::uint8_t> datagram) {
-  sockaddr_storage address;
-  const socklen_t size = to_sockaddr(to, family_, address);
-  allow_fragments(false);
-  const auto sent = retrying([&] {
-    return sendto(fd_, datagram.data(), datagram.size(), MSG_NOSIGNAL | MSG_DONTWAIT,
-                  reinterpret_cast<sockaddr*>(&address), size);
-  });
+// Returns 0 or the errno. The source address may have left the machine. The datagram then goes out
+// from another one, and the peer follows that.
+int PosixSocket::send_one(const UdpRoute& route, std::span<const std::uint8_t> datagram) {
+  Envelope envelope;
+  const msghdr header = header_for(route, family_, datagram, envelope);
+  if (retrying([&] { return sendmsg(fd_, &header, MSG_NOSIGNAL); }) >= 0) return 0;
   const int error = errno;
+  const bool blames_source = !route.source.is_any() && (error == EINVAL || error == ENETUNREACH);
+  return blames_source ? send_one({route.to}, datagram) : error;
+}
+
+bool PosixSocket::send_unfragmented(const UdpRoute& route, std::span<const std::uint8_t> datagram) {
+  allow_fragments(false);
+  const int error = send_one(route, datagram);
   allow_fragments(true);
-  return sent >= 0 || error != EMSGSIZE;  // other errors count as loss
+  return error != EMSGSIZE;  // other errors count as loss
 }
 
 void PosixSocket::wake_at(std::chrono::steady_clock::time_point time) {
@@ -251,17 +320,18 @@ std::span<std::uint8_t> PosixSocket::reserve() {
   return {out_.data() + out_end_, kDatagramBytes};
 }
 
-void PosixSocket::commit(const Endpoint& to, std::size_t size) {
+void PosixSocket::commit(const UdpRoute& route, std::size_t size) {
   CHECK(size > 0 && size <= kDatagramBytes);
   Run* last = runs_.empty() ? nullptr : &runs_.back();
-  const bool fits = last && segments_ && !last->closed && last->to == to && size <= last->segment &&
-                    last->count < kRunSegments && last->bytes + size <= kRunBytes;
+  const bool fits = last && segments_ && route.may_batch && !last->closed && last->route == route &&
+                    size <= last->segment && last->count < kRunSegments &&
+                    last->bytes + size <= kRunBytes;
   if (fits) {
     last->bytes += size;
     ++last->count;
     last->closed = size < last->segment;
   } else {
-    runs_.push_back({to, out_end_, size, size, 1, false});
+    runs_.push_back({route, out_end_, size, size, 1, false});
   }
   out_end_ += size;
 }
@@ -282,30 +352,15 @@ bool PosixSocket::flush() {
 // Sends from runs_[from] on. Returns the number of runs handled; `outcome` says why it stopped.
 std::size_t PosixSocket::send_runs(std::size_t from, Sent& outcome) {
   std::array<mmsghdr, kRuns> messages{};
-  std::array<iovec, kRuns> parts;
-  std::array<sockaddr_storage, kRuns> addresses;
-  std::array<Control, kRuns> controls{};
+  std::array<Envelope, kRuns> envelopes;
   unsigned count = 0;
   for (std::size_t i = from; i < runs_.size(); ++i, ++count) {
     const Run& run = runs_[i];
     msghdr& header = messages[count].msg_hdr;
-    parts[count] = {out_.data() + run.begin, run.bytes};
-    header.msg_iov = &parts[count];
-    header.msg_iovlen = 1;
-    header.msg_name = &addresses[count];
-    header.msg_namelen = to_sockaddr(run.to, family_, addresses[count]);
+    header = header_for(run.route, family_, {out_.data() + run.begin, run.bytes}, envelopes[count]);
 #ifdef UDP_SEGMENT
-    if (run.count > 1) {
-      header.msg_control = controls[count].bytes.data();
-      header.msg_controllen = controls[count].bytes.size();
-      cmsghdr* control = CMSG_FIRSTHDR(&header);
-      control->cmsg_level = SOL_UDP;
-      control->cmsg_type = UDP_SEGMENT;
-      control->cmsg_len = CMSG_LEN(sizeof(std::uint16_t));
-      const auto segment = static_cast<std::uint16_t>(run.segment);
-      std::memcpy(CMSG_DATA(control), &segment, sizeof segment);
-      header.msg_controllen = CMSG_SPACE(sizeof(std::uint16_t));
-    }
+    if (run.count > 1)
+      add_control(header, SOL_UDP, UDP_SEGMENT, static_cast<std::uint16_t>(run.segment));
 #endif
   }
   const int sent = retrying(
@@ -318,22 +373,17 @@ std::size_t PosixSocket::send_runs(std::size_t from, Sent& outcome) {
 // Handles a run that the kernel refused. Sent::yes treats it as lost (no route, no permission).
 PosixSocket::Sent PosixSocket::failed_run(const Run& run, int error) {
   if (error == EAGAIN) return Sent::full;
-  if (run.count == 1 || error == ENOBUFS) return Sent::yes;  // ENOBUFS: the device dropped it
+  if (error == ENOBUFS) return Sent::yes;  // the device dropped it
+  if (run.count == 1) return run.route.source.is_any() ? Sent::yes : Sent::split;
   // EIO means that the device cannot checksum, which is permanent. Other errors may pass.
   if (error == EIO) segments_ = false;
   return Sent::split;
 }
 
 bool PosixSocket::send_split(Run& run) {
-  sockaddr_storage to;
-  const socklen_t to_size = to_sockaddr(run.to, family_, to);
   while (run.count > 0) {
     const std::size_t size = std::min(run.segment, run.bytes);
-    const auto sent = retrying([&] {
-      return sendto(fd_, out_.data() + run.begin, size, MSG_NOSIGNAL,
-                    reinterpret_cast<sockaddr*>(&to), to_size);
-    });
-    if (sent < 0 && errno == EAGAIN) return false;
+    if (send_one(run.route, {out_.data() + run.begin, size}) == EAGAIN) return false;
     run.begin += size;
     run.bytes -= size;
     --run.count;
@@ -361,7 +411,7 @@ bool PosixSocket::next_segment() {
     message.at += size;
     if (message.at >= message.bytes) ++incoming_at_;
     if (size == 0 || !message.from) continue;
-    received_ = {BytesView(begin, size), *message.from};
+    received_ = {BytesView(begin, size), *message.from, message.local};
     return true;
   }
   return false;
@@ -394,13 +444,10 @@ bool PosixSocket::refill() {
     message.bytes = message.segment = (header.msg_flags & MSG_TRUNC) ? 0 : messages[i].msg_len;
     message.at = 0;
     message.from = from_sockaddr(reinterpret_cast<const sockaddr&>(message.address));
+    message.local = local_address_in(header);
 #ifdef UDP_GRO
-    for (cmsghdr* c = CMSG_FIRSTHDR(&header); c; c = CMSG_NXTHDR(&header, c)) {
-      int segment = 0;
-      if (c->cmsg_level != SOL_UDP || c->cmsg_type != UDP_GRO) continue;
-      std::memcpy(&segment, CMSG_DATA(c), sizeof segment);
-      if (segment > 0) message.segment = static_cast<std::size_t>(segment);
-    }
+    if (const int segment = find_control<int>(header, SOL_UDP, UDP_GRO).value_or(0); segment > 0)
+      message.segment = static_cast<std::size_t>(segment);
 #endif
   }
   // A single datagram suggests that no more are waiting.

@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 #include <mmsystem.h>
+#include <mswsock.h>
 
 #include <deque>
 #include <thread>
@@ -55,13 +56,51 @@ class SocketAlarm {
   std::thread thread_{[this] { run(); }};
 };
 
+// A control message of the type IP_PKTINFO or IPV6_PKTINFO. The socket asks for no other type.
+struct PacketInfo {
+  WSACMSGHDR head;
+  union {
+    IN_PKTINFO v4;
+    IN6_PKTINFO v6;
+  };
+  static_assert(IP_PKTINFO == IPV6_PKTINFO);
+
+  // Unlike Linux, Windows wants IP_PKTINFO for IPv4 also on a dual-stack socket.
+  WSABUF set_source(const Endpoint& source) {
+    const bool is_v4 = source.is_v4();
+    const std::size_t size = is_v4 ? sizeof v4 : sizeof v6;
+    head = {WSA_CMSG_LEN(size), is_v4 ? +IPPROTO_IP : +IPPROTO_IPV6, IP_PKTINFO};
+    if (is_v4)
+      to_ip(source, v4.ipi_addr);
+    else
+      to_ip(source, v6.ipi6_addr);
+    return {static_cast<ULONG>(WSA_CMSG_SPACE(size)), reinterpret_cast<char*>(this)};
+  }
+  Endpoint address() const {
+    if (head.cmsg_type != IP_PKTINFO) return {};
+    return head.cmsg_level == IPPROTO_IP ? from_ip(v4.ipi_addr) : from_ip(v6.ipi6_addr);
+  }
+};
+
+LPFN_WSARECVMSG find_receive_function(SOCKET socket) {
+  GUID id = WSAID_WSARECVMSG;
+  LPFN_WSARECVMSG function = nullptr;
+  DWORD returned = 0;
+  ::WSAIoctl(socket, SIO_GET_EXTENSION_FUNCTION_POINTER, &id, sizeof id, &function, sizeof function,
+             &returned, nullptr, nullptr);
+  return function;
+}
+
 class WindowsSocket final : public DatagramSocket {
  public:
   explicit WindowsSocket(win32::UdpSocket socket) : socket_(std::move(socket)) {
     for (const int buffer : {SO_RCVBUF, SO_SNDBUF})
       socket_.set_option(SOL_SOCKET, buffer, kKernelBufferBytes);
+    if (!local().is_any()) return;
+    socket_.set_option(IPPROTO_IP, IP_PKTINFO, 1);
+    if (family() == AF_INET6) socket_.set_option(IPPROTO_IPV6, IPV6_PKTINFO, 1);
   }
-  bool works() const { return alarm_.works(); }
+  bool works() const { return alarm_.works() && receive_; }
 
   int fd() const override { return socket_.fd(); }
   Endpoint local() const override {
@@ -69,8 +108,8 @@ class WindowsSocket final : public DatagramSocket {
   }
   bool can_reach(const Endpoint& to) const override { return family() == AF_INET6 || to.is_v4(); }
   std::span<std::uint8_t> reserve() override { return out_; }
-  void commit(const Endpoint& to, std::size_t size) override;
-  bool send_unfragmented(const Endpoint& to, std::span<const std::uint8_t> datagram) override;
+  void commit(const UdpRoute& route, std::size_t size) override;
+  bool send_unfragmented(const UdpRoute& route, std::span<const std::uint8_t> datagram) override;
   bool flush() override;
   const Received* peek() override;
   void pop() override { received_.bytes = {}; }
@@ -82,30 +121,40 @@ class WindowsSocket final : public DatagramSocket {
  private:
   int family() const { return socket_.local().ss_family; }
   // Returns 0 or the error.
-  int send(const Endpoint& to, std::span<const std::uint8_t> datagram);
+  int send(const UdpRoute& route, std::span<const std::uint8_t> datagram);
 
   const win32::UdpSocket socket_;
+  const LPFN_WSARECVMSG receive_ = find_receive_function(socket_.get());
   SocketAlarm alarm_{socket_};
   std::optional<SteadyClock::time_point> wake_at_;
   std::array<std::uint8_t, kDatagramBytes> out_;
-  std::deque<std::pair<Endpoint, std::vector<std::uint8_t>>> unsent_;
+  std::deque<std::pair<UdpRoute, std::vector<std::uint8_t>>> unsent_;
   std::array<char, 65'536> in_;
   Received received_;
   bool drained_ = false;
 };
 
-int WindowsSocket::send(const Endpoint& to, std::span<const std::uint8_t> datagram) {
+// The source address may have left the machine. The datagram then goes out from another one, and
+// the peer follows that.
+int WindowsSocket::send(const UdpRoute& route, std::span<const std::uint8_t> datagram) {
   sockaddr_storage address;
-  const int size = to_sockaddr(to, family(), address);
-  const int sent =
-      ::sendto(socket_.get(), reinterpret_cast<const char*>(datagram.data()),
-               static_cast<int>(datagram.size()), 0, reinterpret_cast<sockaddr*>(&address), size);
-  return sent < 0 ? ::WSAGetLastError() : 0;
+  const int size = to_sockaddr(route.to, family(), address);
+  WSABUF part{static_cast<ULONG>(datagram.size()),
+              reinterpret_cast<char*>(const_cast<std::uint8_t*>(datagram.data()))};
+  WSAMSG message{reinterpret_cast<sockaddr*>(&address), size, &part, 1, {}, 0};
+  PacketInfo info{};
+  if (!route.source.is_any()) message.Control = info.set_source(route.source);
+  DWORD sent = 0;
+  if (::WSASendMsg(socket_.get(), &message, 0, &sent, nullptr, nullptr) == 0) return 0;
+  const int error = ::WSAGetLastError();
+  const bool blames_source =
+      !route.source.is_any() && error != WSAEWOULDBLOCK && error != WSAEMSGSIZE;
+  return blames_source ? send({route.to}, datagram) : error;
 }
 
-void WindowsSocket::commit(const Endpoint& to, std::size_t size) {
-  if (flush() && send(to, {out_.data(), size}) != WSAEWOULDBLOCK) return;
-  if (unsent_.size() < kUnsentMax) unsent_.push_back({to, {out_.data(), out_.data() + size}});
+void WindowsSocket::commit(const UdpRoute& route, std::size_t size) {
+  if (flush() && send(route, {out_.data(), size}) != WSAEWOULDBLOCK) return;
+  if (unsent_.size() < kUnsentMax) unsent_.push_back({route, {out_.data(), out_.data() + size}});
 }
 
 bool WindowsSocket::flush() {
@@ -114,11 +163,12 @@ bool WindowsSocket::flush() {
   return unsent_.empty();
 }
 
-bool WindowsSocket::send_unfragmented(const Endpoint& to, std::span<const std::uint8_t> datagram) {
-  const int level = to.is_v4() ? +IPPROTO_IP : +IPPROTO_IPV6;
+bool WindowsSocket::send_unfragmented(const UdpRoute& route,
+                                      std::span<const std::uint8_t> datagram) {
+  const int level = route.to.is_v4() ? +IPPROTO_IP : +IPPROTO_IPV6;
   static_assert(IP_DONTFRAGMENT == IPV6_DONTFRAG);
   socket_.set_option(level, IP_DONTFRAGMENT, 1);
-  const int error = send(to, datagram);
+  const int error = send(route, datagram);
   socket_.set_option(level, IP_DONTFRAGMENT, 0);
   return error != WSAEMSGSIZE;
 }
@@ -127,12 +177,18 @@ const DatagramSocket::Received* WindowsSocket::peek() {
   for (int skipped = 0; received_.bytes.empty() && !drained_; ++skipped) {
     sockaddr_storage storage;
     auto& address = reinterpret_cast<sockaddr&>(storage);
-    int address_size = sizeof storage;
-    const int size = ::recvfrom(socket_.get(), in_.data(), sizeof in_, 0, &address, &address_size);
+    WSABUF part{sizeof in_, in_.data()};
+    PacketInfo info[2]{};  // a dual-stack socket may report an IPv4 address in both forms
+    WSAMSG message{&address, sizeof storage, &part, 1, {sizeof info, reinterpret_cast<char*>(info)},
+                   0};
+    DWORD got = 0;
+    const int size =
+        receive_(socket_.get(), &message, &got, nullptr, nullptr) == 0 ? static_cast<int>(got) : -1;
     drained_ = skipped == kSkippedMax || (size < 0 && ::WSAGetLastError() == WSAEWOULDBLOCK);
     if (size == win32::UdpSocket::kWakeBytes) wake_at_.reset();  // the alarm may be a little early
     if (size <= win32::UdpSocket::kWakeBytes) continue;
-    if (const auto from = from_sockaddr(address)) received_ = {BytesView(in_.data(), size), *from};
+    if (const auto from = from_sockaddr(address))
+      received_ = {BytesView(in_.data(), size), *from, info[0].address()};
   }
   return received_.bytes.empty() ? nullptr : &received_;
 }
@@ -171,7 +227,7 @@ Result<std::unique_ptr<DatagramSocket>> DatagramSocket::bind(const HostPort& lis
   auto socket = std::make_unique<WindowsSocket>(*std::move(bound));
   if (socket->works()) return socket;
   return fail(Error::Code::unsupported,
-              "cannot make a timer: Windows Server 2019 or later is needed");
+              "cannot set up the UDP socket and its timer: Windows Server 2019 or later is needed");
 }
 
 }  // namespace syncline

@@ -126,14 +126,14 @@ void LinkConnection::enet_send(std::span<const BytesView> pieces) {
   if (!pieces.empty()) fetch_next(pieces.back());
   const std::size_t sealed = channel_.seal(buffer, size);
   std::memcpy(sent_head_.data(), buffer.data(), sent_head_.size());
-  owner_.socket().commit(identity_.remote, sealed);
+  owner_.socket().commit(route(), sealed);
   sent_bytes_ += sealed;
 }
 
 std::size_t LinkConnection::enet_receive(std::span<std::uint8_t> out) {
   while (const DatagramSocket::Received* datagram = owner_.next_for(*this)) {
     const auto opened = channel_.open(datagram->bytes, out, epoch_ms(now_));
-    if (opened) heard(datagram->from, datagram->bytes.size(), *opened);
+    if (opened) heard(*datagram, *opened);
     owner_.socket().pop();
     if (!opened || opened->size == 0) continue;
     if (!is_probe(out[0])) return opened->size;
@@ -142,15 +142,18 @@ std::size_t LinkConnection::enet_receive(std::span<std::uint8_t> out) {
   return 0;
 }
 
-void LinkConnection::heard(const Endpoint& from, std::size_t bytes,
+void LinkConnection::heard(const DatagramSocket::Received& datagram,
                            const SecureChannel::Opened& opened) {
   confirmed_ = true;
   last_heard_ = now_;
   detector_.heard();
   unanswered_since_ = Clock::time_point::max();
-  received_bytes_ += bytes;
+  received_bytes_ += datagram.bytes.size();
+  if (!opened.newest) return;
   // Follows a peer whose address or NAT port has changed.
-  if (opened.newest) identity_.remote = from;
+  identity_.remote = datagram.from;
+  // The initiator leaves its own address to the routing table, which may change.
+  if (!identity_.initiator) identity_.called_at = datagram.at;
 }
 
 void LinkConnection::service(Clock::time_point now) {

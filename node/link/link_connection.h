@@ -55,6 +55,7 @@ class LinkConnection final : private EnetWire {
     TokenId token_id{};  // joins only
     Endpoint remote;
     bool calls_gone = false;  // this node has dialed a former member; never reported as a link
+    Endpoint called_at{};     // a responder's own address, to which the initiator sends
   };
   struct Tuning {
     SecureChannel::Limits keys;
@@ -137,7 +138,8 @@ class LinkConnection final : private EnetWire {
                  LinkOwner& owner, std::size_t datagram_bytes, Clock::time_point now);
   void enet_send(std::span<const BytesView> pieces) override;
   std::size_t enet_receive(std::span<std::uint8_t> out) override;
-  void heard(const Endpoint& from, std::size_t bytes, const SecureChannel::Opened& opened);
+  UdpRoute route() const { return {identity_.remote, identity_.called_at, may_batch_}; }
+  void heard(const DatagramSocket::Received& datagram, const SecureChannel::Opened& opened);
   void take_chunk(std::size_t lane, BytesView chunk);
   void peer_closed(std::uint32_t code);
   bool is_stream(std::size_t lane) const;
@@ -151,6 +153,8 @@ class LinkConnection final : private EnetWire {
   void watch_lanes();
   void probe_path();
   void send_ping(std::size_t number);
+  void send_alone(std::uint8_t kind, std::size_t number);
+  void on_stall_ping_answered();
   std::size_t seal_probe(std::span<std::uint8_t> buffer, std::uint8_t kind, std::size_t probed,
                          std::size_t datagram_bytes);
   void receive_probe(BytesView content);
@@ -182,10 +186,12 @@ class LinkConnection final : private EnetWire {
   struct Delivery {
     std::uint64_t bytes = 0;
     Clock::time_point since{};
+    enum class Ping : std::uint8_t { none, sent, answered } ping = Ping::none;  // during a stall
   };
   std::array<Delivery, kLanes> deliveries_{};  // when each lane last progressed or was idle
   std::size_t stalled_lane_ = kLanes;
   const bool probes_;
+  bool may_batch_ = identity_.role == Role::member;  // nothing would notice a join's lost batches
   std::uint64_t sent_bytes_ = 0, received_bytes_ = 0;
   std::unique_ptr<EnetLink> enet_;
 };

@@ -14,7 +14,8 @@ namespace {
 // This bit of the first byte marks our own payloads. In ENet it means compression, which is off.
 constexpr std::uint8_t kProbeFlag = 0x40, kProbe = kProbeFlag | 1, kProbeAnswer = kProbeFlag | 2;
 constexpr std::size_t kProbeBytes = 5, kPingBytes = kSealBytes + kProbeBytes;
-constexpr std::chrono::seconds kLaneStall{3};  // without a chunk arriving
+constexpr std::chrono::seconds kLaneStall{3};       // without a chunk arriving
+constexpr std::size_t kStallPing = kPingBytes + 1;  // its number, which is that of no other probe
 
 }  // namespace
 
@@ -27,7 +28,8 @@ std::size_t LinkConnection::chunk_bytes(std::size_t datagram_bytes) {
   return (datagram_bytes - kSealBytes - fragment_head_bytes) * fragments;
 }
 
-// Detects an MTU black hole. Timeouts cannot, because short datagrams still get through.
+// Detects an MTU black hole, and a device that loses batches of datagrams without an error.
+// Timeouts cannot, because short and single datagrams still get through.
 void LinkConnection::watch_lanes() {
   for (std::size_t lane = 0; lane < kLanes; ++lane) {
     Delivery& last = deliveries_[lane];
@@ -39,6 +41,9 @@ void LinkConnection::watch_lanes() {
       last.since = now_;
       stalled_lane_ = lane;
       mtu_.revalidate(now_);
+      if (last.ping == Delivery::Ping::answered) may_batch_ = false;
+      last.ping = Delivery::Ping::sent;
+      send_ping(kStallPing);
     }
   }
   if (mtu_.is_broken())
@@ -46,22 +51,32 @@ void LinkConnection::watch_lanes() {
         now_);
 }
 
+// The peer may only have been busy, so the lanes get their full time again to make progress.
+void LinkConnection::on_stall_ping_answered() {
+  for (Delivery& last : deliveries_) {
+    if (last.ping == Delivery::Ping::sent) last = {last.bytes, now_, Delivery::Ping::answered};
+  }
+}
+
 // Sends the MTU probe that is due.
 void LinkConnection::probe_path() {
   std::array<std::uint8_t, DatagramSocket::kDatagramBytes> buffer;
   for (auto bytes = mtu_.due(now_); bytes; bytes = mtu_.due(now_)) {
     const std::size_t sealed = seal_probe(buffer, kProbe, *bytes, *bytes);
-    if (owner_.socket().send_unfragmented(identity_.remote, std::span(buffer).first(sealed)))
-      return;
+    if (owner_.socket().send_unfragmented(route(), std::span(buffer).first(sealed))) return;
     mtu_.refused();
   }
 }
 
 // Sends the shortest possible probe, which the peer answers at once with the same number.
-void LinkConnection::send_ping(std::size_t number) {
-  if (channel_.can_send())
-    owner_.socket().commit(remote(),
-                           seal_probe(owner_.socket().reserve(), kProbe, number, kPingBytes));
+void LinkConnection::send_ping(std::size_t number) { send_alone(kProbe, number); }
+
+// Sends a ping or an answer. It joins no batch, because it has to show whether those get lost.
+void LinkConnection::send_alone(std::uint8_t kind, std::size_t number) {
+  if (!channel_.can_send()) return;
+  UdpRoute alone = route();
+  alone.may_batch = false;
+  owner_.socket().commit(alone, seal_probe(owner_.socket().reserve(), kind, number, kPingBytes));
 }
 
 void LinkConnection::ping() { send_ping(kPingBytes); }
@@ -90,9 +105,10 @@ void LinkConnection::receive_probe(BytesView content) {
   const std::uint8_t kind = r.u8();
   const std::size_t bytes = r.u32();
   if (!r.ok()) return;
-  if (kind == kProbe && channel_.can_send()) {
-    owner_.socket().commit(identity_.remote,
-                           seal_probe(owner_.socket().reserve(), kProbeAnswer, bytes, kPingBytes));
+  if (kind == kProbe) {
+    send_alone(kProbeAnswer, bytes);
+  } else if (kind == kProbeAnswer && bytes == kStallPing) {
+    on_stall_ping_answered();
   } else if (kind == kProbeAnswer && challenge_ == bytes) {
     challenge_.reset();
   } else if (kind == kProbeAnswer && mtu_.answered(bytes)) {

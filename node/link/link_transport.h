@@ -145,10 +145,10 @@ class LinkTransport final : public Transport, private LinkOwner {
   bool tries_better_address(const Peer& peer, const Endpoint& from);
   bool our_dial_wins(const Peer& peer) const;
   void settle_contest(const LinkConnection& link);
-  void refuse_clone(CloneDetector& clones, const Endpoint& caller, BytesView refusal);
+  void refuse_clone(CloneDetector& clones, const UdpRoute& caller, BytesView refusal);
   void refuse(const DatagramSocket::Received& datagram, HandshakeRefusal why);
   void log_refusal(const Endpoint& caller, HandshakeRefusal why);
-  void reply(const Endpoint& to, BytesView datagram);
+  void reply(const UdpRoute& route, BytesView datagram);
 
   Options options_;
   const Tuning tuning_;

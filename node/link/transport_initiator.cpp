@@ -122,7 +122,7 @@ Status LinkTransport::send_init(Dial::For what, const NodeId& node, Id id,
   auto handshake = HandshakeInitiator::start(options, dialer.cookie(now_));
   sodium_memzero(&options.psk, sizeof options.psk);
   if (!handshake) return tl::unexpected(handshake.error());
-  reply(to, handshake->message());
+  reply({to}, handshake->message());
   dials_.emplace(options.index, Dial{what, node, id, now_, std::move(*handshake)});
   const auto oldest = dialer.add_pending(options.index);
   if (oldest) dials_.erase(*oldest);

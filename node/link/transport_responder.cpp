@@ -51,7 +51,7 @@ void LinkTransport::answer(const DatagramSocket::Received& datagram) {
     case HandshakeGate::Verdict::drop:
       return;
     case HandshakeGate::Verdict::ask_cookie:
-      return reply(datagram.from, own.cookies.reply(datagram.bytes, from, ms));
+      return reply(datagram.way_back(), own.cookies.reply(datagram.bytes, from, ms));
     case HandshakeGate::Verdict::answer:
       break;
   }
@@ -70,7 +70,7 @@ void LinkTransport::answer_member(HandshakeResponder& responder,
   if (!responder.read_payload(options_.cluster_psk)) return;
   const auto node = node_of_key_.find(responder.caller());
   if (node == node_of_key_.end()) {
-    reply(datagram.from, responder.proven_refusal(HandshakeRefusal::not_member));
+    reply(datagram.way_back(), responder.proven_refusal(HandshakeRefusal::not_member));
     return log_refusal(datagram.from, HandshakeRefusal::not_member);
   }
   Peer& peer = peers_.at(node->second);
@@ -78,7 +78,7 @@ void LinkTransport::answer_member(HandshakeResponder& responder,
     // It has a timestamp of its own, or a clone whose clock is ahead would lock the original out.
     if (responder.timestamp() <= peer.clones.notice_timestamp) return;
     peer.clones.notice_timestamp = responder.timestamp();
-    return refuse_clone(peer.clones, datagram.from,
+    return refuse_clone(peer.clones, datagram.way_back(),
                         responder.proven_refusal(HandshakeRefusal::second));
   }
   if (responder.timestamp() <= peer.last_timestamp)
@@ -90,7 +90,7 @@ void LinkTransport::answer_member(HandshakeResponder& responder,
   if (!renewal && link && peer.clones.detected(now_) && datagram.from != peer.clones.kept &&
       datagram.from != link->remote()) {
     peer.clones.seen = now_;
-    peer.clones.contest = {peer.link, datagram.from,
+    peer.clones.contest = {peer.link, datagram.way_back(),
                            responder.proven_refusal(HandshakeRefusal::second)};
     return link->challenge();
   }
@@ -112,13 +112,19 @@ void LinkTransport::answer_member(HandshakeResponder& responder,
       peer.unconfirmed.pop_front();
     }
     const Id id = next_id_++;
-    const LinkConnection::Identity who{id,           LinkConnection::Role::member, false,
-                                       node->second, responder.caller(),           {},
-                                       datagram.from};
+    const LinkConnection::Identity who{id,
+                                       LinkConnection::Role::member,
+                                       false,
+                                       node->second,
+                                       responder.caller(),
+                                       {},
+                                       datagram.from,
+                                       false,
+                                       datagram.at};
     if (!add_link(who, accepted->done)) return;
     peer.unconfirmed.push_back(id);
   }
-  reply(datagram.from, accepted->response);
+  reply(datagram.way_back(), accepted->response);
 }
 
 // A node that starts in the middle of a peer's round of dials is reached over any network by
@@ -154,13 +160,13 @@ void LinkTransport::settle_contest(const LinkConnection& link) {
     refuse_clone(clones, contest->caller, contest->refusal);
 }
 
-void LinkTransport::refuse_clone(CloneDetector& clones, const Endpoint& caller, BytesView refusal) {
+void LinkTransport::refuse_clone(CloneDetector& clones, const UdpRoute& caller, BytesView refusal) {
   reply(caller, refusal);
   clones.refused = now_;
-  clones.other = caller;
+  clones.other = caller.to;
   if (now_ - clones.logged < kCloneLogInterval) return;
   clones.logged = now_;
-  log_refusal(caller, HandshakeRefusal::second);
+  log_refusal(caller.to, HandshakeRefusal::second);
 }
 
 void LinkTransport::answer_newcomer(HandshakeResponder& responder,
@@ -172,14 +178,15 @@ void LinkTransport::answer_newcomer(HandshakeResponder& responder,
   auto accepted = responder.accept(new_index(), ciphers_, true, new_ephemeral());
   if (!accepted) return;
   const LinkConnection::Identity who{
-      next_id_++,         LinkConnection::Role::join_in, false,        {},
-      responder.caller(), responder.token_id(),          datagram.from};
+      next_id_++,         LinkConnection::Role::join_in, false,         {},
+      responder.caller(), responder.token_id(),          datagram.from, false,
+      datagram.at};
   if (!add_link(who, accepted->done)) return;
-  reply(datagram.from, accepted->response);
+  reply(datagram.way_back(), accepted->response);
 }
 
 void LinkTransport::refuse(const DatagramSocket::Received& datagram, HandshakeRefusal why) {
-  reply(datagram.from, refusal_reply(datagram.bytes, why));
+  reply(datagram.way_back(), refusal_reply(datagram.bytes, why));
   log_refusal(datagram.from, why);
 }
 
@@ -190,10 +197,10 @@ void LinkTransport::log_refusal(const Endpoint& caller, HandshakeRefusal why) {
     handler_.caller_refused(to_string(caller), describe(why));
 }
 
-void LinkTransport::reply(const Endpoint& to, BytesView datagram) {
+void LinkTransport::reply(const UdpRoute& route, BytesView datagram) {
   const std::span<std::uint8_t> buffer = socket_->reserve();
   std::copy(datagram.begin(), datagram.end(), buffer.begin());
-  socket_->commit(to, datagram.size());
+  socket_->commit(route, datagram.size());
 }
 
 }  // namespace syncline

@@ -19,7 +19,7 @@ constexpr std::size_t kBytes = 1000;
 void send_some(DatagramSocket& socket, const Endpoint& to) {
   for (int i = 0; i < 8; ++i) {
     socket.reserve();
-    socket.commit(to, kBytes);
+    socket.commit({to}, kBytes);
   }
   socket.flush();
 }

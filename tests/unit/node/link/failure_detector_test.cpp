@@ -46,7 +46,7 @@ TEST(Bounce, IsReportedAndCostsOtherPeersNoDatagram) {
     const Endpoint closed = *numeric_endpoint({"127.0.0.1", Udp().port()});
     for (const Endpoint& to : {closed, *numeric_endpoint({"127.0.0.1", living.port()})}) {
       socket->reserve()[0] = 'x';
-      socket->commit(to, 1);
+      socket->commit({to}, 1);
       ASSERT_TRUE(socket->flush());
     }
     pollfd arrival{living.fd(), POLLIN, 0};

@@ -32,5 +32,41 @@ TEST_F(TwoAddressesTest, TheSecondAddressIsUsedIfTheFirstIsSilent) {
   EXPECT_FALSE(takes_preferred_way(true));
 }
 
+// The kernel's own choice for an answer to 127.0.0.1 would be 127.0.0.1.
+struct CalledAddressTest : TransportTest {
+  void expect_answers_from_the_called_address(const std::string& listen) {
+    b_.options.listen = listen;
+    start({&a_, &b_});
+    const std::string called = "127.0.0.77:" + std::to_string(port_of(b_.address()));
+    a_.transport->set_peers({b_.as_peer({called})});
+    b_.transport->set_peers({a_.as_peer({})});
+    ASSERT_TRUE(until([&] { return a_.linked[b_.id()] && b_.linked[a_.id()]; }));
+    EXPECT_EQ(a_.transport->stats(b_.id()).address, called);
+    exchange(a_, b_, 1);
+    EXPECT_EQ(a_.transport->stats(b_.id()).address, called);
+  }
+};
+
+TEST_F(CalledAddressTest, AnIpv4SocketAnswersFromIt) {
+  expect_answers_from_the_called_address("0.0.0.0:0");
+}
+
+TEST_F(CalledAddressTest, ADualStackSocketAnswersFromIt) {
+  expect_answers_from_the_called_address("[::]:0");
+}
+
+TEST(DatagramSocket, SendsFromAnotherAddressIfTheSourceIsGone) {
+  for (const char* host : {"0.0.0.0", ""}) {
+    const auto socket = DatagramSocket::bind({host, 0}, {}).value();
+    const Udp peer;
+    socket->reserve()[0] = 'x';
+    socket->commit(
+        {*numeric_endpoint({"127.0.0.1", peer.port()}), *numeric_endpoint({"192.0.2.1", 0})}, 1);
+    ASSERT_TRUE(socket->flush());
+    pollfd arrival{peer.fd(), POLLIN, 0};
+    EXPECT_EQ(poll(&arrival, 1, 5000), 1) << host;
+  }
+}
+
 }  // namespace
 }  // namespace syncline::transport_test::addresses_cases

@@ -1,0 +1,48 @@
+// A link gives up batches of datagrams if they get lost, and only then.
+#include <netinet/udp.h>
+
+#include "tests/unit/node/link/transport_fixture.h"
+
+namespace syncline::transport_test::batches_cases {
+namespace {
+
+struct LostBatchesTest : TransportTest {
+  void SetUp() override {
+    TransportTest::SetUp();
+    link_through_relay(a_, b_);
+  }
+  // With UDP_GRO, the relay takes a batch for one long datagram, which the peer cannot read.
+  void lose_batches() {
+    const int on = 1;
+    for (const int fd : relay_->fds())
+      ASSERT_EQ(setsockopt(fd, SOL_UDP, UDP_GRO, &on, sizeof on), 0);
+  }
+  void send_photo() { ASSERT_TRUE(a_.transport->send(b_.id(), Lane::bulk, pattern(300'000, 1))); }
+  bool has_photo() { return !b_.inbox[{a_.id(), Lane::bulk}].empty(); }
+  bool has_seen_a_batch() const { return relay_->longest > PathMtu::kLongest; }
+};
+
+TEST_F(LostBatchesTest, TheLinkGoesOnWithSingleDatagrams) {
+  lose_batches();
+  send_photo();
+  skip(seconds(8));
+  EXPECT_TRUE(until([&] { return has_photo(); }));
+  EXPECT_TRUE(has_seen_a_batch());
+  EXPECT_EQ(a_.downs[b_.id()], 0) << a_.down_reason;
+}
+
+TEST_F(LostBatchesTest, AShortOutageIsNoReasonToGiveUpBatches) {
+  relay_->cut = true;
+  send_photo();
+  skip(milliseconds(3200));
+  relay_->cut = false;
+  ASSERT_TRUE(until([&] { return has_photo(); }));
+  skip(seconds(8));
+  ASSERT_EQ(a_.downs[b_.id()], 0) << a_.down_reason;
+  lose_batches();
+  send_photo();
+  EXPECT_TRUE(until([&] { return has_seen_a_batch(); }));
+}
+
+}  // namespace
+}  // namespace syncline::transport_test::batches_cases
