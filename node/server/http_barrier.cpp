@@ -102,9 +102,7 @@ void write_barrier(HttpExchange& exchange, const BarrierResult& result) {
   if (result.outcome == Outcome::refused) {
     response.status = 503;
     response.headers["Retry-After"] = "1";
-    // Caddy would show the reason to the client, and it may name a file.
-    if (is_from_auth_hook(exchange.request)) return;
-    return response.set_content(result.reason + "\n", "text/plain; charset=utf-8");
+    return;  // the reason may name a private file, so only `status` and the log have it
   }
   const bool again = result.outcome == Outcome::ask_again;
   // An auth hook takes every 2xx for "go on".

@@ -14,6 +14,7 @@
 #include "node/server/http_listener.h"
 #include "node/server/http_port.h"
 #include "node/server/http_reply.h"
+#include "node/server/public_view.h"
 #include "node/server/web_page.h"
 #include "protocol/address.h"
 #include "protocol/limits.h"
@@ -185,10 +186,15 @@ struct HttpServer::Impl final : HttpListener::Site {
   // Asks the node, and has `write` turn the outcome into the response.
   void ask(HttpExchange& exchange, ControlRequest question,
            void (Impl::*write)(Request, Outcome, Response), milliseconds timeout = kAnswer) {
-    exchange.ask_control(node, std::move(question), timeout,
-                         [this, write, &exchange](Outcome reply) {
-                           (this->*write)(exchange.request, reply, exchange.response);
-                         });
+    exchange.ask_control(
+        node, std::move(question), timeout, [this, write, &exchange](Outcome reply) {
+          (this->*write)(exchange.request, visible_to(exchange.request, reply), exchange.response);
+        });
+  }
+
+  HttpExchange::ControlOutcome visible_to(Request request, Outcome outcome) const {
+    if (!outcome || has_token(request)) return outcome;
+    return public_view(*outcome);
   }
 
   void health(Request request, Outcome reply, Response response) {
@@ -273,8 +279,9 @@ struct HttpServer::Impl final : HttpListener::Site {
     exchange.ask<Result<ControlReply>>(
         [this](ControlAnswer done) { options.hand_over(kHandOver.count(), std::move(done)); },
         kHandOver + kWaitMargin,
-        [&response](Outcome outcome) {
-          const ControlReply* reply = reply_or_error(outcome, response);
+        [this, &exchange, &response](Outcome outcome) {
+          const auto visible = visible_to(exchange.request, outcome);
+          const ControlReply* reply = reply_or_error(visible, response);
           if (!reply) return;
           const bool done = std::get<DrainReply>(*reply).done;
           response.status = done ? 200 : 504;

@@ -7,7 +7,7 @@ const MOODS = new Map([
 ]);
 const moodOf = (state) => MOODS.get(state) ?? "warn";
 const withCommands = (text) => text.split("`").map((part, i) => (i % 2 ? el("code", part) : part));
-const fileName = (path) => (hasToken() ? el("code", path) : el("span.quiet", "a file"));
+const fileName = (path) => (path ? el("code", path) : el("span.quiet", "a file"));
 
 // Returns this server and its peers in one form, by name.
 function serversOf(status) {
@@ -174,7 +174,7 @@ function folderRow(folder) {
     el("div.grow",
       el("div.line", el("h3", folder.name), pill(moodOf(folder.state), folder.state),
          folder.mode !== "send-receive" && pill("calm", folder.mode)),
-      el("p.quiet", folder.path, folder.reason && ` · ${folder.reason}`)),
+      el("p.quiet", [folder.path, folder.reason].filter(Boolean).join(" · "))),
     facts({
       Files: number(folder.files),
       Size: size(folder.bytes),

@@ -1,5 +1,6 @@
 """Syncline nodes as processes: made, joined, started, killed, cut off and looked at."""
 import contextlib
+import contextlib
 import json
 import os
 import pathlib
@@ -209,14 +210,22 @@ class Node:
         self.process.terminate()
         return self.process.wait(timeout)
 
-    def http(self, path, body=None, timeout=10):
-        """(status code, body as text); (0, reason) where nobody answers."""
+    def http(self, path, body=None, timeout=10, token=None):
+        """(status code, body as text); (0, reason) where nobody answers.
+
+        Unless `token` says otherwise, sends the token as an administrator's script does, to get the
+        details of the node's state, and leaves it out of an application's requests.
+        """
+        if token is None:
+            token = path in ("/v1/status", "/readyz", "/healthz")
         data = json.dumps(body).encode() if body is not None else None
         request = urllib.request.Request(
             f"http://127.0.0.1:{self.http_port}{path}",
             data=data,
             headers={"Content-Type": "application/json"} if data else {},
         )
+        if token:
+            request.add_header("Authorization", f"Bearer {self._http_token()}")
         try:
             with self.host.inside(), urllib.request.urlopen(request, timeout=timeout) as answer:
                 return answer.status, answer.read().decode()
@@ -224,6 +233,13 @@ class Node:
             return error.code, error.read().decode()
         except OSError as error:
             return 0, str(error)
+
+    def _http_token(self):
+        """Empty before the node's first start. The node may have a mount namespace of its own."""
+        for root in (f"/proc/{self.process.pid}/root" if self.running() else "", ""):
+            with contextlib.suppress(OSError):
+                return pathlib.Path(f"{root}{self.home}/http-token").read_text().strip()
+        return ""
 
     def ready(self):
         if not self.running():

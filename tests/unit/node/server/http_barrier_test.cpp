@@ -196,9 +196,8 @@ TEST_F(HttpBarrierTest, EveryOutcomeHasItsStatusAndHeaders) {
   barriers_.outcome = Outcome::ask_again;
   EXPECT_THAT(client.get("/v1/barrier"), has_status(202));
   barriers_.outcome = Outcome::refused;
-  EXPECT_THAT(client.get("/v1/barrier"),
-              AllOf(has_status(503), has_header("Retry-After: 1"), EndsWith("web2 is behind\n"),
-                    Not(HasSubstr("X-Accel"))));
+  EXPECT_THAT(client.get("/v1/barrier"), AllOf(has_status(503), has_header("Retry-After: 1"),
+                                               Not(HasSubstr("web2")), Not(HasSubstr("X-Accel"))));
 }
 
 TEST_F(HttpBarrierTest, AnAuthHookGetsA2xxOnlyIfTheRequestMayGoOn) {

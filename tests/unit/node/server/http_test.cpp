@@ -133,7 +133,10 @@ TEST_F(HttpServerTest, ReportsHealthAndReadiness) {
   EXPECT_EQ(client().Head("/readyz")->status, 200);
   healthy_ = false;
   EXPECT_EQ(client().Get("/healthz")->status, 503);
-  EXPECT_THAT(client().Get("/healthz")->body, HasSubstr("the disk is full"));
+  EXPECT_THAT(client().Get("/healthz")->body, Not(HasSubstr("the disk is full")));
+  EXPECT_THAT(
+      client().Get("/healthz", {{"Authorization", "Bearer s3cret-token-of-the-node"}})->body,
+      HasSubstr("the disk is full"));
 }
 
 TEST_F(HttpServerTest, ServesStatusAndWithTheTokenConflictsAsJson) {
