@@ -1,0 +1,49 @@
+#pragma once
+#include <cstdint>
+#include <string>
+#include <vector>
+
+// What the commands share that bring files back or give them up. A dry run returns a *plan*. The
+// client shows it, and *confirms* it by repeating the request with the plan's token. The reply to
+// that is a *verdict*. The node makes every decision, and the clients only display.
+namespace syncline {
+
+// Something that the user should know before a confirmation. `code` is for programs, and is listed
+// in CONTROL.md. `text` is one line for people.
+struct PlanWarning {
+  std::string code, text;
+  bool operator==(const PlanWarning&) const = default;
+};
+
+// The code of the warning in a reply that has changed nothing, although the request had a token,
+// because the plan is no longer the one that was shown. That reply is a dry run with the new plan.
+inline constexpr const char* kPlanChanged = "plan_changed";
+
+struct Plan {
+  static constexpr std::size_t kMaxTokenBytes = 128, kMaxWarnings = 64;
+  // Opaque to clients. It stands for exactly the changes that were shown, and the node stores
+  // nothing about it. Empty in the reply of an older node.
+  std::string token{};
+  bool asks = false;  // the user must confirm this plan, unless they have said --yes
+  std::vector<PlanWarning> warnings{};
+  bool operator==(const Plan&) const = default;
+};
+
+// A server that does not have the result, or would not get it now.
+struct ServerState {
+  std::string name;
+  std::string state;   // for programs: one of the words in CONTROL.md, such as "down" or "paused"
+  std::string reason;  // one line for people
+  bool operator==(const ServerState&) const = default;
+};
+
+// A plan has `servers` and `advice` too, but is never `complete`.
+struct Verdict {
+  static constexpr std::size_t kMaxAdvice = 64;
+  bool complete = false;  // nothing has failed, and every server has the result on its disk
+  std::vector<ServerState> servers{};
+  std::vector<std::string> advice{};  // what to do next, one line each
+  bool operator==(const Verdict&) const = default;
+};
+
+}  // namespace syncline
