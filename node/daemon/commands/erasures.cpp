@@ -64,7 +64,7 @@ void Erasures::carry_out(FolderId folder, std::string path, Order order, Control
   WaitGoal goal{.who = WaitGoal::Who::connected,
                 .catches_up = true,
                 .whole_folder = true,
-                .precedes_purge = true};
+                .versions_only = true};
   for (const NodeId& peer : members_.peers())
     if (links_.report_of(peer) && !syncs_folder(links_, peer, folder))
       goal.declined.push_back(peer);

@@ -120,9 +120,9 @@ struct WaitGoal {
   bool catches_up = false;  // first asks the other members, which may have written a later version
   bool whole_folder = false;      // the empty path stands for the folder's root directory
   bool needs_other_copy = false;  // another member that stays must be among those that have it
-  // Waits only for the versions at and below the path. A member counts once its versions have
-  // arrived and it knows this node's, whatever is on the disks, which a purge asks separately.
-  bool precedes_purge = false;
+  // Waits for the members' versions at and below the path, not for their disks. A member counts
+  // once its versions have arrived and it knows this node's. For a command that decides by them.
+  bool versions_only = false;
   // The members that are not meant to sync the folder. They are neither waited for nor listed.
   std::vector<NodeId> declined{};
 };

@@ -20,7 +20,7 @@ std::string Waits::find_refusal(const FolderScope& folder, const std::string& pa
   if (!members_.departure().empty()) return members_.departure();
   if (!gossip_.clock.problem().empty()) return std::string(gossip_.clock.problem());
   if (std::string why = gossip_.exclusion(); !why.empty()) return why;
-  if (goal.precedes_purge) return {};
+  if (goal.versions_only) return {};
   if (needs_second_copy() && !gossip_.peers.any(stays))
     return "this server is ephemeral or leaving, and cannot reach a server that stays";
   if (path.empty()) return {};
@@ -102,7 +102,7 @@ void Waits::advance_without_path(Wait& wait) {
 }
 
 static bool is_for_subtree(const Tree& tree, const std::string& path, const WaitGoal& goal) {
-  return path.empty() || goal.precedes_purge ||
+  return path.empty() || goal.versions_only ||
          disk_kind(tree.folder().peek(path)) == Kind::directory;
 }
 
@@ -113,7 +113,7 @@ static bool is_for_subtree(const Tree& tree, const std::string& path, const Wait
 void Waits::advance_catch_up(Wait& wait, const Tree& tree) {
   const bool is_on_disk = wait.catch_up->advance();
   const bool has_logs = is_on_disk || wait.catch_up->awaits(env_.options.self);
-  if (wait.goal.precedes_purge ? !has_logs : !is_on_disk) return;
+  if (wait.goal.versions_only ? !has_logs : !is_on_disk) return;
   const std::unique_ptr<CatchUp> catch_up = std::move(wait.catch_up);
   const PathEntry& entry = tree.folder().peek(wait.probe.path);
   if (!wait.subtree && shows_version(entry) && entry.disk->dot == wait.probe.dot) return;

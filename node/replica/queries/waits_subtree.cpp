@@ -46,7 +46,7 @@ void Waits::on_flushed(Wait& wait, Coverage coverage) {
     return;
   }
   if (const std::string path = first_unsent(tree->folder(), wait.probe.path);
-      !path.empty() && !wait.goal.precedes_purge) {
+      !path.empty() && !wait.goal.versions_only) {
     wait.refusal = env_.shown(wait.probe.folder, path) +
                    ": was changed on this server, but this folder is receive-only";
     return finish(wait);
@@ -68,7 +68,7 @@ bool Waits::has_checked_own_disk(Wait& wait, Tree& tree) {
     };
     if (!subtree.own_check && gossip_.peers.any(is_ahead)) return false;
   }
-  if (subtree.heard && !wait.goal.precedes_purge) {
+  if (subtree.heard && !wait.goal.versions_only) {
     if (!subtree.own_check) subtree.own_check.emplace(env_, wait.probe.path, env_.index.vector());
     const auto differences = subtree.own_check->advance(tree);
     if (!differences) return false;
@@ -82,7 +82,7 @@ bool Waits::has_checked_own_disk(Wait& wait, Tree& tree) {
 
 void Waits::ask_to_settle(Wait& wait, const NodeId& peer) {
   // A Settle always waits for the logs and the ignore file, so that path adds no download to it.
-  const std::string path = wait.goal.precedes_purge ? std::string(kIgnoreFile) : wait.probe.path;
+  const std::string path = wait.goal.versions_only ? std::string(kIgnoreFile) : wait.probe.path;
   const Settle::Subtree subtree{listable_directory(path), wait.probe.durable};
   wait.requests[peer] = settlements_.ask(
       *gossip_.peers.find(peer), {0, {wait.probe.folder}, subtree}, kSettleLifetimeMs / 3,
@@ -96,7 +96,7 @@ void Waits::on_settled(Wait& wait, const NodeId& peer, const Result<Settled>& an
   const std::optional<std::set<NodeId>>& heard = wait.subtree->heard;
   const bool is_applied =
       answer->what == What::durable || (answer->what == What::applied && !wait.probe.durable);
-  const bool agrees = (is_applied || wait.goal.precedes_purge) && (!heard || heard->contains(peer));
+  const bool agrees = (is_applied || wait.goal.versions_only) && (!heard || heard->contains(peer));
   on_answer(wait, peer, ProbeAnswer{0, !agrees, answer->what == What::unsupported});
 }
 
