@@ -13,11 +13,10 @@ constexpr std::chrono::seconds kComparisonTimeout{120};
 
 void Agreement::start(const std::string& only_folder) {
   const WaitGoal goal{.who = WaitGoal::Who::connected, .catches_up = true, .whole_folder = true};
-  waits_.clear();
+  waits_.emplace(driver_.replica(), [this] { driver_.post(Tick{}); });
   for (const auto& f : folders_.all()) {
-    if (!f->runner || (!only_folder.empty() && f->home.name != only_folder)) continue;
-    const auto wait = driver_.replica().start_wait(f->id(), "", goal, current_time());
-    waits_.push_back({f->id(), wait ? std::optional(*wait) : std::nullopt});
+    if (f->runner && (only_folder.empty() || f->home.name == only_folder))
+      waits_->add(f->id(), "", goal);
   }
   covers_all_folders_ = only_folder.empty();
   is_comparing_ = false;
@@ -25,19 +24,10 @@ void Agreement::start(const std::string& only_folder) {
   driver_.post(Tick{});
 }
 
-bool Agreement::have_waits_ended() {
-  for (FolderWait& each : waits_) {
-    if (!each.wait) continue;
-    each.view = driver_.replica().wait_state(*each.wait);
-    if (each.view.over || Clock::now() >= deadline_)
-      driver_.replica().end_wait(*std::exchange(each.wait, std::nullopt));
-  }
-  return std::ranges::none_of(waits_, [](const FolderWait& each) { return each.wait.has_value(); });
-}
-
 bool Agreement::poll() {
   if (!is_comparing_) {
-    if (!have_waits_ended()) return false;
+    if (!waits_->poll(current_time()) && Clock::now() < deadline_) return false;
+    waits_->end();
     is_comparing_ = true;
     deadline_ = Clock::now() + kComparisonTimeout;
     driver_.replica().start_comparison(current_time());
@@ -59,14 +49,14 @@ bool Agreement::has_declined(const NodeId& member, FolderId folder) const {
 
 // The answers count only if this node's own disk was checked, too.
 bool Agreement::has_settled(const NodeId& member) const {
-  return std::ranges::all_of(waits_, [&](const FolderWait& each) {
+  return std::ranges::all_of(waits_->waits(), [&](const WaitGroup::Wait& each) {
     return has_declined(member, each.folder) ||
            (each.view.is_checked_here && std::ranges::count(each.view.have, member) > 0);
   });
 }
 
 void Agreement::add_own_gaps(VerifyReply& reply) const {
-  for (const FolderWait& each : waits_) {
+  for (const WaitGroup::Wait& each : waits_->waits()) {
     reply.pending += driver_.index().counts(each.folder).pending;
     const LocalFolder* folder = folders_.find(each.folder);
     if (folder && each.view.differs_here)
@@ -83,13 +73,13 @@ void Agreement::add_to(VerifyReply& reply) const {
   for (const NodeId& member : members_.peers()) {
     const std::string name = members_.name_of(member);
     std::size_t declined = 0;
-    for (const FolderWait& each : waits_) {
+    for (const WaitGroup::Wait& each : waits_->waits()) {
       if (!has_declined(member, each.folder)) continue;
       ++declined;
       if (reply.declined.size() < limits::status_held)
         reply.declined.push_back(fmt::format("{} on {}", folders_.name_of(each.folder), name));
     }
-    if (declined == waits_.size()) continue;
+    if (declined == waits_->waits().size()) continue;
     const auto view = std::ranges::find(views, member, &PeerView::node);
     const ComparisonResult result = driver_.replica().comparison_result(member);
     if (view == views.end() || !view->linked) {

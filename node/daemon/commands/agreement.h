@@ -2,6 +2,7 @@
 #include "node/daemon/cluster/links.h"
 #include "node/daemon/drivers/member_driver.h"
 #include "node/daemon/folders/folders.h"
+#include "node/replica/wait_group.h"
 
 namespace syncline {
 
@@ -24,12 +25,6 @@ class Agreement {
   void add_to(VerifyReply& reply) const;
 
  private:
-  struct FolderWait {
-    FolderId folder = 0;
-    std::optional<std::uint64_t> wait;  // of Replica::start_wait(); unset once it has ended
-    WaitView view{};
-  };
-  bool have_waits_ended();
   bool has_declined(const NodeId& member, FolderId folder) const;
   bool has_settled(const NodeId& member) const;
   void add_own_gaps(VerifyReply& reply) const;
@@ -38,7 +33,7 @@ class Agreement {
   const Members& members_;
   const Folders& folders_;
   const Links& links_;
-  std::vector<FolderWait> waits_;
+  std::optional<WaitGroup> waits_;  // one for each folder
   bool covers_all_folders_ = false;
   bool is_comparing_ = false;
   Clock::time_point deadline_ = Clock::time_point::max();  // of the current step

@@ -7,6 +7,14 @@ bool syncs_folder(const Links& links, const NodeId& peer, FolderId folder) {
   return report && std::ranges::count(report->folders, folder) > 0;
 }
 
+std::vector<NodeId> members_without(FolderId folder, const Members& members, const Links& links) {
+  std::vector<NodeId> peers = members.peers();
+  std::erase_if(peers, [&](const NodeId& peer) {
+    return !links.report_of(peer) || syncs_folder(links, peer, folder);
+  });
+  return peers;
+}
+
 std::string peer_with_unknown_files(FolderId folder, const Replica& replica, const Links& links) {
   for (const PeerView& peer : replica.peers()) {
     if (!peer.linked || !syncs_folder(links, peer.node, folder)) continue;

@@ -8,6 +8,9 @@ namespace syncline {
 // False also for a peer that has not reported yet.
 bool syncs_folder(const Links& links, const NodeId& peer, FolderId folder);
 
+// Returns the peers that have reported, and do not sync the folder, for whatever reason.
+std::vector<NodeId> members_without(FolderId folder, const Members& members, const Links& links);
+
 // Returns the name of a connected peer whose files in the folder this node may not all know yet,
 // because the peer is in its first scan, or this node is new and still receives the log. Else "".
 std::string peer_with_unknown_files(FolderId folder, const Replica& replica, const Links& links);
