@@ -6,10 +6,13 @@
 
 #include "node/home/home_file.h"
 #include "node/home/home_folders.h"
+#include "protocol/ignore.h"
 #include "protocol/text/native_path.h"
 #include "storage/index/history_table.h"
 
 namespace syncline {
+
+constexpr const char* kPathWildcards = "*?[";
 
 std::string literal_pattern(const std::string& path) {
   if (path.find_first_of("*?[\r\n") == std::string::npos) return '/' + path;  // '\' is literal then
@@ -39,6 +42,15 @@ static bool is_named_like(const std::string& path, const LocalFolder& folder) {
   return std::ranges::count(names, last_name(path), last_name) > 0;
 }
 
+// The configured path is the administrator's own choice, whatever it leads through.
+static bool is_trusted_alias(const std::string& directory, const LocalFolder& folder) {
+  if (directory == folder.path()) return true;
+  std::error_code error;
+  const auto real = trusted_real_path(directory);
+  return real && is_named_like(directory, folder) &&
+         std::filesystem::equivalent(*real, folder.path(), error);
+}
+
 Result<Folders::Location> CommandPaths::locate_absolute(const std::string& name,
                                                         const std::string& path) const {
   const auto inside = folders_.locate(name, path);
@@ -49,7 +61,7 @@ Result<Folders::Location> CommandPaths::locate_absolute(const std::string& name,
     if (f->home.removing || (!name.empty() && f->home.name != name) ||
         !std::filesystem::equivalent(directory, f->path(), error))
       continue;
-    if (aliases_ == Aliases::any || is_named_like(directory, *f))
+    if (aliases_ == Aliases::any || is_trusted_alias(directory, *f))
       return Folders::Location{f.get(), ""};
     return fail(Error::Code::invalid,
                 fmt::format("{} leads to the whole folder {}; name a path below {}, or that "
@@ -65,8 +77,21 @@ Result<Folders::Location> CommandPaths::locate_relative(const std::string& name,
   return folders_.named(name).map([](LocalFolder* f) { return Folders::Location{f, ""}; });
 }
 
+Result<Folders::Location> CommandPaths::locate_with_slash(const std::string& name,
+                                                          const std::string& path) const {
+  const auto absolute = locate_absolute(name, path);
+  if (absolute || absolute.error().code != Error::Code::not_found) return absolute;
+  const auto inside = folders_.locate(name, '.' + path);
+  if (!inside) return absolute;
+  const std::string first = inside->path.substr(0, inside->path.find('/'));
+  const bool may_exist =
+      first.find_first_of(kPathWildcards) != first.npos || is_known({inside->folder, first});
+  return may_exist ? inside : absolute;
+}
+
 Result<Folders::Location> CommandPaths::locate(const std::string& name,
                                                const std::string& given) const {
+  if (given.starts_with('/')) return locate_with_slash(name, given);
   if (is_absolute_path(given)) return locate_absolute(name, given);
   const std::string path = with_slashes(given), first = path.substr(0, path.find('/'));
   const auto relative = locate_relative(name, path);
@@ -104,6 +129,59 @@ Result<Folders::Location> CommandPaths::locate_copy(const std::string& name,
   if (place && place->path.empty())
     return fail(Error::Code::invalid, "--as must name a new path inside the folder");
   return place;
+}
+
+static Target::Reach reach_of_root(const std::string& name, std::string given,
+                                   const LocalFolder& folder) {
+  using Reach = Target::Reach;
+  given = with_slashes(given);
+  if (given == "./" && !name.empty()) return Reach::named;
+  while (given.ends_with('/')) given.pop_back();
+  if (!is_absolute_path(given)) return given == "." ? Reach::implied : Reach::named;
+  const std::string directory = lasting_path(given);
+  if (directory != folder.path() && directory != real_path(folder.path())) return Reach::symlink;
+  return given.ends_with("/.") ? Reach::current_directory : Reach::named;
+}
+
+Result<Target> CommandPaths::as_pattern(Target target, const std::string& given) const {
+  if (is_known({target.folder, target.path})) {
+    target.pattern = target.path.empty() ? "*" : literal_pattern(target.path);
+    return target;
+  }
+  const std::string typed = target.path + (given.ends_with('/') ? "/" : "");
+  const bool is_anchored = typed != with_slashes(given);
+  target.pattern = is_anchored ? '/' + typed : given;
+  const std::size_t wildcard = target.path.find_first_of("*?[\\");
+  if (!is_anchored) {
+    if (wildcard == typed.npos) target.reach = Target::Reach::implied;
+    target.path.clear();
+  } else if (wildcard != typed.npos) {
+    const std::size_t slash = target.path.rfind('/', wildcard);
+    target.path.resize(slash == typed.npos ? 0 : slash);
+  }
+  const IgnoreRules rules = IgnoreRules::parse("- " + target.pattern);
+  if (rules.problems().empty()) return target;
+  return fail(Error::Code::invalid, "bad pattern: " + rules.problems().front().text);
+}
+
+Result<Target> CommandPaths::pin(const std::string& name, const std::string& given,
+                                 Takes takes) const {
+  const auto place = locate(name, given);
+  if (!place) return tl::unexpected(place.error());
+  Target target{place->folder, place->path};
+  if (target.path.empty()) target.reach = reach_of_root(name, given, *target.folder);
+  const bool has_wildcards = target.path.find_first_of(kPathWildcards) != target.path.npos;
+  const bool is_pattern = takes == Takes::pattern ||
+                          (takes == Takes::path_or_wildcards && has_wildcards && !is_known(*place));
+  if (!is_pattern) return target;
+  // "DIRECTORY/*" selects as much as the directory does, so the same symlinks are refused.
+  if (is_absolute_path(given) && !target.path.empty() &&
+      target.path.find_first_not_of('*') == target.path.npos) {
+    const std::string directory = given.substr(0, given.rfind(target.path));
+    const auto above = locate_absolute(name, directory);
+    if (!above && directory != "/") return tl::unexpected(above.error());
+  }
+  return as_pattern(std::move(target), given);
 }
 
 std::string CommandPaths::scope_of(const std::string& name, const std::string& pattern) const {

@@ -6,21 +6,48 @@ namespace syncline {
 // Returns the ignore pattern that matches this path. A line break can only be matched by '?'.
 std::string literal_pattern(const std::string& path);
 
+// What a command that destroys or undoes something applies to. No symlink can redirect it later.
+struct Target {
+  // How the argument has reached the folder's root, so that a command can ask or refuse.
+  enum class Reach : std::uint8_t {
+    below,              // it has not: it names something in the folder, or has wildcards
+    named,              // the folder's name or directory; or "./" beside a folder's name
+    current_directory,  // the folder's directory followed by "/."
+    symlink,            // a symlink or mount with the folder's name that the site cannot have made
+    implied,            // ".", or an unknown name that matches at any depth
+  };
+  LocalFolder* folder = nullptr;
+  std::string path;       // canonical; "" for the root. All matches are at or below it.
+  std::string pattern{};  // as in .synclineignore; "" selects all at and below `path`
+  Reach reach = Reach::below;
+};
+
 // Resolves the paths of all commands. Their forms are: absolute; FOLDER or FOLDER/PATH, by
 // the folder's name; or relative to the folder `name` (empty: the first), which "./" enforces.
+// A path with a leading slash that is in no folder counts from the folder's root, if its first name
+// is known there or has wildcards. Loop thread.
 class CommandPaths {
  public:
   // Which absolute paths that lead to a folder's root, perhaps by a symlink, stand for the folder.
-  // `named_alike`: those that end in its name. A hacked site can turn the path of one of its files
-  // into such a symlink, so `any` is only for commands to which the whole folder does no harm.
-  enum class Aliases : std::uint8_t { named_alike, any };
+  // `trusted`: those that end in its name, and that no other user can redirect. A hacked site can
+  // turn one of its paths into such a symlink, so `any` is only for commands that change nothing.
+  enum class Aliases : std::uint8_t { trusted, any };
+  // How pin() reads an argument. A path that this node knows is always taken literally.
+  enum class Takes : std::uint8_t {
+    path,
+    path_or_wildcards,  // a pattern if it has wildcards
+    pattern,            // always a pattern; a name without a slash matches at any depth
+  };
 
-  CommandPaths(ReplicaDriver& driver, const Folders& folders,
-               Aliases aliases = Aliases::named_alike)
+  CommandPaths(ReplicaDriver& driver, const Folders& folders, Aliases aliases = Aliases::trusted)
       : driver_(driver), folders_(folders), aliases_(aliases) {}
 
+  // Pins the target of rewind, restore, purge and revert. Fails like locate(), and with
+  // Error::invalid for a malformed pattern.
+  Result<Target> pin(const std::string& name, const std::string& given,
+                     Takes takes = Takes::path) const;
   // The path of a folder's root is "". Error::invalid: the path has two meanings, and both exist,
-  // or it leads to a folder's root under another name.
+  // or it leads to a folder's root by a symlink that is not trusted.
   Result<Folders::Location> locate(const std::string& name, const std::string& path) const;
   // Like locate(), for programs: the first name of a relative path is never that of a folder.
   Result<Folders::Location> locate_literal(const std::string& name, const std::string& path) const;
@@ -40,6 +67,9 @@ class CommandPaths {
   bool is_known(const Folders::Location& place) const;
 
  private:
+  Result<Folders::Location> locate_with_slash(const std::string& name,
+                                              const std::string& path) const;
+  Result<Target> as_pattern(Target target, const std::string& given) const;
   Result<Folders::Location> locate_absolute(const std::string& name, const std::string& path) const;
   Result<Folders::Location> locate_relative(const std::string& name, const std::string& path) const;
 
