@@ -8,7 +8,7 @@ syncline_unity(syncline_cli)
 syncline_precompile(syncline_cli <protocol/control/control.h>)
 syncline_unoptimised(syncline_cli)
 target_link_libraries(syncline_cli PUBLIC syncline_protocol PRIVATE nlohmann_json::nlohmann_json PkgConfig::HTTPLIB)
-target_link_libraries(syncline_cli PRIVATE PkgConfig::UV)
+target_link_libraries(syncline_cli PRIVATE PkgConfig::UV Threads::Threads)
 target_compile_definitions(syncline_cli PRIVATE SYNCLINE_VERSION="${PROJECT_VERSION}")
 
 # Every run declares all commands. Without optimisation, that is half of a short command's time, and

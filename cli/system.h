@@ -16,6 +16,9 @@ bool writes_to_terminal();
 bool writes_to_file();
 // Whether standard output is a file whose mode lets every user read it. False on Windows.
 bool writes_to_public_file();
+// Returns the width of the terminal that standard error is. 0 if it is none, or if this command
+// runs in the background, where it must not draw over what the user types.
+std::size_t error_terminal_columns();
 
 // Returns the stream on which a user sees a question: standard output or standard error. Null if
 // neither is a terminal, or if standard input is none.

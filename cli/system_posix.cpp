@@ -1,6 +1,7 @@
 #include "cli/system.h"
 
 #include <fmt/format.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -26,6 +27,14 @@ bool writes_to_public_file() {
 bool writes_to_file() {
   struct stat output {};
   return ::fstat(STDOUT_FILENO, &output) == 0 && S_ISREG(output.st_mode);
+}
+
+std::size_t error_terminal_columns() {
+  winsize size{};
+  if (::ioctl(STDERR_FILENO, TIOCGWINSZ, &size) != 0) return 0;
+  const pid_t foreground = ::tcgetpgrp(STDERR_FILENO);
+  if (foreground > 0 && foreground != ::getpgrp()) return 0;
+  return size.ws_col > 0 ? size.ws_col : 80;  // a serial line has no size
 }
 
 std::FILE* stream_for_questions() {

@@ -22,6 +22,12 @@ static bool is_console_stream(DWORD stream) {
 
 bool writes_to_terminal() { return is_console_stream(STD_OUTPUT_HANDLE); }
 
+std::size_t error_terminal_columns() {
+  CONSOLE_SCREEN_BUFFER_INFO screen{};
+  if (!::GetConsoleScreenBufferInfo(::GetStdHandle(STD_ERROR_HANDLE), &screen)) return 0;
+  return static_cast<std::size_t>(screen.dwSize.X);
+}
+
 std::FILE* stream_for_questions() {
   if (!is_console_stream(STD_INPUT_HANDLE)) return nullptr;
   if (writes_to_terminal()) return stdout;

@@ -11,6 +11,7 @@
 #include "cli/commands.h"
 #include "cli/output.h"
 #include "cli/parse_time.h"
+#include "cli/progress.h"
 #include "cli/status/status_check.h"
 #include "cli/system.h"
 #include "cli/table.h"
@@ -103,11 +104,6 @@ std::string link_table(const StatusReply& s) {
   return fmt::format("version {}, cluster {:.12}, udp {}, http {}\n{}", printable(s.version),
                      to_hex(s.cluster), printable(s.listen), printable(s.http),
                      s.peers.empty() ? "" : table.text());
-}
-
-std::string progress_bar(std::uint64_t done, std::uint64_t total) {
-  const std::uint64_t percent = done >= total ? 100 : done * 100 / total;
-  return fmt::format("[{:.<20}] {:>3} %", std::string(percent / 5, '#'), percent);
 }
 
 // Returns "" if nothing is on its way.
