@@ -5,6 +5,7 @@
 #include "node/daemon/cluster/addresses.h"
 #include "node/daemon/cluster/discovery.h"
 #include "node/daemon/cluster/previews.h"
+#include "node/daemon/commands/arrivals.h"
 #include "node/daemon/commands/cluster_settings.h"
 #include "node/daemon/commands/conflict_commands.h"
 #include "node/daemon/commands/deleted_files.h"
@@ -107,6 +108,8 @@ class Daemon final : private ControlHandler {
   HealthPort health_port_{home_, loop_, links_, availability_, *this};
   Handover handover_{home_, loop_, driver_, members_, folders_, availability_};
   SiteHandovers site_handovers_{loop_, driver_, members_, folders_};
+  Arrivals arrivals_{driver_, members_,   folders_,
+                     links_,  explainer_, [this] { return status(false); }};
   ConflictCommands conflicts_{driver_, members_, folders_};
   Erasures erasures_{loop_, scheduler_, driver_, members_, folders_, links_};
   HistoryCommands history_{driver_, members_, folders_, erasures_};
@@ -230,6 +233,7 @@ void Daemon::turn() {
   folders_.poll();
   settings_.poll();
   health_port_.apply(settings_.health_port());
+  arrivals_.poll();
   history_.poll();
   deleted_.poll();
   alarms_.poll();
