@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <filesystem>
+#include <ranges>
 
+#include "node/daemon/folders/path_spellings.h"
 #include "node/home/home_file.h"
 #include "node/home/home_folders.h"
 #include "protocol/ignore.h"
@@ -22,6 +24,13 @@ std::string literal_pattern(const std::string& path) {
     pattern += c == '\r' || c == '\n' ? '?' : c;
   }
   return pattern;
+}
+
+Error whole_folder_refusal(const std::string& given, const LocalFolder& folder) {
+  return {Error::Code::invalid,
+          fmt::format("{} leads to the whole folder {}; name a path below {}, or that directory "
+                      "itself if you mean all files",
+                      given, folder.home.name, folder.path())};
 }
 
 bool CommandPaths::is_known(const Folders::Location& place) const {
@@ -63,10 +72,7 @@ Result<Folders::Location> CommandPaths::locate_absolute(const std::string& name,
       continue;
     if (aliases_ == Aliases::any || is_trusted_alias(directory, *f))
       return Folders::Location{f.get(), ""};
-    return fail(Error::Code::invalid,
-                fmt::format("{} leads to the whole folder {}; name a path below {}, or that "
-                            "directory itself if you mean all files",
-                            shell_word(path), f->home.name, shell_word(f->path())));
+    return tl::unexpected(whole_folder_refusal(path, *f));
   }
   return inside;
 }
@@ -91,10 +97,12 @@ Result<Folders::Location> CommandPaths::locate_with_slash(const std::string& nam
 
 Result<Folders::Location> CommandPaths::locate(const std::string& name,
                                                const std::string& given) const {
-  if (given.starts_with('/')) return locate_with_slash(name, given);
-  if (is_absolute_path(given)) return locate_absolute(name, given);
+  const auto hinted = [&](Error miss) { return with_hint(std::move(miss), name, given); };
+  if (given.starts_with('/')) return locate_with_slash(name, given).map_error(hinted);
+  if (is_absolute_path(given)) return locate_absolute(name, given).map_error(hinted);
   const std::string path = with_slashes(given), first = path.substr(0, path.find('/'));
   const auto relative = locate_relative(name, path);
+  if (!relative && folders_.id_of(name)) return relative.map_error(hinted);
   if (!relative || !folders_.id_of(first) || (!name.empty() && first != name)) return relative;
   const auto named = locate_relative(first, '.' + path.substr(first.size()));
   if (!is_known({relative->folder, first})) return named;
@@ -102,7 +110,7 @@ Result<Folders::Location> CommandPaths::locate(const std::string& name,
   if (!name.empty() || !named || !is_known(*named)) return relative;
   if (!is_known(*relative)) return named;
   return fail(Error::Code::invalid,
-              fmt::format("{} is ambiguous; write {} or {}", shell_word(path),
+              fmt::format("{} is ambiguous; write {} or {}", path,
                           shell_word(named->folder->path() + '/' + named->path),
                           shell_word(relative->folder->path() + '/' + relative->path)));
 }
@@ -182,6 +190,87 @@ Result<Target> CommandPaths::pin(const std::string& name, const std::string& giv
     if (!above && directory != "/") return tl::unexpected(above.error());
   }
   return as_pattern(std::move(target), given);
+}
+
+bool CommandPaths::names_folder(const std::string& name, const std::string& given) const {
+  if (!name.empty()) return true;
+  if (!is_absolute_path(given)) {
+    const std::string path = with_slashes(given);
+    return !path.empty() && folders_.id_of(path.substr(0, path.find('/')));
+  }
+  const auto place = locate_absolute(name, given);
+  return place || place.error().code != Error::Code::not_found;
+}
+
+Result<std::vector<Target>> CommandPaths::pin_everywhere(const std::string& name,
+                                                         const std::string& given,
+                                                         Takes takes) const {
+  const auto first = pin(name, given, takes);
+  std::vector<Target> targets;
+  if (first) targets.push_back(*first);
+  const bool may_match =
+      takes == Takes::pattern || given.find_first_of(kPathWildcards) != given.npos;
+  if (may_match && !names_folder(name, given)) {
+    for (const auto& f : folders_.all() | std::views::drop(1)) {
+      if (auto target = pin(f->home.name, given, takes)) targets.push_back(*std::move(target));
+    }
+  }
+  if (targets.empty()) return tl::unexpected(first.error());
+  return targets;
+}
+
+// Returns the path with each name in the Unicode form in which this node knows it, or "".
+std::string CommandPaths::known_form_of(LocalFolder* folder, const std::string& path) const {
+  if (!is_canonical_path(path) || path == kRootPath) return {};
+  std::string known;
+  for (std::size_t first = 0; first < path.size();) {
+    const std::size_t end = std::min(path.find('/', first), path.size());
+    if (!known.empty()) known += '/';
+    const auto forms = unicode_forms_of(path.substr(first, end - first));
+    const auto form = std::ranges::find_if(forms, [&](const std::string& each) {
+      return is_known({folder, known + each});
+    });
+    if (form == forms.end()) return {};
+    known += *form;
+    first = end + 1;
+  }
+  return known;
+}
+
+// The longest known end of the path wins.
+std::string CommandPaths::suggestion_for(const std::string& given) const {
+  constexpr std::size_t kLongestPasted = 2048, kMostAttempts = 256;  // this runs on the loop
+  if (given.size() > kLongestPasted) return {};
+  std::vector<std::string> ends;
+  for (std::string text : readings_of_pasted(given)) {
+    while (text.ends_with('/')) text.pop_back();
+    for (std::size_t at = 0; ends.size() < kMostAttempts; ++at) {
+      ends.push_back(text.substr(at));
+      at = text.find('/', at);
+      if (at == text.npos) break;
+    }
+  }
+  std::ranges::stable_sort(ends, std::greater{}, depth_of);
+  for (const std::string& path : ends) {
+    for (const auto& f : folders_.all()) {
+      const std::string known = f->home.removing ? "" : known_form_of(f.get(), path);
+      if (!known.empty())
+        return fmt::format("did you mean {} in the folder {}?", known, f->home.name);
+    }
+  }
+  return {};
+}
+
+std::string CommandPaths::hint_for(const std::string& name, const std::string& given) const {
+  if (std::string known = suggestion_for(given); !known.empty()) return known;
+  if (!folders_.has_several() || is_absolute_path(given) || names_folder(name, given)) return {};
+  return "to search another folder than " + folders_.all().front()->home.name + ", add --folder";
+}
+
+Error CommandPaths::with_hint(Error miss, const std::string& name, const std::string& given) const {
+  const std::string hint = hint_for(name, given);
+  if (!hint.empty() && !miss.message.ends_with(hint)) miss.message += "; " + hint;
+  return miss;
 }
 
 std::string CommandPaths::scope_of(const std::string& name, const std::string& pattern) const {

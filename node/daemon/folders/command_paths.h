@@ -6,6 +6,9 @@ namespace syncline {
 // Returns the ignore pattern that matches this path. A line break can only be matched by '?'.
 std::string literal_pattern(const std::string& path);
 
+// Says that `given` has led to the folder's root in a way that the command does not accept.
+Error whole_folder_refusal(const std::string& given, const LocalFolder& folder);
+
 // What a command that destroys or undoes something applies to. No symlink can redirect it later.
 struct Target {
   // How the argument has reached the folder's root, so that a command can ask or refuse.
@@ -46,6 +49,16 @@ class CommandPaths {
   // Error::invalid for a malformed pattern.
   Result<Target> pin(const std::string& name, const std::string& given,
                      Takes takes = Takes::path) const;
+  // Like pin(). But if neither `name` nor `given` names a folder, returns a target for each folder
+  // in which `given` has a meaning. The list is never empty.
+  Result<std::vector<Target>> pin_everywhere(const std::string& name, const std::string& given,
+                                             Takes takes) const;
+  // Returns a command's error for a path at which it has found nothing. Appends which known path
+  // may have been meant, or else that other folders were not searched.
+  Error with_hint(Error miss, const std::string& name, const std::string& given) const;
+  // For a path that this node does not know: returns "did you mean 2026/a b.jpg in the folder
+  // uploads?" for a spelling such as "/media/2026/a%20b.jpg?v=2", or "".
+  std::string suggestion_for(const std::string& given) const;
   // The path of a folder's root is "". Error::invalid: the path has two meanings, and both exist,
   // or it leads to a folder's root by a symlink that is not trusted.
   Result<Folders::Location> locate(const std::string& name, const std::string& path) const;
@@ -69,6 +82,9 @@ class CommandPaths {
  private:
   Result<Folders::Location> locate_with_slash(const std::string& name,
                                               const std::string& path) const;
+  bool names_folder(const std::string& name, const std::string& given) const;
+  std::string known_form_of(LocalFolder* folder, const std::string& path) const;
+  std::string hint_for(const std::string& name, const std::string& given) const;
   Result<Target> as_pattern(Target target, const std::string& given) const;
   Result<Folders::Location> locate_absolute(const std::string& name, const std::string& path) const;
   Result<Folders::Location> locate_relative(const std::string& name, const std::string& path) const;

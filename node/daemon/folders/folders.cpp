@@ -572,11 +572,11 @@ void Folders::continue_removal() {
 }
 
 Result<ControlReply> Folders::revert(const RevertRequest& request) {
-  Result<Location> place;
-  if (request.path.empty())
-    place = named_or_only(request.folder).map([](LocalFolder* f) { return Location{f, ""}; });
-  else
-    place = CommandPaths(driver_, *this).locate(request.folder, request.path);
+  const auto place = request.path.empty()
+                         ? named_or_only(request.folder).map([](LocalFolder* f) {
+                             return Target{f, ""};
+                           })
+                         : CommandPaths(driver_, *this).pin(request.folder, request.path);
   if (!place) return tl::unexpected(place.error());
   const auto reverted = driver_.replica().revert(place->folder->id(), place->path, current_time());
   if (!reverted) return tl::unexpected(reverted.error());
