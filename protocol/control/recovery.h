@@ -18,9 +18,11 @@ struct PlanWarning {
 // The code of the warning in a reply that has changed nothing, although the request had a token,
 // because the plan is no longer the one that was shown. That reply is a dry run with the new plan.
 inline constexpr const char* kPlanChanged = "plan_changed";
+inline constexpr const char *kNoSpaceWarning = "no_space", *kRulesChangeWarning = "rules_change";
 
 struct Plan {
   static constexpr std::size_t kMaxTokenBytes = 128, kMaxWarnings = 64;
+  static constexpr std::size_t kFewLines = 10;  // how many paths of a list a question shows
   // Opaque to clients. It stands for exactly the changes that were shown, and the node stores
   // nothing about it. Empty in the reply of an older node.
   std::string token{};
@@ -38,12 +40,12 @@ struct ServerState {
 };
 
 // A plan has `servers` and `advice` too, but is never `complete`.
-struct Verdict {
+struct RecoveryVerdict {
   static constexpr std::size_t kMaxAdvice = 64;
   bool complete = false;  // nothing has failed, and every server has the result on its disk
   std::vector<ServerState> servers{};
   std::vector<std::string> advice{};  // what to do next, one line each
-  bool operator==(const Verdict&) const = default;
+  bool operator==(const RecoveryVerdict&) const = default;
 };
 
 }  // namespace syncline

@@ -20,10 +20,10 @@ template <class Io, json::Is<ServerState> T>
 void fields(Io& io, T& v) {
   io("name", v.name), io("state", v.state), io("reason", v.reason, 2 * limits::control_path_bytes);
 }
-template <class Io, json::Is<Verdict> T>
+template <class Io, json::Is<RecoveryVerdict> T>
 void fields(Io& io, T& v) {
   io("complete", v.complete), io("servers", v.servers, limits::members);
-  io("advice", v.advice, Verdict::kMaxAdvice);
+  io("advice", v.advice, RecoveryVerdict::kMaxAdvice);
 }
 
 }  // namespace syncline

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "node/replica/history/arrival_goal.h"
+#include "node/replica/wait_group.h"
 #include "storage/folder/version_files.h"
 #include "storage/index/history_table.h"
 #include "tests/sim/schedule_parts.h"
@@ -107,14 +109,14 @@ class RewindDrill {
   }
 
   // The damage is an application's, or a rewind into the midst of the schedule.
-  void damage() {
+  void damage(bool by_application = false) {
     static const std::vector<Verb> verbs{Verb::write,  Verb::save,   Verb::patch,   Verb::remove,
                                          Verb::remove, Verb::rename, Verb::to_file, Verb::to_dir,
                                          Verb::chmod,  Verb::symlink};
     Node& node = *random_.pick(members_);
-    if (random_.chance(400) && !world_.schedule.steps.empty()) {
+    if (!by_application && random_.chance(400) && !world_.schedule.steps.empty()) {
       const std::uint64_t start_ms = node.wall_ms() - world_.queue.now_us() / 1000;
-      return rewind(node, start_ms + random_.pick(world_.schedule.steps).at_ms);
+      return void(rewind(node, start_ms + random_.pick(world_.schedule.steps).at_ms));
     }
     for (std::uint64_t n = random_.between(1, 8); n > 0; --n) {
       const Step step{
@@ -137,7 +139,25 @@ class RewindDrill {
     for (Node* node : members_) node->start();
   }
 
-  void compare() {
+  // Takes the steps of the daemon's Recovery, while the damage may still be on its way. Returns as
+  // soon as that would answer, and whether it would say "done".
+  bool rewind_until_verdict(std::uint64_t to_ms) {
+    Node& node = *random_.pick(members_);
+    const auto wake = [&] { node.feed(Tick{}); };
+    WaitGroup versions(node.replica(), wake), disks(node.replica(), wake);
+    versions.add_versions(kFirstFolder, "", {});
+    if (!run_until([&] { return versions.poll(node.now()) || versions.is_checked_here(); }))
+      return false;
+    const std::uint64_t run = rewind(node, to_ms);
+    const auto view = [&] { return node.replica().history_state(run); };
+    if (!view() || !run_until([&] { return view()->over; })) return false;
+    if (view()->error || view()->failed + view()->unverified > 0) return false;
+    disks.add(kFirstFolder, "", arrival_goal("", {}));
+    return run_until([&] { return disks.poll(node.now()); }) && disks.refusal().empty() &&
+           disks.unconfirmed().empty();
+  }
+
+  void compare(const char* promise) {
     for (Node* node : members_) {
       auto [before, excused] = before_.at(node);
       excused.merge(node->unsupported());
@@ -148,9 +168,8 @@ class RewindDrill {
         if (describe(before, path) == describe(after, path) || excused.contains(path) ||
             had_one_copy(path))
           continue;
-        world_.violation("rewind restores the tree",
-                         fmt::format("{}: {} was {}, and is {}", node->name(), path,
-                                     describe(before, path), describe(after, path)));
+        world_.violation(promise, fmt::format("{}: {} was {}, and is {}", node->name(), path,
+                                              describe(before, path), describe(after, path)));
       }
     }
   }
@@ -174,12 +193,22 @@ class RewindDrill {
 
   void run_for(std::uint64_t us) { world_.queue.run_until(world_.queue.now_us() + us); }
 
-  void rewind(Node& node, std::uint64_t to_ms) {
+  bool run_until(const std::function<bool()>& is_reached) {
+    constexpr std::uint64_t kStepUs = 2'000, kTimeoutUs = 30 * kSecondUs;
+    for (std::uint64_t us = 0; us < kTimeoutUs; us += kStepUs) {
+      if (is_reached()) return true;
+      run_for(kStepUs);
+    }
+    return false;
+  }
+
+  std::uint64_t rewind(Node& node, std::uint64_t to_ms) {
     world_.trace(fmt::format("==== {} rewinds to {}", node.name(), to_ms));
     const auto started = node.replica().start_history(
         {.what = HistoryOrder::What::rewind, .at_ms = to_ms, .remove_new = true}, node.now());
     if (!started) world_.violation("rewind restores the tree", started.error().message);
     node.feed(Tick{});
+    return started.value_or(0);
   }
 
   std::string describe(const Tree& tree, const std::string& path) const {
@@ -229,9 +258,16 @@ void check_rewind(World& world, const std::vector<Node*>& members,
     drill.damage();
     if (!converge()) return;
     drill.rewind_with_kills(*mark_ms);
-    if (converge()) drill.compare();
+    if (converge()) drill.compare("rewind restores the tree");
     ++world.stats.rewinds;
   }
+  const auto mark_ms = world.violations.empty() ? drill.mark_time() : std::nullopt;
+  if (!mark_ms) return;
+  drill.remember_trees();
+  drill.damage(true);
+  if (!drill.rewind_until_verdict(*mark_ms)) return;
+  drill.compare("a rewind that is done is on every disk");
+  if (converge()) drill.compare("a rewind that is done stays done");
 }
 
 }  // namespace syncline::sim

@@ -8,7 +8,8 @@ namespace syncline::sim {
 void check_kept_versions(World& world, const std::vector<Node*>& members);
 
 // Damages the tree, and rewinds it while nodes are killed. Checks that every node then shows the
-// tree of before. `converge` runs the cluster until it is quiet, and returns false on a timeout.
+// tree of before, and does so already when a rewind is said to be done.
+// `converge` runs the cluster until it is quiet, and returns false on a timeout.
 void check_rewind(World& world, const std::vector<Node*>& members,
                   const std::function<bool()>& converge);
 

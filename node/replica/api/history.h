@@ -39,6 +39,21 @@ struct HistoryOrder {
   // For paging, What::past continues after the version with this sort key. history_position() makes
   // the key from a version's path, time and id.
   Bytes after{};
+  // One argument of a restore: all at and below `path`, or only what matches `pattern` there.
+  struct Target {
+    std::string path{}, pattern{};
+    std::uint64_t after_ms = 0;  // What::undelete leaves out what was deleted up to this time
+  };
+  std::vector<Target> targets{};  // if there are any, they replace `match`; all lie in `path`
+  // What::undelete and What::reject undo no change after this time. What::undelete also undoes only
+  // the deletions of `writer`, unless that is zero.
+  std::uint64_t until_ms = UINT64_MAX;
+  // For What::reject: when the alarm was raised, and when it was rejected, if it is not open any
+  // more. The files that `writer` has added after that rejection stay.
+  std::uint64_t noticed_ms = 0, closed_ms = UINT64_MAX;
+  // The HistoryView::began of the plan that this order repeats. Paths that have changed since are
+  // left alone.
+  std::optional<Hlc> began{};
 
   bool lists() const { return what == What::list || what == What::past; }
   bool writes() const { return !lists() && what != What::check && !dry_run; }
@@ -64,6 +79,14 @@ struct HistoryView {
     NodeId member;
     std::uint64_t needed_bytes = 0, free_bytes = 0, replaced_bytes = 0;
   };
+  // What one of HistoryOrder::targets has found.
+  struct TargetResult {
+    std::string miss;  // why it selects nothing, or ""
+    // For a deleted directory: the Target::after_ms that selects only the files which were deleted
+    // together with it, and how many files that leaves out.
+    std::uint64_t after_ms = 0, omitted = 0;
+    bool is_scattered = false;  // its files were deleted at different times
+  };
   HistoryOrder order;
   bool over = false;
   std::optional<Error> error;
@@ -85,10 +108,30 @@ struct HistoryView {
   std::uint64_t unverified = 0;
   std::vector<Line> unverified_paths;  // the first limits::history_listed
   std::set<NodeId> writers;            // the members whose changes are undone
+  Hlc began;
+  std::uint64_t examined = 0;  // versions so far
+  // Of every change: its path, the version that it replaces, and the one that it restores.
+  Hash128 digest{};
+  std::vector<TargetResult> targets;
+  std::vector<Line> surprises;  // see core::Surprises
+  // The files that What::reject leaves alone because the writer has changed them after its mass
+  // change, and when that had ended. Repeat the order with that time as its `until_ms`.
+  std::uint64_t later = 0, mass_change_end_ms = 0;
+  std::vector<Line> later_paths, kept_paths;  // the first limits::history_listed of each
+  // The restored paths, including those that needed no change. A directory stands for all below it.
+  // The list is incomplete if it is longer than limits::history_listed.
+  std::vector<std::string> results;
+  // The order replaces the ignore rules; and those rules are newer than `at_ms`.
+  bool changes_rules = false, has_newer_rules = false;
 
-  void add_unverified(const std::string& path, const char* why) {
-    if (++unverified <= limits::history_listed) unverified_paths.push_back({path, why});
+  static void add(std::uint64_t& count, std::vector<Line>& lines, Line line) {
+    ++count;
+    if (lines.size() < limits::history_listed) lines.push_back(std::move(line));
   }
+  void add_unverified(const std::string& path, const char* why) {
+    add(unverified, unverified_paths, {path, why});
+  }
+  void add_kept(const std::string& path) { add(kept, kept_paths, {path, "stays"}); }
 
   // True if the lists of paths are so full that the next batch of work might overflow them.
   bool has_many_lines() const {
@@ -139,6 +182,8 @@ struct HistorySummary {
   // While an alarm is open: the directory that most bytes of the history come from, if there is
   // one.
   std::string main_directory{};
+  // Each writer's latest alarm, if that was rejected. Its period lasts until the rejection.
+  std::vector<MassChange> rejected{};
 };
 
 }  // namespace syncline

@@ -179,6 +179,7 @@ HistoryPage FolderHistory::read_page(const HistoryQuery& query) const {
   page.pending_bytes = folder.counts().pending_bytes;
   auto rows = store.table.list(query.path, query.subtree, query.after, limits::history_page);
   if (rows.size() == limits::history_page) page.upto = history_position(rows.back().record);
+  page.versions.reserve(rows.size());
   Writer encoded;
   for (HistoryRow& row : rows) {
     const bool is_inside = is_at_or_below(row.record.path, query.path);
@@ -205,30 +206,38 @@ void FolderHistory::answer(const HistoryQuery& query, std::function<void(History
     // `is_at_hand` means that restoring the version needs no extra disk space. Either its path
     // already has these contents, or the history's copy can be deleted once the file is back in the
     // synced folder. The latter is counted only if no other version or conflict shares the copy.
-    version.is_at_hand = is_kept ? store.table.references(content.hash) == 1 &&
-                                       !folder.index.conflict_needs(content.hash)
-                                 : disk_state(folder.peek(version.record.path)).content == content;
+    version.is_at_hand =
+        is_kept
+            ? store.table.references(content.hash) == 1 &&
+                  !folder.index.conflict_needs(content.hash)
+            : version.has_bytes && disk_state(folder.peek(version.record.path)).content == content;
   }
   if (job.sizes.empty()) return done(std::move(page));
   ++open_queries_;
-  const auto finish = [this, page = std::move(page), done](const std::vector<Hash128>& found) {
+  const auto finish = [this, shared = std::make_shared<HistoryPage>(std::move(page)),
+                       done](const std::vector<Hash128>& found) {
     --open_queries_;
-    HistoryPage checked = page;
-    for (PastVersion& version : checked.versions)
+    for (PastVersion& version : shared->versions)
       version.has_bytes |= std::ranges::binary_search(found, version.record.content.hash);
-    done(std::move(checked));
+    done(std::move(*shared));
   };
   folder.jobs.start<std::vector<Hash128>>("", Priority::ordinary, std::move(job), finish);
 }
 
 HistorySummary FolderHistory::summary() const {
   const auto since_ms = retention.restorable_since_ms();
+  std::vector<MassChange> rejected;
+  for (const auto& [writer, verdicts] : book.verdicts()) {
+    if (!verdicts.empty() && !verdicts.back().approves)
+      rejected.push_back({writer, verdicts.back().period});
+  }
   return {since_ms,
           since_ms ? std::max(*since_ms, retention.all_kept_since_ms()) : 0,
           store.table.totals().versions,
           store.table.totals().kept.bytes,
           book.open(),
-          guard.main_directory()};
+          guard.main_directory(),
+          std::move(rejected)};
 }
 
 }  // namespace syncline::core

@@ -9,6 +9,19 @@ namespace syncline::core {
 constexpr std::size_t kMaxRuns = 16;
 constexpr std::string_view kRewindKey = "rewind";
 
+// The fields after `began` are left out where they are not needed, as older releases expect.
+static Bytes encode_running_order(const HistoryOrder& order, Hlc began) {
+  Writer out;
+  out.u8(static_cast<std::uint8_t>(order.what)), out.u32(order.folder), out.bytes(order.path);
+  out.u64(order.at_ms), out.bytes(order.match), out.bytes(order.as), out.id(order.writer);
+  out.u8(order.remove_new), out.u64(began.value);
+  if (order.targets.empty() && order.until_ms == kNever) return out.take();
+  out.u64(order.until_ms), out.u64(order.closed_ms);
+  for (const HistoryOrder::Target& target : order.targets)
+    out.bytes(target.path), out.bytes(target.pattern), out.u64(target.after_ms);
+  return out.take();
+}
+
 void Histories::add_folder(Tree& tree) {
   folders_.try_emplace(tree.folder().id, tree, peers_, requests_);
 }
@@ -42,14 +55,9 @@ Result<std::uint64_t> Histories::start(HistoryOrder order) {
     if (old == runs_.end()) return fail(Error::Code::full, "too many requests; try again");
     runs_.erase(old);
   }
-  const Hlc began = std::max(folder.ledger.clock.last(), folder.ledger.clock.at(env_.now.wall_ms));
-  if (order.writes()) {
-    Writer out;
-    out.u8(static_cast<std::uint8_t>(order.what)), out.u32(order.folder), out.bytes(order.path);
-    out.u64(order.at_ms), out.bytes(order.match), out.bytes(order.as), out.id(order.writer);
-    out.u8(order.remove_new), out.u64(began.value);
-    env_.save(kRewindKey, out.data());
-  }
+  const Hlc now = std::max(folder.ledger.clock.last(), folder.ledger.clock.at(env_.now.wall_ms));
+  const Hlc began = std::min(now, order.began.value_or(now));
+  if (order.writes()) env_.save(kRewindKey, encode_running_order(order, began));
   return add_run(std::move(order), began, false);
 }
 
@@ -67,6 +75,11 @@ void Histories::resume() {
                      in.id<NodeId>(),
                      in.u8() != 0};
   const Hlc began{in.u64()};
+  if (in.ok() && in.left() > 0) {
+    order.until_ms = in.u64();
+    order.closed_ms = in.u64();
+  }
+  while (in.ok() && in.left() > 0) order.targets.push_back({text(), text(), in.u64()});
   if (!in.done()) return;
   const FolderHistory* history = find(order.folder);
   if (!history || history->folder.policy.receive_only()) return env_.save(kRewindKey, "");

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "protocol/arrival.h"
+#include "protocol/content_hash.h"
 #include "protocol/control/rewind_change.h"
 #include "protocol/rule.h"
 #include "storage/index/codec.h"
@@ -23,14 +25,25 @@ void Restorer::restore(FoundVersion version) {
   leave_directories(path);
   const Content live = folder_.get(path).live.value_or(Record{}).content;
   const bool is_directory = live.kind == Kind::directory;
-  if (live == content) return;
-  if (content.kind == Kind::deleted && !order_.remove_new) view_.kept += !is_directory;
-  // A directory can be removed or replaced only after its entries, which come later in preorder.
-  else if (RULE(restore_defers_file_over_directory,
-                is_directory && content.kind != Kind::directory))
+  if (live == content) {
+    if (content.kind != Kind::deleted && !is_directory) note_result(path);
+  } else if (content.kind == Kind::deleted && !order_.remove_new) {
+    if (!is_directory) view_.add_kept(path);
+  } else if (RULE(restore_defers_file_over_directory,
+                  is_directory && content.kind != Kind::directory)) {
+    // A directory can be removed or replaced only after its entries, which come later in preorder.
     deferred_.emplace(path.size(), std::move(version));
-  else
+  } else {
     carry_out(version);
+  }
+}
+
+void Restorer::note_result(const std::string& path) {
+  std::vector<std::string>& results = view_.results;
+  if (results.size() > limits::history_listed || folder_.policy.ignores(path, folder_.peek(path)))
+    return;
+  if (results.empty() || !is_below(path, results.back()))
+    results.push_back(path == kRootPath ? "" : path);
 }
 
 void Restorer::finish() {
@@ -38,6 +51,7 @@ void Restorer::finish() {
   unapplied_.insert(unapplied_.end(), postponed_.begin(), postponed_.end());
   least_pending_ = UINT64_MAX;
   is_finished_ = true;
+  view_.surprises = surprises_.take();
 }
 
 // Carries out the deferred versions of all directories that do not contain `next`. The index sorts
@@ -56,13 +70,18 @@ void Restorer::carry_out(const FoundVersion& version) {
   const PathEntry entry = folder_.get(record.path);
   if (std::string why = find_obstacle(version, entry); !why.empty()) {
     if (record.content.kind != Kind::deleted) return report_failure(record.path, std::move(why));
-    view_.kept += live_kind(entry) != Kind::directory;
-    return;
+    if (live_kind(entry) == Kind::directory) return;
+    if (folder_.policy.ignores(record.path, entry))
+      view_.add_unverified(record.path, "an ignore rule keeps it from being removed");
+    return view_.add_kept(record.path);
   }
   if (!order_.dry_run && record.content.kind != Kind::deleted && !restore_parents(record.path))
     return report_failure(record.path,
                           "this server never saw its directory; use another one, or --as");
-  count(record, entry);
+  count(version, entry);
+  add_to_digest(record, entry);
+  view_.changes_rules |= record.path == kIgnoreFile;
+  if (record.content.kind != Kind::deleted) note_result(record.path);
   if (entry.live && entry.live->cause == Cause::edit)
     view_.writers.insert(folder_.ledger.members.node_of(entry.live->dot.actor));
   count_space(version, entry);
@@ -130,11 +149,29 @@ void Restorer::write(const Record& version) {
   unapplied_.emplace_back(version.path, version.content.size);
 }
 
-void Restorer::count(const Record& version, const PathEntry& entry) {
+// A directory gets new versions from the uploads into it, which must not outdate a plan.
+void Restorer::add_to_digest(const Record& version, const PathEntry& entry) {
+  static const HashKey key(Key32{});
+  const Dot replaced =
+      exists(entry) && live_kind(entry) != Kind::directory ? entry.live->dot : Dot{};
+  const Dot restored = version.content.kind != Kind::deleted ? version.dot : Dot{};
+  Writer out;
+  out.id(view_.digest), out.bytes(version.path);
+  out.id(replaced.actor), out.varint(replaced.seq), out.id(restored.actor),
+      out.varint(restored.seq);
+  view_.digest = key.hash(out.data());
+}
+
+void Restorer::count(const FoundVersion& found, const PathEntry& entry) {
+  const Record& version = found.record;
   const auto add = [&](std::uint64_t& counter, const char* what) {
-    ++counter;
-    if (view_.changes.size() < limits::history_listed)
-      view_.changes.push_back({version.path, what});
+    HistoryView::add(counter, view_.changes, {version.path, what});
+    if (order_.what == HistoryOrder::What::reject && !exists(entry) && found.from_ms > order_.at_ms)
+      return surprises_.add_latecomer({version.path, what});
+    surprises_.add(
+        folder_.ledger.members.node_of(entry.live ? entry.live->dot.actor : found.replaced_on),
+        entry.live ? arrival_ms(*entry.live, folder_.env.now.wall_ms) : found.until_ms,
+        {version.path, what});
   };
   const bool removes = version.content.kind == Kind::deleted;
   if (version.content.kind == Kind::directory && live_kind(entry) == Kind::directory) {
@@ -181,9 +218,7 @@ void Restorer::count_permissions(const Record& directory, const Content& live) {
 }
 
 void Restorer::report_failure(const std::string& path, std::string why) {
-  ++view_.failed;
-  if (view_.failures.size() < limits::history_listed)
-    view_.failures.push_back({path, std::move(why)});
+  HistoryView::add(view_.failed, view_.failures, {path, std::move(why)});
 }
 
 // A path fails if it is *stuck* (a reported problem keeps its version from reaching the disk), or

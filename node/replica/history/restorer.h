@@ -1,4 +1,5 @@
 #pragma once
+#include "node/replica/history/bursts.h"
 #include "node/replica/history/folder_history.h"
 #include "node/replica/history/pacer.h"
 
@@ -37,7 +38,9 @@ class Restorer {
   std::string find_obstacle(const FoundVersion& version, const PathEntry& entry) const;
   bool restore_parents(const std::string& path);
   void write(const Record& version);
-  void count(const Record& version, const PathEntry& entry);
+  void note_result(const std::string& path);
+  void add_to_digest(const Record& version, const PathEntry& entry);
+  void count(const FoundVersion& found, const PathEntry& entry);
   void count_space(const FoundVersion& version, const PathEntry& entry);
   void count_permissions(const Record& directory, const Content& live);
 
@@ -47,6 +50,7 @@ class Restorer {
   const Hlc began_;
   HistoryView& view_;
   Pacer& pacer_;
+  Surprises surprises_;
   // Versions that replace a directory, and so must wait until its entries have been handled. The
   // key is the length of the path, so the deepest comes first.
   std::multimap<std::size_t, FoundVersion, std::greater<>> deferred_;

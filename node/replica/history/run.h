@@ -1,6 +1,8 @@
 #pragma once
 #include "node/replica/history/gap_finder.h"
+#include "node/replica/history/rejection.h"
 #include "node/replica/history/restorer.h"
+#include "node/replica/history/selection.h"
 #include "node/replica/history/survey.h"
 
 namespace syncline::core {
@@ -26,30 +28,17 @@ class Run {
   std::uint64_t next_tick_ms() const { return has_more_ ? 0 : kNever; }
 
  private:
-  // The state of a *reject*, which undoes one server's changes, as it walks through the versions of
-  // one path from the newest to the oldest.
-  struct Trail {
-    // `open`: all changes so far may be undone. `foreign`: another server has changed the path
-    // later, so older changes stay. `closed`: there is nothing more to undo or report.
-    enum class State { open, foreign, closed };
-    std::string path{};
-    std::optional<Record> successor{};  // the version that replaced the one to be visited next
-    State state = State::open;
-  };
-
   bool may_go_on();
   void take_slice();
   bool check_reach();
   void check_ignore_rules();
   void list(FoundVersion version);
   void consider(FoundVersion version);
-  bool matches(const Record& record) const;
   bool prefers(const FoundVersion& version);
   bool is_checked(const Record& change) const;
-  bool is_writer(const ActorId& actor) const;
-  bool rejects_successor(const FoundVersion& version);
-  void spare(const Record& version, const char* why);
+  bool undeletes(const FoundVersion& version) const;
   bool may_have_gap(const std::string& path) const;
+  void end_path();
   void restore_choice();
   void end_survey();
   void end(std::optional<Error> error = std::nullopt);
@@ -58,15 +47,16 @@ class Run {
   HistoryView view_;
   Restorer restorer_;
   GapFinder gaps_{order.at_ms, history_.purges, view_};
-  const IgnoreRules pattern_;
+  Selection selection_{order};
+  Rejection rejection_{history_.folder, order, view_};
   // The log entries that must arrive before the run goes on: what the peers had when it started, or
   // when they connected.
   VersionVector awaited_;
   std::uint64_t await_until_ms_;
   std::map<NodeId, unsigned> link_ups_;
-  Trail trail_;
+  std::string path_;                    // the current one
   std::optional<FoundVersion> choice_;  // the best version so far of the current path
-  bool checked_reach_ = false, found_any_ = false, surveyed_ = false, has_more_ = true;
+  bool checked_reach_ = false, surveyed_ = false, has_more_ = true;
 };
 
 }  // namespace syncline::core

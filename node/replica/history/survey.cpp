@@ -1,6 +1,7 @@
 #include "node/replica/history/survey.h"
 
 #include "protocol/arrival.h"
+#include "storage/index/codec.h"
 #include "storage/index/history_table.h"
 
 namespace syncline::core {
@@ -28,6 +29,31 @@ Survey::Survey(const FolderScope& folder, const Peers& peers, HistoryQuery query
     if (!members_.contains(member)) absent_.push_back(member);
   }
   for (auto& [member, source] : members_) source.after = query_.after;
+}
+
+void Survey::limit_to(const std::vector<HistoryOrder::Target>& targets) {
+  std::map<Bytes, std::string> all;
+  for (const HistoryOrder::Target& target : targets) {
+    // The index does not keep the paths below a very long one together.
+    std::string path = target.path;
+    while (path.size() >= kPathHeadBytes) path = parent_of(path);
+    if (path.size() <= query_.path.size()) return;
+    all.emplace(path_key(path) + '\0', path);
+  }
+  if (all.empty()) return;
+  scopes_.clear();
+  for (const auto& scope : all) {
+    if (scopes_.empty() || !scope.first.starts_with(scopes_.rbegin()->first)) scopes_.insert(scope);
+  }
+  live_scope_ = scopes_.begin();
+  for (auto& [member, source] : members_) skip_to_scope(source);
+}
+
+void Survey::skip_to_scope(Source& source) const {
+  const auto next = scopes_.upper_bound(source.after);
+  if (next != scopes_.begin() && source.after.starts_with(std::prev(next)->first)) return;
+  source.ended |= next == scopes_.end();
+  if (!source.ended) source.after = next->first;
 }
 
 // Requests the member's next page. The timeout is kept here and not in Requests, because it must
@@ -83,6 +109,7 @@ void Survey::on_page(const NodeId& member, const HistoryPage& page) {
     source.page.emplace_back(std::move(position), version);
   }
   source.after = std::max(source.after, page.upto);
+  skip_to_scope(source);
 }
 
 void Survey::read_live() {
@@ -101,12 +128,13 @@ void Survey::read_live() {
     live_.page.emplace_back(history_position(entry.live->path),
                             PastVersion{*entry.live, from_ms, PastVersion::kStillLive});
   };
-  if (live_.after.empty() && !query_.path.empty()) add(folder_.get(query_.path));
+  const std::string& scope = live_scope_->second;
+  if (live_.after.empty() && !scope.empty()) add(folder_.get(scope));
   const auto page =
-      folder_.index.below(folder_.id, query_.path, live_.after, query_.subtree ? kPageEntries : 0);
+      folder_.index.below(folder_.id, scope, live_.after, query_.subtree ? kPageEntries : 0);
   for (const auto& [path, entry] : page) add(entry);
-  live_.ended = page.size() < kPageEntries;
-  if (!live_.ended) live_.after = page.back().first;
+  live_.after = page.size() < kPageEntries ? "" : page.back().first;
+  live_.ended = live_.after.empty() && ++live_scope_ == scopes_.end();
 }
 
 bool Survey::fill() {
@@ -146,20 +174,22 @@ std::optional<FoundVersion> Survey::next() {
   }
   if (!first) return std::nullopt;
   const Bytes position = first->page.front().first;
-  FoundVersion found{first->page.front().second};
+  // Only plain values of the source's entry are read after this.
+  FoundVersion found{std::move(first->page.front().second)};
   if (first == &live_) {
     found.holders.push_back(folder_.env.options.self);
     live_.page.pop_front();
   }
   for (auto& [member, source] : members_) {
     if (source.page.empty() || source.page.front().first != position) continue;
-    const PastVersion& version = source.page.front().second;
+    PastVersion& version = source.page.front().second;
     if (version.has_bytes) found.holders.push_back(member);
     if (version.is_at_hand) found.at_hand_on.push_back(member);
     // Take the earliest end that any member reports, because a member that was offline may have
     // missed the version's direct successor.
     const std::uint64_t until_ms = std::min(version.until_ms, found.until_ms);
-    if (member == folder_.env.options.self) static_cast<PastVersion&>(found) = version;
+    if (member == folder_.env.options.self && &source != first)
+      static_cast<PastVersion&>(found) = std::move(version);
     found.until_ms = until_ms;
     source.page.pop_front();
   }

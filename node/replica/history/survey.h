@@ -26,6 +26,10 @@ class Survey {
   enum class Live : std::uint8_t { none, existing, with_tombstones };
   Live live = Live::existing;
 
+  // Skips most of what is not at or below one of the targets, so that a few paths in a large folder
+  // cost little. Call it before the first fill().
+  void limit_to(const std::vector<HistoryOrder::Target>& targets);
+
   void on_link_up(const NodeId& member);
 
   // Asks for the pages that are missing. Returns whether next() may be called.
@@ -60,6 +64,7 @@ class Survey {
   };
   void ask(const NodeId& member, Source& source);
   void on_page(const NodeId& member, const HistoryPage& page);
+  void skip_to_scope(Source& source) const;
   void read_live();
 
   const FolderScope& folder_;
@@ -69,6 +74,10 @@ class Survey {
   const std::uint64_t timeout_ms_, total_timeout_ms_;
   std::map<NodeId, Source> members_;
   Source live_;  // its cursor `after` is a path, and not a history position
+  // The subtrees that are read, by the start that the positions of their versions share. None lies
+  // in another. `live_scope_` is the one that `live_` has reached.
+  std::map<Bytes, std::string> scopes_{{"", query_.path}};
+  std::map<Bytes, std::string>::const_iterator live_scope_ = scopes_.begin();
   std::vector<NodeId> absent_;
   std::map<NodeId, HistoryView::SpaceEstimate> estimates_;
 };

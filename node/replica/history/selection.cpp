@@ -1,0 +1,119 @@
+#include "node/replica/history/selection.h"
+
+#include "protocol/subtree.h"
+#include "protocol/text/text.h"
+
+namespace syncline::core {
+
+Selection::Selection(const HistoryOrder& order) : order_(order) {
+  for (const HistoryOrder::Target& target : order.targets) tallies_.push_back({target});
+  if (tallies_.empty())
+    tallies_.push_back(
+        {{order.path, order.what == HistoryOrder::What::version ? "" : order.match}});
+  for (std::size_t i = 0; i < tallies_.size(); ++i) {
+    const HistoryOrder::Target& target = tallies_[i].target;
+    if (target.pattern.empty()) {
+      by_path_.emplace(target.path, i);
+      continue;
+    }
+    const auto& [rules, position] =
+        by_pattern_.emplace_back(IgnoreRules::parse("- " + target.pattern), i);
+    if (!rules.problems().empty()) problem_ = rules.problems().front().text;
+  }
+}
+
+std::vector<std::size_t> Selection::targets_of(const PastVersion& version) const {
+  const Record& record = version.record;
+  std::vector<std::size_t> found;
+  for (std::string_view path = record.path;; path = parent_path(path)) {
+    for (auto [at, end] = by_path_.equal_range(path); at != end; ++at) {
+      if (version.until_ms > tallies_[at->second].target.after_ms) found.push_back(at->second);
+    }
+    if (path.empty()) break;
+  }
+  for (const auto& [rules, position] : by_pattern_) {
+    if (rules.ignores(record.path, record.content.kind == Kind::directory))
+      found.push_back(position);
+  }
+  return found;
+}
+
+void Selection::note_choice(const PastVersion& version, const Content& live) {
+  const Content& content = version.record.content;
+  for (const std::size_t position : targets_of(version)) {
+    Tally& tally = tallies_[position];
+    tally.has_any = true;
+    if (content.kind == Kind::deleted) {
+      tally.has_new |= live.kind != Kind::deleted && live.kind != Kind::directory;
+    } else {
+      tally.has_old |= content.kind != Kind::directory || content != live;
+    }
+    if (order_.what == HistoryOrder::What::undelete && tally.target.pattern.empty())
+      note_deletion(tally, version, live.kind != Kind::deleted);
+  }
+}
+
+// The files that have come back with their directory still count, so that a repeated command
+// selects the same removal, and not the one before it.
+void Selection::note_deletion(Tally& tally, const PastVersion& version, bool is_back) {
+  const bool is_target = version.record.path == tally.target.path;
+  if (version.record.content.kind == Kind::directory) {
+    if (!is_target) return;
+    tally.removed_ms = version.until_ms;
+    tally.is_back = is_back;
+  } else if (!is_target && (!is_back || tally.is_back)) {
+    tally.deletions.add(version.until_ms);
+    if (!is_back) tally.last_missing_ms = std::max(tally.last_missing_ms, version.until_ms);
+  }
+}
+
+void Selection::find_last_removal(const Tally& tally, HistoryView::TargetResult& result) {
+  // A longer run of deletions may be the site's ordinary work.
+  constexpr std::uint64_t kLongestPlainRemovalMs = 5 * Bursts::kPauseMs;
+  const bool is_gone =
+      tally.removed_ms != 0 &&
+      !(tally.is_back && tally.last_missing_ms >= tally.removed_ms + Bursts::kPauseMs);
+  const std::uint64_t end_ms = is_gone ? tally.removed_ms : tally.last_missing_ms;
+  Bursts deletions = tally.deletions;
+  deletions.add(end_ms, 0);
+  std::uint64_t begin_ms = 0, earlier = 0;
+  for (const auto& [period, files] : deletions.split()) {
+    begin_ms = period.first_ms;
+    if (period.last_ms >= end_ms) break;
+    earlier += files;
+  }
+  result.is_scattered = end_ms - begin_ms > kLongestPlainRemovalMs || (!is_gone && earlier > 0);
+  if (!is_gone || earlier == 0) return;
+  result.after_ms = begin_ms - Bursts::kPauseMs;
+  result.omitted = earlier;
+}
+
+std::string Selection::miss_of(const Tally& tally) const {
+  const HistoryOrder::Target& target = tally.target;
+  const std::string name = !target.pattern.empty() ? target.pattern
+                           : target.path.empty()   ? "*"
+                                                   : target.path;
+  if (tally.has_new && !tally.has_old && !order_.targets.empty() && order_.as.empty())
+    return name +
+           ": there is nothing to restore, and it contains files that are newer than that time; "
+           "see: syncline deleted";
+  if (tally.has_any) return {};
+  if (order_.what == HistoryOrder::What::undelete && order_.at_ms != 0)
+    return name + ": no file that is missing was deleted then and there; see: syncline deleted";
+  if (order_.what == HistoryOrder::What::undelete)
+    return "no deleted path in the history matches " + name +
+           "; to restore an earlier version of an existing file, add --at TIME";
+  if (!target.pattern.empty()) return "no path of that time matches " + name;
+  if (target.path.empty()) return {};
+  return "no server has such a version; see: syncline history " + shell_word(target.path);
+}
+
+void Selection::finish(HistoryView& view) const {
+  for (const Tally& tally : tallies_) {
+    HistoryView::TargetResult& result = view.targets.emplace_back();
+    result.miss = miss_of(tally);
+    if (order_.at_ms == 0 && tally.target.after_ms == 0) find_last_removal(tally, result);
+  }
+}
+
+}  // namespace syncline::core
