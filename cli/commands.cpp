@@ -48,7 +48,7 @@ std::span<const HelpGroup> help_groups() {
       {"Recover files", "deleted restore rewind"},
       {"Manage servers", "drain resume restart cluster key"},
       {"Manage folders and settings", "folder config verify"},
-      {"Manage the history", "history approve"},
+      {"Manage the history", "history approve reject"},
       {"Integrate with other programs", "wait events monitoring"},
   };
   return kGroups;

@@ -26,7 +26,7 @@ constexpr ProblemTraits kProblemKinds[] = {
     {ProblemKind::watch_limit, "watch_limit", Severity::bad, false,
      "Raise the sysctl fs.inotify.max_user_watches."},
     {ProblemKind::mass_change, "mass_change", Severity::warning, false,
-     "Find out what changed the files, then run syncline rewind or syncline approve."},
+     "Find out what changed the files, then run syncline reject or syncline approve."},
     {ProblemKind::wrong_clock, "wrong_clock", Severity::warning, false,
      "Run chrony or ntpd on all servers."},
     {ProblemKind::disk_error, "disk_error", Severity::warning, true,

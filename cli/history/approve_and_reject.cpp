@@ -4,8 +4,8 @@
 
 namespace syncline {
 
-static std::string render_approval(const OrderReply& reply) {
-  std::string out = order_line(reply);
+static std::string render_approval(const ApproveReply& reply) {
+  std::string out = order_line(OrderReply{reply.absent});
   for (const std::string& name : reply.archives)
     out += printable("the archive " + name) +
            " still keeps these versions; if it runs out of disk space, it raises an alarm of its "
@@ -34,8 +34,7 @@ void add_reject_command(Command above) {
   command.option("--server", request.server, "the server that made the change");
   command.flag("--dry-run", request.dry_run, kDryRunHelp);
   command.flag("--yes", options.yes, "do not ask for confirmation");
-  command.runs(
-      [&options](const Context& context) { return exit_status(run_rewind(context, options)); });
+  command.runs([&options](const Context& context) { return run_rewind(context, options); });
 }
 
 }  // namespace syncline

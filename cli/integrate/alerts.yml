@@ -144,4 +144,4 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "One server has deleted or rewritten much of {{ $labels.folder }}."
-          description: "See `syncline status`, then `syncline approve` or `syncline rewind`."
+          description: "See `syncline status`, then `syncline approve` or `syncline reject`."

@@ -23,7 +23,8 @@ void add_rewind_command(Command above) {
             TypedPaths(context, options.request.folder).resolve(options.request.path);
         !read)
       return failed(read.error());
-    return exit_status(run_rewind(context, options));
+    options.request.paths = {{options.request.path}};
+    return run_rewind(context, options);
   });
 }
 

@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <set>
 
 #include "cli/table.h"
 #include "protocol/text/local_time.h"
@@ -26,14 +27,34 @@ std::string space_lines(const std::vector<RewindReply::SpaceEstimate>& estimates
 }
 
 std::string path_lines(const std::vector<RewindReply::Line>& lines, std::uint64_t total,
-                       bool lists_all, const char* hint) {
-  constexpr std::size_t kFew = 10;
-  const std::size_t shown = lists_all ? lines.size() : std::min(lines.size(), kFew);
+                       std::size_t most, const char* hint) {
+  const std::size_t shown = std::min(lines.size(), most);
   std::string out;
   for (std::size_t i = 0; i < shown; ++i)
     out += fmt::format("  {}: {}\n", printable(lines[i].path), printable(lines[i].what));
   return total > shown ? out + fmt::format("  and {} more{}\n", human_count(total - shown), hint)
                        : out;
+}
+
+// The node's surprises come first, so that no "and 232 more" hides them.
+std::vector<RewindReply::Line> surprises_first(const RewindReply& r) {
+  std::vector<RewindReply::Line> lines = r.surprises;
+  std::set<std::string_view> listed;
+  for (const RewindReply::Line& line : r.surprises) listed.insert(line.path);
+  for (const RewindReply::Line& line : r.changes)
+    if (!listed.contains(line.path)) lines.push_back(line);
+  std::ranges::stable_partition(lines, [](const auto& line) { return line.path.ends_with('/'); });
+  return lines;
+}
+
+std::string guidance_lines(const RewindReply& r) {
+  std::string out;
+  for (const ServerState& server : r.verdict.servers)
+    out += r.dry_run ? printable(server.name + ": " + server.reason) + '\n' : "";
+  for (const auto& [code, text] : r.plan.warnings)
+    out += code == kNoSpaceWarning ? "" : printable(text) + '\n';  // space_lines() has the figures
+  for (const std::string& advice : r.verdict.advice) out += printable(advice) + '\n';
+  return out;
 }
 
 }  // namespace
@@ -45,27 +66,34 @@ std::string without_answer(const std::vector<std::string>& absent) {
          '\n';
 }
 
-bool is_complete(const RewindReply& r) { return r.failed + r.spared + r.unverified == 0; }
-
 std::string render_rewind(const RewindReply& r, bool lists_all) {
-  const auto some_paths = [&](const auto& lines, std::uint64_t total) {
-    return path_lines(lines, total, lists_all, r.dry_run ? "; --dry-run lists all" : "");
+  constexpr std::size_t kMostSurprises = 50;
+  const auto some_paths = [&](const auto& lines, std::uint64_t total,
+                              std::size_t most = Plan::kFewLines) {
+    return path_lines(lines, total, lists_all ? SIZE_MAX : most,
+                      r.dry_run ? "; --dry-run lists all" : "");
   };
   std::string out;
   if (!r.server.empty())
     out = fmt::format("the changes of {} in {} since {}:\n", printable(r.server),
                       printable(r.folder), exact_local_time(r.since));
-  const char* done = is_complete(r) ? "done" : "INCOMPLETE";
+  const char* done = r.verdict.complete ? "done" : "INCOMPLETE";
   out += fmt::format("{}: {} file{} restored, {} reverted, {} removed",
                      r.dry_run ? "would do" : done, human_count(r.restored),
                      r.restored == 1 ? "" : "s", human_count(r.reverted), human_count(r.removed));
   if (r.directories > 0)
     out += fmt::format("; {} director{}", human_count(r.directories),
                        r.directories == 1 ? "y" : "ies");
-  out += '\n' + some_paths(r.changes, r.restored + r.reverted + r.removed);
+  out += '\n' + some_paths(surprises_first(r), r.changed_files(),
+                           std::clamp(r.surprises.size(), Plan::kFewLines, kMostSurprises));
   if (r.kept > 0)
     out += fmt::format("newer files that stay: {} (see `{} --remove-new`)\n", human_count(r.kept),
                        r.server.empty() ? "rewind" : "reject");
+  if (!r.kept_paths.empty()) out += some_paths(r.kept_paths, r.kept);
+  if (r.later > 0)
+    out += fmt::format(
+        "changed after the mass change had ended: {} (see `restore PATH --at {}`)\n{}",
+        human_count(r.later), exact_local_time(r.since), some_paths(r.later_paths, r.later));
   if (r.spared > 0)
     out += fmt::format("skipped, and possibly still damaged: {} (see `restore PATH --at {}`)\n{}",
                        human_count(r.spared), exact_local_time(r.since),
@@ -81,7 +109,7 @@ std::string render_rewind(const RewindReply& r, bool lists_all) {
                                  "a break-in, run there: syncline folder refill {}",
                                  fmt::join(r.writers, ", "), shell_word(r.folder))) +
            '\n';
-  return out + space_lines(r.space) + without_answer(r.absent);
+  return out + space_lines(r.space) + without_answer(r.absent) + guidance_lines(r);
 }
 
 }  // namespace syncline

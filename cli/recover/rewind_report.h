@@ -6,9 +6,6 @@
 
 namespace syncline {
 
-// True if no path has failed, was spared, or is unverified.
-bool is_complete(const RewindReply& rewind);
-
 // Says what a rewind has done, or would do. Without `lists_all` it names only a few paths.
 std::string render_rewind(const RewindReply& rewind, bool lists_all);
 

@@ -3,16 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iostream>
 
 #include "cli/ask.h"
 #include "cli/output.h"
+#include "cli/progress.h"
 #include "cli/recover/losses.h"
 #include "cli/recover/rewind_report.h"
-#include "cli/recover/rewind_verification.h"
-#include "cli/system.h"
-#include "cli/table.h"
-#include "cli/typed_paths.h"
 #include "protocol/text/local_time.h"
 #include "protocol/text/plural.h"
 
@@ -28,10 +24,17 @@ void keep_lines(RewindReply& earlier, RewindReply& latest) {
   }
 }
 
-}  // namespace
+const char* rewind_activity(const std::string& phase) {
+  if (phase == "planning") return "reading the history";
+  return phase == "writing" ? "restoring files" : "waiting for the other servers";
+}
 
-// The node answers now and then, so that a dead one is noticed.
-Result<RewindReply> follow_rewind(const Context& context, RewindRequest request) {
+// Blocks until the request is done. `planned` is the number of files that it will change, or 0.
+Result<RewindReply> follow_rewind(const Context& context, RewindRequest request,
+                                  std::uint64_t planned) {
+  constexpr std::uint64_t kProgressEveryMs = 500;
+  request.timeout_ms = kProgressEveryMs;
+  ProgressDisplay progress(context, rewind_activity(""));
   for (RewindReply earlier;;) {
     auto reply = ask(context.home, request);
     if (!reply) return reply;
@@ -42,74 +45,87 @@ Result<RewindReply> follow_rewind(const Context& context, RewindRequest request)
       return reply;
     }
     request.run = reply->run;
-    if (!context.json && !request.dry_run && writes_to_terminal())
-      std::cout << human_count(reply->restored + reply->reverted) << " files so far" << std::endl;
+    request.paths.clear();
+    if (reply->phase != earlier.phase) progress.begin(rewind_activity(reply->phase));
+    if (reply->phase == "planning") progress.count(reply->examined);
+    if (reply->phase == "writing") progress.count(reply->changed_files(), planned);
     earlier = *std::move(reply);
   }
 }
 
-void announce_rewind(const Context& context, const RewindReply& trial) {
-  if (trial.reverted + trial.removed == 0) return;
-  announce(context,
-           fmt::format("replacing {} and removing {}; the current versions go into the history\n",
-                       counted(trial.reverted, "file"), trial.removed));
+int show_rewind(const Context& context, const RewindRequest& request, const RewindReply& reply) {
+  std::string heading;
+  if (reply.dry_run && request.action == RewindRequest::Action::rewind)
+    heading = target_text(reply.folder, reply.path) + ' ';
+  if (!heading.empty() ||
+      (reply.dry_run && request.action == RewindRequest::Action::restore && request.to.ms != 0))
+    heading += "as it was at " + exact_local_time(request.to) + ":\n";
+  return tell(context, reply, heading + render_rewind(reply, request.all));
 }
 
-static Status confirm_and_rewind(const Context& context, const RewindOptions& options) {
-  const bool asks = !options.yes && !options.request.dry_run;
-  RewindRequest request = options.request;
+int report_refused(const RewindReply& reply) {
+  for (const auto& [path, why] : reply.refused) failed({Error::Code::not_found, why});
+  return reply.refused.empty() ? kDone : kFailed;
+}
+
+int report_incomplete(const RewindReply& reply) {
+  if (reply.failures.empty())
+    return failed({Error::Code::refused, "some files may not have been restored; see above"});
+  return failed({Error::Code::not_found,
+                 "not everything was restored; for other versions see: syncline history " +
+                     shell_word(reply.failures.front().path)});
+}
+
+// Asks the user if the node says so. Returns the request that carries the plan out.
+Result<RewindRequest> confirm_plan(const Context& context, RewindOptions options,
+                                   const RewindReply& plan) {
+  RewindRequest& request = options.request;
+  const bool asks = plan.plan.asks && !options.yes;
+  // A plan without changes needs no question, but must not turn into one with changes unseen.
+  if (asks || (!options.yes && !plan.has_work())) request.plan = plan.plan.token;
+  if (asks) show_rewind(context, request, plan);
+  request.paths = plan.paths;
+  if (!plan.server.empty()) {
+    request.folder = plan.folder;
+    request.server = plan.server;
+  }
+  if (asks) return confirm("Apply these changes on all servers?").map([&] { return request; });
+  std::string text;
+  for (const PlanWarning& warning : plan.plan.warnings)
+    text += warning.code == kRulesChangeWarning ? printable(warning.text) + '\n' : "";
+  if (plan.reverted + plan.removed > 0)
+    text += fmt::format("replacing {} and removing {}; the current versions go into the history\n",
+                        counted(plan.reverted, "file"), plan.removed);
+  if (!text.empty()) announce(context, text);
+  return request;
+}
+
+}  // namespace
+
+int run_rewind(const Context& context, RewindOptions options) {
+  RewindRequest& request = options.request;
   request.all = request.dry_run;
-  request.dry_run |= asks;
-  auto reply = follow_rewind(context, request);
-  if (!reply) return tl::unexpected(reply.error());
-  if (!context.json && request.to.ms > 0 && request.dry_run)
-    std::cout << target_text(reply->folder, reply->path) << " as it was at "
-              << exact_local_time(request.to) << ":\n";
-  const bool has_work = request.action == RewindRequest::Action::reject ||
-                        !reply->changes.empty() || reply->directories > 0;
-  const bool is_final = !options.request.dry_run && !(asks && has_work);
-  Status checked = report_unknown_past(context, request, *reply);
-  if (checked && is_final) checked = report_unverified_servers(context, *reply);
-  std::cout << (context.json ? json_text(*reply) + "\n" : render_rewind(*reply, request.all))
-            << std::flush;
-  if (!checked) return checked;
-  if (asks && has_work) {
-    request.dry_run = false;
-    // The answer is about the target or alarm that was shown, wherever the typed path leads by now.
-    request.folder = reply->folder;
-    if (reply->server.empty()) {
-      request.path = "./" + reply->path;
-    } else {
-      request.server = reply->server;
-      request.to = reply->since;
-    }
-    return confirm("Apply these changes on all servers?").and_then([&] {
-      return confirm_and_rewind(context, {.request = request, .yes = true});
+  if (!request.paths.empty()) request.path = request.paths.front().path;  // for an older node
+  RewindRequest trial = request;
+  trial.dry_run = true;
+  auto reply = follow_rewind(context, trial, 0);
+  if (reply && reply->plan.token.empty())
+    return failed(
+        {Error::Code::refused,
+         "the running Syncline is older than this command; run `syncline restart`, and try again"});
+  int status = reply ? report_refused(*reply) : kFailed;
+  while (reply && reply->dry_run && !request.dry_run) {
+    reply = confirm_plan(context, options, *reply).and_then([&](const RewindRequest& confirmed) {
+      return follow_rewind(context, confirmed, reply->changed_files());
     });
+    if (reply) status = std::max(status, report_refused(*reply));
   }
-  return options.request.dry_run ? Status() : check_all_restored(*reply);
-}
-
-Status run_rewind(const Context& context, const RewindOptions& options) {
-  if (options.yes && !options.request.dry_run) {
-    RewindRequest request = options.request;
-    request.dry_run = true;
-    const auto trial = follow_rewind(context, request);
-    if (!trial) return tl::unexpected(trial.error());
-    announce_rewind(context, *trial);
-  }
-  return confirm_and_rewind(context, options);
-}
-
-Status check_all_restored(const RewindReply& reply) {
-  if (reply.failed > 0)
-    return fail(Error::Code::not_found,
-                "not everything was restored; for other versions see: syncline history " +
-                    shell_word(reply.failures.at(0).path));
-  if (is_complete(reply)) return {};
-  return fail(Error::Code::refused,
-              "some files may not have been restored; check the paths listed above, and run this "
-              "command again");
+  if (!reply) return failed(reply.error());
+  status = std::max(status, show_rewind(context, request, *reply));
+  const bool is_good = request.dry_run
+                           ? !options.dry_run_can_fail || reply->failed + reply->unverified == 0
+                           : reply->verdict.complete;
+  return is_good ? status : report_incomplete(*reply);
 }
 
 }  // namespace syncline

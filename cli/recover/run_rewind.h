@@ -12,19 +12,11 @@ inline constexpr const char* kDryRunHelp = "show what would happen, but change n
 
 struct RewindOptions {
   RewindRequest request;
-  bool yes = false;  // else a dry run is shown first, and the user must confirm it
+  bool yes = false;               // else the user must confirm the plan, if the node says so
+  bool dry_run_can_fail = false;  // --dry-run exits with 1 if a file could not be restored
 };
 
-// Carries out the request and prints its result. Fails unless all is known to be back on all
-// servers, and if the user does not confirm.
-Status run_rewind(const Context& context, const RewindOptions& options);
-
-// Says how many files a dry run has found to replace or remove, if there are any.
-void announce_rewind(const Context& context, const RewindReply& trial);
-
-// Only carries it out. Blocks until it is done, and shows the progress on a terminal.
-Result<RewindReply> follow_rewind(const Context& context, RewindRequest request);
-// Fails if a path has not come back, or may not have.
-Status check_all_restored(const RewindReply& reply);
+// Shows the node's plan, has it confirmed, and prints the node's verdict. Returns the exit status.
+int run_rewind(const Context& context, RewindOptions options);
 
 }  // namespace syncline

@@ -14,6 +14,7 @@
 #include "node/daemon/commands/folder_removals.h"
 #include "node/daemon/commands/history_commands.h"
 #include "node/daemon/commands/losses.h"
+#include "node/daemon/commands/recoveries.h"
 #include "node/daemon/commands/refiller.h"
 #include "node/daemon/commands/verifier.h"
 #include "node/daemon/first_start.h"
@@ -114,6 +115,7 @@ class Daemon final : private ControlHandler {
   Erasures erasures_{loop_, scheduler_, driver_, members_, folders_, links_};
   HistoryCommands history_{driver_, members_, folders_, erasures_};
   DeletedFiles deleted_{driver_, members_, folders_};
+  Recoveries recoveries_{{driver_, members_, folders_, links_, arrivals_}};
   Alarms alarms_{driver_, members_, folders_, events_};
   Verifier verifier_{home_, loop_, scheduler_, driver_, members_, folders_, links_, owners_};
   FolderRemovals removals_{loop_, driver_, folders_};
@@ -234,6 +236,7 @@ void Daemon::turn() {
   settings_.poll();
   health_port_.apply(settings_.health_port());
   arrivals_.poll();
+  recoveries_.poll();
   history_.poll();
   deleted_.poll();
   alarms_.poll();
@@ -392,10 +395,10 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
       [&](const ConflictDropRequest& r) { answer(conflicts_.drop(r)); },
       [&](const HistoryRequest& r) { history_.list(r, answer); },
       [&](const DeletedRequest& r) { deleted_.list(r, answer); },
-      [&](const RewindRequest& r) { history_.rewind(r, answer); },
+      [&](const RewindRequest& r) { recoveries_.rewind(r, answer); },
       [&](const LocateRequest& r) { answer(history_.locate(r)); },
       [&](const PurgeRequest& r) { history_.purge(r, answer); },
-      [&](const ApproveRequest& r) { history_.approve(r, answer); },
+      [&](const ApproveRequest& r) { recoveries_.approve(r, answer); },
       [&](const WaitRequest& r) { clients_.wait(r, answer); },
       [&](const ExplainRequest& r) { explainer_.handle(r, answer); },
       [&](const VerifyRequest& r) { verifier_.verify(r, answer); },

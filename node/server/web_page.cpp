@@ -16,7 +16,7 @@ constexpr std::size_t kMaxTokens = 64, kMaxPageRequests = 16, kMaxShownBytes = 1
 
 // A token allows only what the page does. `invite` or `folder_add` would give away the machine, and
 // restoring a picture "as" a script would give away the site. With `keep_both`, the node chooses
-// the name.
+// the name. The page changes nothing without a plan that it has shown.
 bool page_may_ask(const ControlRequest& request) {
   if (const auto* restore = std::get_if<ConflictRestoreRequest>(&request))
     return restore->as.empty();
@@ -24,10 +24,13 @@ bool page_may_ask(const ControlRequest& request) {
     using Action = RewindRequest::Action;
     const bool one_version = rewind->action == Action::restore && !rewind->version.empty();
     return (one_version || rewind->action == Action::reject || rewind->action == Action::rewind) &&
-           rewind->as.empty() && !rewind->remove_new;
+           rewind->as.empty() && !rewind->remove_new &&
+           (rewind->dry_run || rewind->run != 0 || !rewind->plan.empty());
   }
+  if (const auto* approve = std::get_if<ApproveRequest>(&request))
+    return approve->dry_run || !approve->plan.empty();
   static constexpr std::string_view kAllowed[] = {"status",  "events",  "conflicts", "drop",
-                                                  "history", "deleted", "approve",   "explain"};
+                                                  "history", "deleted", "explain"};
   return std::ranges::count(kAllowed, request_name(request)) > 0;
 }
 

@@ -200,6 +200,7 @@ template Result<RefillReply> decode_reply(std::string_view);
 template Result<FolderReply> decode_reply(std::string_view);
 template Result<HistoryReply> decode_reply(std::string_view);
 template Result<RewindReply> decode_reply(std::string_view);
+template Result<ApproveReply> decode_reply(std::string_view);
 template Result<DeletedReply> decode_reply(std::string_view);
 template Result<ExplainReply> decode_reply(std::string_view);
 template Result<OrderReply> decode_reply(std::string_view);

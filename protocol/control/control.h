@@ -373,7 +373,8 @@ using ControlReply =
                  ConflictsReply, ConflictShowReply, RestoreReply, WaitReply, RevertReply,
                  DrainReply, EvictReply, AddressReply, VerifyReply, FolderReply, HistoryReply,
                  RewindReply, OrderReply, PreviewReply, EventsReply, UiReply, DeletedReply,
-                 KeysReply, KeyReply, ExplainReply, RefillReply, LossesReply, LocateReply>;
+                 ApproveReply, KeysReply, KeyReply, ExplainReply, RefillReply, LossesReply,
+                 LocateReply>;
 
 // Convert to and from lines without their newline. Decoding fails with Error::invalid, or with the
 // error that a reply carries. A reply above limits::control_reply_bytes is encoded as Error::full.

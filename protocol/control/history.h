@@ -2,6 +2,7 @@
 #include <string>
 #include <vector>
 
+#include "protocol/control/recovery.h"
 #include "protocol/record.h"
 #include "protocol/text/text.h"
 
@@ -72,6 +73,12 @@ struct DeletedRequest {
 // Returns a bare array.
 std::string json_text(const std::vector<DeletedEntry>& files);
 
+// In an object of its own, because only those can carry a name that is not UTF-8.
+struct NamedPath {
+  std::string path;
+  bool operator==(const NamedPath&) const = default;
+};
+
 // The progress or the result of a RewindRequest. A dry run says what would happen.
 struct RewindReply {
   struct Line {
@@ -104,6 +111,23 @@ struct RewindReply {
   std::uint64_t unverified = 0;
   std::vector<Line> unverified_paths{};
   std::vector<std::string> writers{};  // the members whose changes are undone
+  Plan plan{};
+  RecoveryVerdict verdict{};
+  // The request's paths that select something, in a form that no symlink can redirect; and the
+  // others, with the reason.
+  std::vector<NamedPath> paths{};
+  std::vector<Line> refused{};
+  std::vector<Line> surprises{};   // the changes to show first; they may be in `changes`, too
+  std::vector<Line> kept_paths{};  // of a reject, and with `remove_new`
+  // Only of a reject: the files that it leaves as they were changed after the mass change.
+  std::uint64_t later = 0;
+  std::vector<Line> later_paths{};
+  // Until `done`: "waiting", "planning", "writing" or "verifying", and the versions read so far.
+  std::string phase{};
+  std::uint64_t examined = 0;
+
+  std::uint64_t changed_files() const { return restored + reverted + removed; }
+  bool has_work() const { return changed_files() + directories > 0; }
   bool operator==(const RewindReply&) const = default;
 };
 // Makes past versions live again. Repeat the request with `run` until the reply says `done`.
@@ -125,7 +149,12 @@ struct RewindRequest {
   std::uint64_t run = 0;              // from an earlier reply; 0 starts a run
   std::uint64_t timeout_ms = 10'000;  // until a progress reply; at most limits::wait_timeout_ms
   std::string server{};
-  bool all = false;  // each reply of a dry run brings the next lines, so that none is left out
+  bool all = false;    // each reply of a dry run brings the next lines, so that none is left out
+  std::string plan{};  // confirms a dry run; without it, the request is applied at once
+  static constexpr std::size_t kMaxPaths = 10'000;
+  // Replaces `path`. Here, a deleted directory stands for the files that were deleted with it.
+  std::vector<NamedPath> paths{};
+  WallTime until{};  // `undelete` takes only the deletions up to this time, and those of `server`
   bool operator==(const RewindRequest&) const = default;
 };
 
@@ -154,11 +183,24 @@ struct PurgeRequest {
   std::string folder, path;
   bool operator==(const PurgeRequest&) const = default;
 };
+// The reply to ApproveRequest. `absent` and `archives` are as in OrderReply.
+struct ApproveReply {
+  std::vector<std::string> absent{}, archives{};
+  std::string folder{}, server{};  // of the alarm, like the next two
+  WallTime since{};
+  std::uint64_t files = 0;
+  bool dry_run = false;
+  Plan plan{};
+  RecoveryVerdict verdict{};
+  bool operator==(const ApproveReply&) const = default;
+};
 // Accepts the one mass change that fits; "" fits all. Error::not_found: none does. Error::invalid:
 // several do.
 struct ApproveRequest {
-  using Reply = OrderReply;
+  using Reply = ApproveReply;
   std::string folder, server{};
+  bool dry_run = false;
+  std::string plan{};  // as in RewindRequest
   bool operator==(const ApproveRequest&) const = default;
 };
 

@@ -3,6 +3,7 @@
 
 #include "protocol/control/history.h"
 #include "protocol/control/json.h"
+#include "protocol/control/recovery_fields.h"
 #include "protocol/limits.h"
 
 // The JSON names of the fields of history.h. Private to protocol/control/.
@@ -59,7 +60,12 @@ void fields(Io& io, T& v) {
 
 template <class Io, json::Is<RewindReply::Line> T>
 void fields(Io& io, T& v) {
-  io("path", v.path, limits::path_bytes), io("what", v.what);
+  io("path", v.path, limits::control_path_bytes),
+      io("what", v.what, 2 * limits::control_path_bytes);
+}
+template <class Io, json::Is<NamedPath> T>
+void fields(Io& io, T& v) {
+  io("path", v.path, limits::control_path_bytes);
 }
 template <class Io, json::Is<RewindReply::SpaceEstimate> T>
 void fields(Io& io, T& v) {
@@ -79,6 +85,13 @@ void fields(Io& io, T& v) {
   io("unverified", v.unverified);
   io("unverified_paths", v.unverified_paths, limits::history_listed);
   io("writers", v.writers, limits::members);
+  fields(io, v.plan), fields(io, v.verdict);
+  io("paths", v.paths, RewindRequest::kMaxPaths),
+      io("refused", v.refused, RewindRequest::kMaxPaths);
+  io("surprises", v.surprises, limits::history_listed);
+  io("kept_paths", v.kept_paths, limits::history_listed);
+  io("later", v.later), io("later_paths", v.later_paths, limits::history_listed);
+  io("phase", v.phase), io("examined", v.examined);
 }
 template <class Io, json::Is<RewindRequest> T>
 void fields(Io& io, T& v) {
@@ -88,6 +101,8 @@ void fields(Io& io, T& v) {
   io("remove_new", v.remove_new), io("dry_run", v.dry_run), io("run", v.run);
   io("timeout_ms", v.timeout_ms, limits::wait_timeout_ms);
   io("server", v.server, limits::name_bytes), io("all", v.all);
+  io("plan", v.plan, Plan::kMaxTokenBytes), io("paths", v.paths, RewindRequest::kMaxPaths);
+  io("until", v.until);
 }
 
 template <class Io, json::Is<OrderReply> T>
@@ -98,6 +113,13 @@ void fields(Io& io, T& v) {
 template <class Io, json::Is<ApproveRequest> T>
 void fields(Io& io, T& v) {
   io("folder", v.folder, limits::name_bytes), io("server", v.server, limits::name_bytes);
+  io("dry_run", v.dry_run), io("plan", v.plan, Plan::kMaxTokenBytes);
+}
+template <class Io, json::Is<ApproveReply> T>
+void fields(Io& io, T& v) {
+  io("absent", v.absent, limits::members), io("archives", v.archives, limits::members);
+  io("folder", v.folder), io("server", v.server), io("since", v.since), io("files", v.files);
+  io("dry_run", v.dry_run), fields(io, v.plan), fields(io, v.verdict);
 }
 
 template <class Io, json::Is<HistoryStatus> T>

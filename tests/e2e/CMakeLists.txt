@@ -71,6 +71,7 @@ add_test(NAME e2e.hardening COMMAND ${SYNCLINE_PYTHON} -B ${PROJECT_SOURCE_DIR}/
 syncline_e2e(configure 1)
 syncline_e2e(three_writers 3)
 syncline_e2e(kill9 2)
+syncline_e2e(plans 2 PARTS 2)
 syncline_e2e(burst 2)
 syncline_e2e(power_cut alone)
 syncline_e2e(blackbox 2)

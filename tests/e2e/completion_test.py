@@ -45,7 +45,7 @@ class Completion(unittest.TestCase):
         ).split()
         self.assertEqual(first, re.findall(r"(?m)^  (\w+) ", text)[: len(first)])
         named = set(re.findall(r"(?m)(?:^  |[:,]\s)(\w+)", text))
-        self.assertEqual({"reject"}, set(offers("")) - named)
+        self.assertEqual(set(), set(offers("")) - named)
         self.assertNotIn("--durability", help_of("folder", "add"))
         self.assertIn("--mode", help_of("folder", "add"))
 

@@ -208,8 +208,7 @@ class HistoryTest(e2e_case.ClusterTest):
         self.expect(bad)
         self.assertEqual([], one.conflicts())
 
-    def test_a_rewind_after_a_wait_undoes_the_deletions_of_the_last_seconds(self):
-        """The manual's advice for a rewind during an import."""
+    def test_a_rewind_during_an_import_undoes_the_deletions_of_the_last_seconds(self):
         one, two, _ = self.farm.nodes
         old = {f"old/{n}": f"file {n}" for n in range(60)}
         self.write(one, old)
@@ -221,8 +220,9 @@ class HistoryTest(e2e_case.ClusterTest):
         then = mark()
         for path in old:
             (one.folder / path).unlink()
-        one.command("wait", "--strict", "--timeout", "10m", one.folder)
-        self.assertEqual(60, two.json("rewind", "uploads/old", "--to", then, "--yes")["restored"])
+        rewind = ("rewind", "uploads/old", "--to", then, "--yes")
+        self.until(lambda: two.cli(*rewind).returncode == 0, "a rewind says that it is done")
+        self.assertEqual(old, {path: (two.folder / path).read_text() for path in old})
         self.wait_equal()
         self.assertEqual(old, {path: (one.folder / path).read_text() for path in old})
 
@@ -353,10 +353,9 @@ class HistoryTest(e2e_case.ClusterTest):
         self.expect(files)
         self.until(lambda: not any(map(alarms, self.farm.nodes)), "the alarm is over")
 
-        self.say("the rewind that the alarm names ends it, too")
+        self.say("a rewind to its start ends the alarm, too")
         delete_all()
-        named = re.search(r"`syncline (rewind [^`]*)`", two.command("status"))[1].split()
-        two.command(*named, "--yes")
+        two.command("rewind", "uploads", "--to", alarms(two)[0]["since"], "--yes")
         self.expect(files)
         self.until(lambda: not any(map(alarms, self.farm.nodes)), "the alarm is over")
 

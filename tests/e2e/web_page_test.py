@@ -61,7 +61,9 @@ class Access(WatchingTest):
             {"request": "ui"},
             {"request": "folder_add", "path": "/nowhere"},
             {"request": "restore", "id": conflict, "as": "x.php"},
-            {"request": "rewind", "path": "uploads", "remove_new": True},
+            {"request": "rewind", "path": "uploads", "remove_new": True, "dry_run": True},
+            {"request": "rewind", "path": "uploads", "to": "2026-01-01T00:00:00.000Z"},
+            {"request": "approve"},
         ):
             self.assertIn("use the command line", request(node, "/ui/ask", token, more)[1])
         for path in ("/", side, "/v1/status", "/metrics"):
@@ -241,6 +243,7 @@ class Page(WatchingTest):
         self.shows("#versions", "deleted on web2")
         self.browser.screenshot(SCREENSHOTS / "mass-change.png", 1280)
         self.confirm("Bring the files back")
+        self.shows("#toast.good", "The files are back: 20 files restored")
         for n in range(20):
             self.until_everywhere(f"{n}.jpg", b"picture %d" % n)
         self.shows("#verdict", "All is well")
@@ -278,10 +281,29 @@ class Page(WatchingTest):
             )
             self.assertTrue(self.browser.value(PLACEHOLDER_FITS), width)
         self.confirm("Rewind now")
+        self.shows("#toast.good", "1 file restored, 1 reverted")
         for name in ("2026/a.jpg", "terms.txt"):
             self.until_everywhere(name, name.encode())
         self.assertTrue((first.folder / "new.jpg").exists())
         self.assert_no_errors()
+
+    def test_a_button_confirms_its_plan_and_shows_the_verdict(self):
+        first, second, third = self.farm.nodes
+        self.upload(second, "a.jpg", b"old")
+        (second.folder / "a.jpg").unlink()
+        self.wait_equal()
+        self.open(first.command("ui"))
+        self.shows("#deleted", "a.jpg")
+        self.browser.choose("Undelete")
+        self.shows("dialog", "Bring back a.jpg")
+        self.upload(second, "a.jpg", b"new")
+        third.command("folder", "pause")
+        self.browser.choose("Undelete")
+        self.shows("dialog", "replaces a newer file.*out of date")
+        self.assertEqual(b"new", (first.folder / "a.jpg").read_bytes())
+        self.browser.choose("Undelete")
+        self.shows("#toast.bad", "Incomplete.*web3.*paused")
+        self.assertEqual(b"old", (second.folder / "a.jpg").read_bytes())
 
     def test_names_and_uploads_never_run(self):
         first = self.farm.nodes[0]

@@ -88,7 +88,8 @@ void Arrivals::await(FolderId folder, const std::vector<std::string>& paths, Don
 void Arrivals::Check::note_left(const std::string& what, std::uint64_t left) {
   const auto [least, is_new] = least_left.try_emplace(what, left);
   if (is_new || left < least->second) advanced = Clock::now();
-  least->second = std::min(least->second, left);
+  // The first reports are from before the change.
+  if (left < least->second || Clock::now() < began + kArrivalReportAge) least->second = left;
 }
 
 // Only a new minimum is progress, because on a busy site the backlogs never stand still.

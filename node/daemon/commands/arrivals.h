@@ -43,7 +43,7 @@ class Arrivals {
     // About the first unconfirmed path. Shared, because the answer may outlive the check.
     std::shared_ptr<ExplainReply> explanation = std::make_shared<ExplainReply>();
     std::map<std::string, std::uint64_t> least_left{};  // by what is counted
-    Clock::time_point advanced = Clock::now(), next_inspection{};
+    Clock::time_point began = Clock::now(), advanced = began, next_inspection{};
     bool were_waits_over = false;
 
     void note_left(const std::string& what, std::uint64_t left);

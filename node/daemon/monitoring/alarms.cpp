@@ -5,7 +5,6 @@
 
 #include "node/daemon/folders/command_paths.h"
 #include "node/daemon/monitoring/ignore_advice.h"
-#include "protocol/rule.h"
 #include "protocol/text/plural.h"
 #include "protocol/text/text.h"
 
@@ -30,16 +29,6 @@ void add_history(FolderStatus& status, const HistorySummary& summary, const Memb
     status.alarms.push_back(alarm_status(alarm, members));
 }
 
-// A rewind needs the whole history since the alarm began, and after a long partition some of that
-// has expired. A rejection needs only the versions that the change has replaced on its arrival.
-static std::string undo_command(const AlarmStatus& alarm, const std::string& folder,
-                                const HistorySummary& history) {
-  if (RULE(old_mass_change_is_rejected, alarm.since.ms < history.since_ms.value_or(0)))
-    return fmt::format("syncline reject --folder {} --server {}", shell_word(folder),
-                       shell_word(alarm.node));
-  return fmt::format("syncline rewind {} --to {}", shell_word(folder), iso8601(alarm.since));
-}
-
 std::string alarm_text(const AlarmStatus& alarm, const std::string& folder,
                        const HistorySummary& history) {
   const std::string& directory = history.main_directory;
@@ -48,7 +37,8 @@ std::string alarm_text(const AlarmStatus& alarm, const std::string& folder,
   if (alarm.over_quota) text += "; keeping the old versions has put the history over its quota";
   if (!alarm.held_on.empty())
     text += fmt::format("; its changes are held on {}", fmt::join(alarm.held_on, ", "));
-  text += fmt::format("; to undo that, run `{}`", undo_command(alarm, folder, history));
+  text += fmt::format("; to undo that, run `syncline reject --folder {} --server {}`",
+                      shell_word(folder), shell_word(alarm.node));
   if (!alarm.over_quota && alarm.held_on.empty())
     return text + ". If it was intended, you need not do anything, because the alarm ends in a day";
   text += "; to accept it, run `syncline approve`";

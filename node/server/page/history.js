@@ -18,21 +18,54 @@ async function followRewind(fields) {
   return reply;
 }
 
-// Like followRewind(), but throws if a file could not be brought back.
-async function rewind(fields) {
-  const reply = await followRewind(fields);
-  const [first] = reply.failures;
-  if (first)
-    throw new Error(`${counted(reply.failed, "file")} not restored. ${first.path}: ${first.what}`);
-  return reply;
+// Returns the node's lines about a plan or a verdict.
+const remarks = ({warnings = [], servers = [], advice = []}) => [
+  ...warnings.map(({text}) => text), ...servers.map(({name, reason}) => `${name}: ${reason}`),
+  ...advice,
+].map((text) => `${text}.`);
+
+function rewindCounts({restored, reverted, kept_paths: [added], kept, later_paths: [late], later}) {
+  return [`${counted(restored, "file")} restored, ${number(reverted)} reverted.`,
+          added && `${counted(kept, "added file")} left in place, such as ${added.path}.`,
+          late && `${counted(later, "later change")} left alone, such as ${late.path}.`]
+    .filter(Boolean).join(" ");
+}
+
+function rewindPlan(reply) {
+  const first = reply.surprises.slice(0, 3).map(({path, what}) => `${path}: ${what}.`);
+  return ["Planned:", rewindCounts(reply), ...first].join(" ");
+}
+
+function showVerdict(reply, success) {
+  const [doubt] = [reply.failures, reply.spared_paths, reply.unverified_paths].flat().filter(Boolean);
+  const head = reply.complete ? success : `Incomplete.${doubt ? ` ${doubt.path}: ${doubt.what}.` : ""}`;
+  toast(reply.complete ? "good" : "bad", [head, ...remarks(reply)].join(" "));
+}
+
+// Makes a button that shows the node's plan, confirms just that plan, and shows the node's verdict.
+// `run` sends the request with further fields. `done` and `planned` put a reply into words.
+// `shown` is a plan that the page shows already.
+function plannedAction(kind, label, {question, consequence, run, done, planned = () => "", shown}) {
+  const fail = (error) => toast("bad", error.message);
+  const propose = (plan) => {
+    $("question").textContent = visible(question);
+    $("consequence").textContent = visible([consequence, planned(plan), ...remarks(plan)].join(" "));
+    $("yes").textContent = label;
+    $("yes").onclick = () => run({plan: plan.plan})
+      .then(async (reply) => (reply.dry_run ? propose(reply) : showVerdict(reply, await done(reply))))
+      .catch(fail);
+    $("dialog").showModal();
+  };
+  const onclick = () => (shown ? propose(shown) : run({dry_run: true}).then(propose, fail));
+  return el(kind, {onclick}, label);
 }
 
 function versionRow(place, version) {
-  const restore = () => action("button", "Restore", {
+  const restore = () => plannedAction("button", "Restore", {
     question: `Restore ${place.path} as of ${moment(version.time)}?`,
     consequence: "This version replaces the current one on all servers.",
-    act: async () => {
-      await rewind({...place, action: "restore", version: version.id});
+    run: (fields) => followRewind({...place, action: "restore", version: version.id, ...fields}),
+    done: async () => {
       await showVersions(place);
       return `Restored ${place.path}`;
     },
@@ -104,13 +137,6 @@ async function showEvents(folders) {
   show("events", latest.reverse().map(eventRow));
 }
 
-async function rejectChanges(alarm) {
-  const {spared, spared_paths: [first]} = await rewind({...alarm, action: "reject"});
-  if (first)
-    throw new Error(`${counted(spared, "file")} skipped, the rest is restored. ${first.path}: ${first.what}`);
-  return "The files are back";
-}
-
 function alarmCard(folder, {node: server, since, files, bytes, over_quota, held_on}) {
   return el("article.card.stack.alarm.bad", {identity: JSON.stringify([folder, server, since])},
     el("div",
@@ -120,15 +146,19 @@ function alarmCard(folder, {node: server, since, files, bytes, over_quota, held_
          over_quota ? "The history is over its quota. " : "",
          "The other servers still have the previous versions, so you can undo this.")),
     el("div.buttons.private",
-      action("button", "Approve the changes", {
+      plannedAction("button", "Approve the changes", {
         question: `Were the changes of ${server} in ${folder} intended?`,
         consequence: "The alarm ends, and the previous versions may be deleted when space is needed.",
-        act: () => ask("approve", {folder, server}).then(() => "Approved"),
+        run: (fields) => ask("approve", {folder, server, ...fields}),
+        planned: (plan) => `It covers ${counted(plan.files, "file")}.`,
+        done: () => "Approved",
       }),
-      action("button.primary", "Bring the files back", {
+      plannedAction("button.primary", "Bring the files back", {
         question: `Undo the changes of ${server} in ${folder}?`,
         consequence: "The files come back on all servers. First stop the program that made the changes.",
-        act: () => rejectChanges({folder, server, to: since}),
+        run: (fields) => followRewind({action: "reject", folder, server, ...fields}),
+        planned: rewindPlan,
+        done: (reply) => `The files are back: ${rewindCounts(reply)}`,
       })));
 }
 

@@ -6,11 +6,12 @@ function deletedRow({folder, path, path_hex, id, size: bytes, time, server}, nam
   return el("li.line", {identity: id},
     el("div.grow", el("code", namesFolder ? `${folder}/${path}` : path),
        el("p.quiet", `${size(bytes)} · deleted on ${server} at ${moment(time)}`)),
-    action("button", "Undelete", {
+    plannedAction("button", "Undelete", {
       question: `Bring back ${path}?`,
       consequence: "The file is restored on all servers.",
-      act: () => rewind({folder, path, path_hex, action: "restore", version: id})
-        .then(() => `Restored ${path}`),
+      run: (fields) => followRewind({folder, path, path_hex, action: "restore", version: id, ...fields}),
+      planned: (plan) => (plan.reverted > 0 ? "It replaces a newer file of that name." : ""),
+      done: () => `Restored ${path}`,
     }));
 }
 
@@ -37,21 +38,19 @@ function rewindPreview(order, reply) {
   const unlisted = restored + reverted + failed - changes.length - failures.length;
   const line = (mood) => ({path, what}) =>
     el("li.line", el("code.grow", path), pill(mood, what));
-  const button = action("button.primary", "Rewind now", {
+  const button = plannedAction("button.primary", "Rewind now", {
     question: `Rewind ${what}?`,
     consequence: "This happens on all servers. Newer files stay. First stop the program that made the changes.",
-    act: async () => {
+    shown: reply,
+    run: (fields) => {
       show("preview", [el("p.quiet", `Rewinding ${what}…`)]);
-      const done = await rewind(order)
-        .finally(() => show("preview", [el("p.quiet", "The rewind has ended.")]));
-      const checked = await followRewind({...order, action: "check", dry_run: true});
-      const [doubt] = [...done.unverified_paths, ...checked.unverified_paths];
-      if (doubt)
-        throw new Error(`Some files may not have been restored. ${doubt.path}: ${doubt.what}`);
-      return `${counted(done.restored, "file")} restored, ${number(done.reverted)} reverted`;
+      return followRewind({...order, ...fields})
+        .finally(() => show("preview", [el("p.quiet", "The preview changes nothing.")]));
     },
+    planned: rewindPlan,
+    done: rewindCounts,
   });
-  button.identity = JSON.stringify(order);
+  button.identity = JSON.stringify([order, reply.plan]);
   return [
     facts({
       "To restore": number(restored), "To revert": number(reverted),

@@ -7,11 +7,9 @@ namespace {
 
 using ::testing::HasSubstr;
 
-TEST(AlarmText, AdvisesARewindOnlyIfTheHistoryReachesBackFarEnough) {
-  const AlarmStatus alarm{"web2", {5'000}};
-  EXPECT_THAT(alarm_text(alarm, "uploads", {.since_ms = 5'000}),
-              HasSubstr("`syncline rewind uploads --to 1970-01-01T00:00:05.000Z`"));
-  EXPECT_THAT(alarm_text(alarm, "uploads", {.since_ms = 5'001}),
+// A rewind would also bring back what somebody has deleted on purpose since.
+TEST(AlarmText, AdvisesToUndoOnlyTheChangesOfItsServer) {
+  EXPECT_THAT(alarm_text({"web2", {5'000}}, "uploads", {.since_ms = 5'000}),
               HasSubstr("`syncline reject --folder uploads --server web2`"));
 }
 

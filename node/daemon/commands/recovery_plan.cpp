@@ -1,0 +1,179 @@
+#include "node/daemon/commands/recovery_plan.h"
+
+#include <fmt/format.h>
+
+#include "protocol/subtree.h"
+
+namespace syncline {
+
+void add_warning(Plan& plan, const char* code, std::string text) {
+  if (plan.warnings.size() < Plan::kMaxWarnings) plan.warnings.push_back({code, std::move(text)});
+}
+
+void warn_of_wider_selection(Plan& plan, const PinnedRecovery::Argument& argument,
+                             std::string_view why) {
+  plan.asks = true;
+  add_warning(plan, "wider_selection",
+              fmt::format("{} ({}): {}", argument.typed, argument.shown, why));
+}
+
+Result<RecoveryPlanner::Alarm> RecoveryPlanner::find_alarm(const std::string& folder,
+                                                           const std::string& server,
+                                                           bool or_rejected) const {
+  constexpr std::uint64_t kWeekMs = 7 * 24 * 3'600'000;
+  if (const auto f = folders_.named(folder); !f) return tl::unexpected(f.error());
+  const auto fits = [&](const MassChange& change) {
+    return server.empty() || members_.name_of(change.writer) == server ||
+           to_hex(change.writer) == server;
+  };
+  std::vector<Alarm> found;
+  std::optional<Alarm> rejected;
+  for (const auto& f : folders_.all()) {
+    if (!folder.empty() && f->home.name != folder) continue;
+    const HistorySummary summary = driver_.replica().history_summary(f->id());
+    for (const MassChange& change : summary.alarms)
+      if (fits(change)) found.push_back({f->id(), change});
+    for (const MassChange& change : summary.rejected) {
+      const std::uint64_t oldest_ms =
+          rejected ? rejected->change.period.last_ms : current_time().wall_ms - kWeekMs;
+      if (fits(change) && change.period.last_ms > oldest_ms) rejected = {f->id(), change, false};
+    }
+  }
+  if (found.size() == 1) return found.front();
+  if (found.empty() && rejected && or_rejected) return *rejected;
+  if (found.empty())
+    return fail(Error::Code::not_found,
+                fmt::format("no mass change{} waits for a decision; see: syncline status",
+                            server.empty() ? "" : " of " + server));
+  const auto choice = [this](const Alarm& alarm) {
+    return fmt::format("--folder {} --server {}", shell_word(folders_.name_of(alarm.folder)),
+                       members_.name_of(alarm.change.writer));
+  };
+  return fail(Error::Code::invalid,
+              fmt::format("{} mass changes are waiting; choose one, such as `{}` or `{}`",
+                          found.size(), choice(found[0]), choice(found[1])));
+}
+
+Result<PinnedRecovery> RecoveryPlanner::pin_alarm(const RewindRequest& request,
+                                                  HistoryOrder order) const {
+  const auto alarm = find_alarm(request.folder, request.server, true);
+  if (!alarm) return tl::unexpected(alarm.error());
+  order.what = HistoryOrder::What::reject;
+  order.folder = alarm->folder;
+  order.writer = alarm->change.writer;
+  order.at_ms = alarm->change.period.first_ms;
+  (alarm->is_open ? order.noticed_ms : order.closed_ms) = alarm->change.period.last_ms;
+  // A token covers the alarm's start, and a stale one gets the new plan.
+  if (request.to.ms != 0 && request.to.ms != order.at_ms && request.plan.empty())
+    return fail(Error::Code::refused,
+                "the alarm has changed meanwhile; run `syncline reject` again");
+  PinnedRecovery pinned{{{order, {}, true}}, {}};
+  pinned.reply.server = members_.name_of(order.writer);
+  pinned.reply.since = {order.at_ms};
+  return pinned;
+}
+
+// Returns what the orders for all paths of the request have in common.
+Result<HistoryOrder> RecoveryPlanner::common_order(const RewindRequest& request) const {
+  using Action = RewindRequest::Action;
+  using What = HistoryOrder::What;
+  HistoryOrder order{.what = request.version.empty() ? What::rewind : What::version,
+                     .at_ms = request.to.ms,
+                     .match = request.version,
+                     .remove_new = request.remove_new};
+  if (request.action == Action::reject) return order;
+  const std::vector<Member>& all = members_.all();
+  if (std::ranges::count(all, request.server, &Member::name) == 1)
+    order.writer = std::ranges::find(all, request.server, &Member::name)->node;
+  if (request.action == Action::undelete) {
+    if (!request.server.empty() && order.writer.is_zero())
+      return fail(Error::Code::not_found, "no single server has the name " + request.server +
+                                              "; see: syncline cluster members");
+    order.what = What::undelete;
+    if (request.until.ms != 0) order.until_ms = request.until.ms;
+    return order;
+  }
+  if (request.version.empty() == (request.to.ms == 0))
+    return fail(Error::Code::invalid, "name either a time or a version");
+  if (request.to.ms > current_time().wall_ms)
+    return fail(Error::Code::invalid, iso8601(request.to) + " is in the future; give the date too");
+  const bool takes_one =
+      request.action == Action::rewind || !request.version.empty() || !request.as.empty();
+  if (takes_one && request.paths.size() > 1)
+    return fail(Error::Code::invalid, "a rewind, --version and --as take one path");
+  if (request.action == Action::check) order.what = What::check;
+  return order;
+}
+
+static PinnedRecovery::Argument argument_for(const std::string& typed, const Target& target) {
+  const std::string& name = target.folder->home.name;
+  std::string pinned = target.folder->path() + '/' + target.path;
+  if (!target.pattern.empty())
+    pinned = (target.pattern.starts_with('/') ? target.folder->path() : "") + target.pattern;
+  return {typed, std::move(pinned),
+          (target.path.empty() ? "the whole folder " : target.path + " in the folder ") + name};
+}
+
+Status RecoveryPlanner::add_argument(const RewindRequest& request, const std::string& typed,
+                                     const HistoryOrder& common, PinnedRecovery& pinned) const {
+  using Action = RewindRequest::Action;
+  using Takes = CommandPaths::Takes;
+  const bool undeletes = request.action == Action::undelete;
+  const bool is_rewind = request.action == Action::rewind;
+  auto target = paths_.pin(request.folder, typed,
+                           undeletes   ? Takes::pattern
+                           : is_rewind ? Takes::path
+                                       : Takes::path_or_wildcards);
+  if (!target) return tl::unexpected(target.error());
+  const bool is_literal = target->path.empty() ? target->pattern == "*" && typed != "*"
+                                               : target->pattern == literal_pattern(target->path);
+  if (is_literal) target->pattern.clear();
+  if (!target->pattern.empty() && !undeletes && !(request.version.empty() && request.as.empty()))
+    return fail(Error::Code::invalid, "--version and --as take a path, not a pattern");
+  HistoryOrder first = common;
+  first.folder = target->folder->id();
+  first.path = target->path;
+  if (!request.as.empty() && !undeletes) {
+    const auto copy = paths_.locate_copy(target->folder->home.name, target->path, request.as);
+    if (!copy) return tl::unexpected(copy.error());
+    first.as = copy->path;
+  }
+  auto part = std::ranges::find(pinned.parts, first.folder,
+                                [](const auto& each) { return each.order.folder; });
+  if (part == pinned.parts.end()) part = pinned.parts.insert(part, {std::move(first)});
+  HistoryOrder& order = part->order;
+  while (!is_at_or_below(target->path, order.path))
+    order.path.resize(parent_path(order.path).size());
+  const auto& argument = part->arguments.emplace_back(argument_for(typed, *target));
+  if (is_rewind) return {};
+  if (request.version.empty()) order.targets.push_back({target->path, target->pattern});
+  part->needs_measuring |= undeletes && !request.paths.empty() && request.to.ms == 0 &&
+                           target->pattern.empty() && !target->path.empty();
+  if (request.to.ms != 0 && undeletes && target->reach == Target::Reach::implied) return {};
+  if (target->reach == Target::Reach::symlink)
+    warn_of_wider_selection(pinned.reply.plan, argument, "a symlink has led to the whole folder");
+  if (target->reach == Target::Reach::implied)
+    warn_of_wider_selection(
+        pinned.reply.plan, argument,
+        "the current directory is outside the folder, so this selects files anywhere in it");
+  return {};
+}
+
+Result<PinnedRecovery> RecoveryPlanner::pin(const RewindRequest& request) const {
+  const auto common = common_order(request);
+  if (!common) return tl::unexpected(common.error());
+  if (request.action == RewindRequest::Action::reject) return pin_alarm(request, *common);
+  PinnedRecovery pinned;
+  std::optional<Error> first_error;
+  for (const auto& [path] :
+       request.paths.empty() ? std::vector{NamedPath{request.path}} : request.paths) {
+    const Status added = add_argument(request, path, *common, pinned);
+    if (added) continue;
+    if (!first_error) first_error = added.error();
+    pinned.reply.refused.push_back({path, added.error().message});
+  }
+  if (pinned.parts.empty()) return tl::unexpected(*first_error);
+  return pinned;
+}
+
+}  // namespace syncline

@@ -1,0 +1,61 @@
+#pragma once
+#include "node/daemon/folders/command_paths.h"
+#include "node/membership/members.h"
+
+namespace syncline {
+
+// What a RewindRequest applies to, pinned once, so that no symlink can redirect it later.
+struct PinnedRecovery {
+  // One of HistoryOrder::targets, or the order's only path.
+  struct Argument {
+    std::string typed;
+    std::string pinned;  // the same for a later request
+    std::string shown;   // in words
+  };
+  struct Part {
+    HistoryOrder order;
+    std::vector<Argument> arguments{};
+    bool needs_measuring = false;  // a first dry run finds the period that the order is to undo
+  };
+  std::vector<Part> parts;  // one for each folder; not empty
+  RewindReply reply;        // with the warnings and the refusals so far
+};
+
+// Turns requests into orders for the replica. Loop thread.
+class RecoveryPlanner {
+ public:
+  struct Alarm {
+    FolderId folder;
+    MassChange change;
+    bool is_open = true;
+  };
+
+  RecoveryPlanner(ReplicaDriver& driver, const Members& members, const Folders& folders)
+      : driver_(driver), members_(members), folders_(folders) {}
+
+  // Fails if none of the request's paths can be used.
+  Result<PinnedRecovery> pin(const RewindRequest& request) const;
+  // Finds the one open alarm that fits; "" fits all. Without one, `or_rejected` takes the latest
+  // that was rejected within a week. Errors: as for ApproveRequest.
+  Result<Alarm> find_alarm(const std::string& folder, const std::string& server,
+                           bool or_rejected) const;
+
+ private:
+  Result<HistoryOrder> common_order(const RewindRequest& request) const;
+  Result<PinnedRecovery> pin_alarm(const RewindRequest& request, HistoryOrder order) const;
+  Status add_argument(const RewindRequest& request, const std::string& typed,
+                      const HistoryOrder& common, PinnedRecovery& pinned) const;
+
+  ReplicaDriver& driver_;
+  const Members& members_;
+  const Folders& folders_;
+  const CommandPaths paths_{driver_, folders_};
+};
+
+// Adds a warning, unless the plan has too many already.
+void add_warning(Plan& plan, const char* code, std::string text);
+// Makes the plan ask, because the argument selects more than it names.
+void warn_of_wider_selection(Plan& plan, const PinnedRecovery::Argument& argument,
+                             std::string_view why);
+
+}  // namespace syncline

@@ -1,0 +1,120 @@
+#include "node/daemon/commands/recovery_reply.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "protocol/ignore.h"
+
+namespace syncline {
+
+static void add_shown_lines(std::vector<RewindReply::Line>& lines,
+                            const std::vector<HistoryView::Line>& more, FolderId folder,
+                            const Replica& replica) {
+  for (const auto& [path, what] : more) {
+    if (lines.size() < limits::history_listed) lines.push_back({replica.shown(folder, path), what});
+  }
+}
+
+static void add_member_name(std::vector<std::string>& names, std::string name) {
+  if (names.size() < limits::members && std::ranges::count(names, name) == 0)
+    names.push_back(std::move(name));
+}
+
+void add_counts(RewindReply& reply, const HistoryView& view) {
+  reply.restored += view.restored;
+  reply.reverted += view.reverted;
+  reply.removed += view.removed;
+  reply.kept += view.kept;
+  reply.directories += view.directories;
+  reply.failed += view.failed;
+  reply.spared += view.spared;
+  reply.unverified += view.unverified;
+  reply.later += view.later;
+}
+
+void add_main_lines(RewindReply& reply, const HistoryView& view, const Replica& replica) {
+  add_shown_lines(reply.changes, view.changes, view.order.folder, replica);
+  add_shown_lines(reply.failures, view.failures, view.order.folder, replica);
+  add_shown_lines(reply.spared_paths, view.spared_paths, view.order.folder, replica);
+}
+
+// The folders of a server may share a disk, so their needs add up.
+static void add_space(RewindReply& reply, const HistoryView& view, const Members& members) {
+  for (const auto& [member, needed, free, replaced] : view.space) {
+    const std::string name = members.name_of(member);
+    auto sum = std::ranges::find(reply.space, name, &RewindReply::SpaceEstimate::server);
+    if (sum == reply.space.end()) sum = reply.space.insert(sum, {name, 0, free, 0});
+    sum->needed_bytes += needed;
+    sum->replaced_bytes += replaced;
+    if (sum->needed_bytes > free)
+      add_warning(reply.plan, kNoSpaceWarning, name + " may run out of disk space");
+  }
+}
+
+static void add_guidance(RewindReply& reply, const HistoryView& view, const std::string& folder) {
+  const std::string refill = "syncline folder refill " + shell_word(folder);
+  if (view.changes_rules && view.order.dry_run)
+    add_warning(reply.plan, kRulesChangeWarning,
+                "this changes the ignore rules, so the files that they hide may be copied to all "
+                "servers; after a break-in, first run on the attacked server: " +
+                    refill);
+  if (!view.surprises.empty())
+    add_warning(reply.plan, "surprises",
+                "the first files in the list were changed at another time or on another server "
+                "than most, so check that you mean them");
+  std::vector<std::string>& advice = reply.verdict.advice;
+  if (view.has_newer_rules && view.changes_rules && !view.order.dry_run)
+    advice.push_back(
+        "the old ignore rules are back; run this command again, to undo what the newer ones have "
+        "hidden");
+  if (view.has_newer_rules && !view.changes_rules)
+    advice.push_back(fmt::format(
+        "to put the old ignore rules back, run `syncline rewind {} --to {} --remove-new`, then run "
+        "this command again; after a break-in, first run on the attacked server: {}",
+        shell_word(folder + '/' + std::string(kIgnoreFile)), iso8601({view.order.at_ms}), refill));
+  if (view.order.what == HistoryOrder::What::reject && view.kept > 0 && !view.order.remove_new)
+    advice.push_back(
+        fmt::format("to remove the files that {} has added, run: syncline reject --folder {} "
+                    "--server {} --remove-new",
+                    reply.server, shell_word(folder), shell_word(reply.server)));
+}
+
+void add_result(RewindReply& reply, const HistoryView& view, const Replica& replica,
+                const Members& members, const Folders& folders) {
+  const FolderId folder = view.order.folder;
+  add_counts(reply, view);
+  add_main_lines(reply, view, replica);
+  add_shown_lines(reply.unverified_paths, view.unverified_paths, folder, replica);
+  add_shown_lines(reply.surprises, view.surprises, folder, replica);
+  add_shown_lines(reply.later_paths, view.later_paths, folder, replica);
+  // For a plain rewind, newer files are the users' uploads, and nobody needs their names.
+  if (view.order.what == HistoryOrder::What::reject || view.order.remove_new)
+    add_shown_lines(reply.kept_paths, view.kept_paths, folder, replica);
+  for (const NodeId& member : view.absent) add_member_name(reply.absent, members.name_of(member));
+  for (const NodeId& member : view.writers) add_member_name(reply.writers, members.name_of(member));
+  if (view.order.dry_run && view.order.what != HistoryOrder::What::check)
+    add_space(reply, view, members);
+  add_guidance(reply, view, folders.name_of(folder));
+}
+
+void add_unverified(RewindReply& reply, const std::string& path, std::string why) {
+  ++reply.unverified;
+  if (reply.unverified_paths.size() < limits::history_listed)
+    reply.unverified_paths.push_back({path.empty() ? reply.folder : path, std::move(why)});
+}
+
+void add_servers(RewindReply& reply, const std::vector<ServerState>& servers) {
+  for (const ServerState& server : servers) {
+    if (std::ranges::count(reply.verdict.servers, server.name, &ServerState::name) == 0)
+      reply.verdict.servers.push_back(server);
+  }
+}
+
+std::string advice_for(const ServerState& server, const std::string& folder) {
+  if (server.state == "down") return fmt::format("start {}, or evict it", server.name);
+  if (server.state == "paused")
+    return fmt::format("on {}, run `syncline folder resume {}`", server.name, shell_word(folder));
+  return fmt::format("fix what `syncline status` shows for {}", server.name);
+}
+
+}  // namespace syncline

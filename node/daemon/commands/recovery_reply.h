@@ -1,0 +1,21 @@
+#pragma once
+#include "node/daemon/commands/recovery_plan.h"
+
+// Puts what the replica has found into a RewindReply, with the warnings and the advice that follow
+// from it. A reply sums up the runs for several folders. Loop thread.
+namespace syncline {
+
+void add_counts(RewindReply& reply, const HistoryView& view);
+// Adds the lists that Replica::take_history_lines() empties.
+void add_main_lines(RewindReply& reply, const HistoryView& view, const Replica& replica);
+// Adds all of a run that is over.
+void add_result(RewindReply& reply, const HistoryView& view, const Replica& replica,
+                const Members& members, const Folders& folders);
+// An empty `path` stands for the folder.
+void add_unverified(RewindReply& reply, const std::string& path, std::string why);
+// Leaves out those that the reply has already.
+void add_servers(RewindReply& reply, const std::vector<ServerState>& servers);
+// Returns what to do so that the server gets the result.
+std::string advice_for(const ServerState& server, const std::string& folder);
+
+}  // namespace syncline

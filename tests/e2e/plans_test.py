@@ -1,0 +1,157 @@
+"""The node plans a recovery, "y" does what was shown, and "done" is true of every disk."""
+import re
+import shutil
+import time
+
+import e2e_case
+from e2e_case import tree
+from farm.clock import mark
+from terminal import Terminal
+
+PAUSE_S = 2.2  # changes that are further apart belong to different bursts
+PHOTOS = {f"{n:02}.jpg": f"photo {n}".ljust(100) for n in range(30)}
+
+
+class PlanTest(e2e_case.ClusterTest):
+    nodes = 2
+
+    def setUp(self):
+        super().setUp()
+        self.one, self.two = self.farm.nodes
+
+    def until(self, condition, what):
+        e2e_case.wait_until(condition, what, self.deadline(60))
+
+    def write(self, node, files):
+        for path, text in files.items():
+            (node.folder / path).parent.mkdir(parents=True, exist_ok=True)
+            (node.folder / path).write_text(text)
+        self.wait_equal()
+
+    def remove(self, node, *paths):
+        for path in paths:
+            (node.folder / path).unlink()
+        self.wait_equal()
+
+    def assert_disks(self, files):
+        """Does not wait, because the command has claimed that every server has the result."""
+        for node in self.farm.nodes:
+            found = {path: (node.folder / path).read_text() for path in tree.contents(node.folder)}
+            self.assertEqual(files, found, node.name)
+
+
+class Confirmations(PlanTest):
+    def ask_to_rewind(self):
+        self.write(self.one, {"damaged": "good", "other": "old"})
+        then = mark()
+        self.write(self.one, {"damaged": "bad"})
+        terminal = Terminal(self, self.two, "rewind", "uploads", "--to", then, "--remove-new")
+        self.assertIn("1 reverted, 0 removed", terminal.await_question())
+        return terminal
+
+    def test_later_changes_stay_and_are_named(self):
+        terminal = self.ask_to_rewind()
+        self.write(self.one, {"other": "edit", "new": "upload"})
+        done = terminal.answer("y")
+        self.assertRegex(done.stdout, "(?s)new: stays.*other: it has changed again")
+        self.assert_disks({"damaged": "good", "other": "edit", "new": "upload"})
+
+    def test_an_upload_does_not_disturb_the_confirmation(self):
+        terminal = self.ask_to_rewind()
+        self.write(self.one, {"d/new": "upload"})
+        self.assertEqual(0, terminal.answer("y").returncode)
+        self.assert_disks({"damaged": "good", "other": "old", "d/new": "upload"})
+
+    def test_a_change_of_a_planned_file_brings_a_new_question(self):
+        terminal = self.ask_to_rewind()
+        self.write(self.one, {"damaged": "repaired"})
+        done = terminal.answer("y\nn")
+        self.assertRegex(done.stdout, r"(?s)y/N.*out of date.*y/N")
+        self.assert_disks({"damaged": "repaired", "other": "old"})
+
+
+class Verdicts(PlanTest):
+    def test_a_repeated_command_is_done_only_when_the_paused_server_has_the_files(self):
+        self.write(self.one, {"a": "good", "b": "b", "d/c": "c", "d/shell.php": "shell"})
+        then = mark()
+        self.remove(self.two, "d/shell.php")
+        time.sleep(PAUSE_S)
+        shutil.rmtree(self.two.folder / "d")
+        self.remove(self.two, "b")
+        self.write(self.two, {"a": "bad"})
+        self.two.command("folder", "pause")
+        commands = (["a", "--at", then], ["b"], ["d"])
+        for words in commands * 2:
+            done = self.one.cli("restore", *words)
+            self.assert_refused(done, 1, "may not have been restored")
+            self.assertRegex(done.stdout, "(?s)INCOMPLETE.*on web2: .*paused.*folder resume")
+        self.two.command("folder", "resume", "--yes")
+        for words in commands:
+            verdict = self.one.json("restore", *words)
+            self.assertEqual((True, []), (verdict["complete"], verdict["servers"]))
+        self.assert_disks({"a": "good", "b": "b", "d/c": "c"})
+
+    def test_a_file_behind_a_newer_rule_is_gone_when_a_rewind_is_done(self):
+        good = {".synclineignore": "/cache/\n", "a": "a"}
+        self.write(self.one, good)
+        rewind = ("rewind", "uploads", "--to", mark(), "--remove-new", "--yes")
+        self.write(self.one, {"shell.php": "shell"})
+        self.write(self.one, {".synclineignore": "/cache/\n*.php\n"})
+        first = self.two.cli(*rewind)
+        self.assertRegex(first.stdout, "(?s)folder refill.*INCOMPLETE.*shell.php: an ignore rule")
+        self.two.command(*rewind)
+        self.assert_disks(good)
+
+    def test_the_advice_about_newer_rules_lets_a_directory_be_rewound(self):
+        self.write(self.one, {".synclineignore": "/cache/\n", "d/a": "a"})
+        rewind = ("rewind", "uploads/d", "--to", mark(), "--yes")
+        self.remove(self.one, "d/a")
+        self.write(self.one, {".synclineignore": "/cache/\n/backups/\n"})
+        advice = re.search("`syncline (rewind .*?)`", self.two.cli(*rewind).stdout)[1]
+        self.two.command(*advice.split(), "--yes")
+        self.two.command(*rewind)
+        self.assert_disks({".synclineignore": "/cache/\n", "d/a": "a"})
+
+    def test_many_named_paths_are_one_run(self):
+        files = {f"{n % 7}/{n}": str(n) for n in range(1100)}
+        self.write(self.one, files)
+        self.remove(self.one, *files)
+        named = dict(list(files.items())[:1000])
+        self.assertEqual(1000, self.two.json("restore", *named)["restored"])
+        self.assert_disks(named)
+        self.assertEqual(1, self.two.log.read_text().count("from the history:"))
+
+
+class Alarms(PlanTest):
+    def attack(self):
+        """Leaves a mass change on web1, after which two web shells were deleted."""
+        self.one.command("config", "set", "mass_change_files", "10")
+        self.write(self.one, {**PHOTOS, "x.php": "shell", "y.php": "shell 2", "z.css": "old"})
+        time.sleep(PAUSE_S + 1)
+        (self.one.folder / "ransom.txt").write_text("pay")
+        self.remove(self.one, *PHOTOS)
+        self.until(lambda: self.two.status()["folders"][0]["alarms"], "the alarm is raised")
+        time.sleep(PAUSE_S)
+        self.remove(self.one, "x.php")
+        self.remove(self.two, "y.php")
+        self.write(self.one, {"z.css": "edit"})
+
+    def test_the_advised_undo_takes_back_only_the_mass_change(self):
+        self.attack()
+        undo = re.search("to undo that, run `syncline (.*?)`", self.two.command("status"))[1]
+        done = self.two.command(*undo.split(), "--yes")
+        self.assert_disks({**PHOTOS, "ransom.txt": "pay", "z.css": "edit"})
+        self.assertRegex(done, "(?s)ransom.txt: stays.*x.php: stays deleted.*z.css: stays changed")
+        self.write(self.one, {"upload": "honest"})
+        self.two.command(*re.search(r"run: syncline (.*)\n\Z", done)[1].split(), "--yes")
+        self.assert_disks({**PHOTOS, "z.css": "edit", "upload": "honest"})
+
+    def test_a_literal_rewind_lists_the_returning_shells_first(self):
+        self.attack()
+        (alarm,) = self.two.status()["folders"][0]["alarms"]
+        plan = self.two.cli("rewind", "uploads", "--to", alarm["since"]).stdout
+        self.assertEqual(["x.php", "y.php"], sorted(re.findall(r"(\S+): back", plan)[:2]), plan)
+
+
+if __name__ == "__main__":
+    e2e_case.main()
