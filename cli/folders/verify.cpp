@@ -3,6 +3,7 @@
 #include "cli/ask.h"
 #include "cli/commands.h"
 #include "cli/output.h"
+#include "cli/progress.h"
 #include "cli/recover/losses.h"
 #include "cli/table.h"
 #include "protocol/text/plural.h"
@@ -58,30 +59,49 @@ int judge_comparison(const VerifyReply& reply) {
   return kFailed;
 }
 
+// Returns 0 if the node does not say.
+std::uint64_t files_to_verify(const Context& context, const std::string& folder) {
+  const StatusReply status = ask(context.home, StatusRequest{}).value_or(StatusReply{});
+  std::uint64_t files = 0;
+  for (const FolderStatus& each : status.folders)
+    if (folder.empty() || each.name == folder) files += each.files;
+  return files;
+}
+
 // The requests are short, because the node notices a Ctrl-C only when the next one fails to come.
-int run_verify(const Context& context, VerifyRequest request) {
+Result<VerifyReply> follow_verify(const Context& context, VerifyRequest request) {
+  ProgressDisplay progress(context, "checking files");
+  const std::uint64_t total = files_to_verify(context, request.folder);
   request.timeout_ms = 250;
   for (bool has_announced = false;;) {
-    const auto reply = ask(context.home, request);
-    if (!reply) return failed(reply.error());
+    auto reply = ask(context.home, request);
+    if (!reply) return reply;
     request.run = reply->run;
-    if (reply->replacing > 0 && !std::exchange(has_announced, true))
+    progress.count(reply->files + reply->changed + reply->unreadable_count, total);
+    if (reply->replacing > 0 && !std::exchange(has_announced, true)) {
+      progress.erase();
       announce(context, counted(reply->replacing, "damaged file") +
                             " will be copied to the history directory, and then replaced\n");
-    if (!reply->done) continue;
-    tell(context, *reply, render_verified(*reply));
-    const std::uint64_t left = reply->damaged_count + reply->unreadable_count - reply->repaired;
-    if (left == 0) return judge_comparison(*reply);
-    if (!reply->copy_error.empty())
-      return failed({Error::Code::io,
-                     "a damaged file was not replaced, because no copy of it could be kept: " +
-                         reply->copy_error + "; fix that, and try again"});
-    fmt::print(stderr, "syncline: {} file{} damaged or unreadable{}\n", left,
-               left == 1 ? " is" : "s are",
-               request.repair ? "; `syncline status` shows why they cannot be repaired"
-                              : "; to repair them, run: syncline verify --repair");
-    return kFailed;
+    }
+    if (reply->done) return reply;
   }
+}
+
+int run_verify(const Context& context, const VerifyRequest& request) {
+  const auto reply = follow_verify(context, request);
+  if (!reply) return failed(reply.error());
+  tell(context, *reply, render_verified(*reply));
+  const std::uint64_t left = reply->damaged_count + reply->unreadable_count - reply->repaired;
+  if (left == 0) return judge_comparison(*reply);
+  if (!reply->copy_error.empty())
+    return failed(
+        {Error::Code::io, "a damaged file was not replaced, because no copy of it could be kept: " +
+                              reply->copy_error + "; fix that, and try again"});
+  fmt::print(stderr, "syncline: {} file{} damaged or unreadable{}\n", left,
+             left == 1 ? " is" : "s are",
+             request.repair ? "; `syncline status` shows why they cannot be repaired"
+                            : "; to repair them, run: syncline verify --repair");
+  return kFailed;
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include "cli/commands.h"
 #include "cli/output.h"
 #include "cli/process.h"
+#include "cli/progress.h"
 #include "cli/service.h"
 #include "cli/setup/releases.h"
 #include "cli/setup/setup.h"
@@ -91,15 +92,24 @@ void print_joined(const SetupReport& node, const StatusReply& status) {
         shell_word(printable(name)));
 }
 
-Status start_new_node(const SetupReport& node, bool quiet) {
+Result<StatusReply> start_and_await_sync(const Context& context, const SetupReport& node) {
+  ProgressDisplay progress(context, "starting the service");
+  return start_service().and_then([&] {
+    progress.begin(node.inviter.empty() ? "scanning files" : "syncing files");
+    return await_first_sync(node.home, &progress);
+  });
+}
+
+Status start_new_node(const Context& context, const SetupReport& node) {
+  const bool quiet = context.json;
   const bool managed = service_manages(node.home), founded = node.inviter.empty();
   if (founded && (quiet || !managed)) warn_of_rsync_jobs(node.folder);
   if (!managed) {
     if (!quiet) print_manual_start(node);
     return {};
   }
-  if (const Status started = start_service(); !started || quiet) return started;
-  const auto status = await_first_sync(node.home);
+  if (quiet) return start_service();
+  const auto status = start_and_await_sync(context, node);
   if (!status) return tl::unexpected(status.error());
   if (founded) return print_founded(node, *status);
   print_joined(node, *status);
@@ -121,6 +131,13 @@ std::vector<std::string> synclined_words(const std::string& home, const SetupOpt
   return words;
 }
 
+// The display's line is short, so that a message of synclined covers it.
+Result<ProcessResult> make_home(const Context& context, const SetupOptions& setup) {
+  const char* activity = setup.dry_run ? "comparing" : setup.joins ? "joining" : "setting up";
+  const ProgressDisplay progress(context, activity);
+  return run_process(synclined_words(context.home, setup));
+}
+
 // Has synclined make the home, starts the service if there is one, and prints what to do next.
 int set_up_node(const Context& context, SetupOptions setup) {
   if (const Status good = check_folder_argument(setup.folder, user_is_privileged()); !good)
@@ -133,7 +150,7 @@ int set_up_node(const Context& context, SetupOptions setup) {
     if (!asked) return failed(asked.error());
   }
   if (setup.joins) uv_os_setenv("SYNCLINE_JOIN_TOKEN", setup.token.c_str());
-  const auto made = run_process(synclined_words(context.home, setup));
+  const auto made = make_home(context, setup);
   uv_os_unsetenv("SYNCLINE_JOIN_TOKEN");
   if (!made) return failed(made.error());
   if (made->status != 0) return made->status;  // synclined has said why
@@ -157,7 +174,7 @@ int set_up_node(const Context& context, SetupOptions setup) {
                  node->node, printable(node->folder));
     return kDone;
   }
-  return exit_status(start_new_node(*node, context.json));
+  return exit_status(start_new_node(context, *node));
 }
 
 std::string check_host_port(const std::string& text) {

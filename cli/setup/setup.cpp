@@ -46,7 +46,7 @@ void warn_of_rsync_jobs(const std::string& folder) {
         "  done so yet, disable it or make it harmless, as the manual's tutorial shows.\n");
 }
 
-Result<StatusReply> await_first_sync(const std::string& home) {
+Result<StatusReply> await_first_sync(const std::string& home, ProgressDisplay* progress) {
   const auto until = std::chrono::steady_clock::now() + kFirstSyncTimeout;
   for (;;) {
     auto status = ask(home, StatusRequest{});
@@ -54,6 +54,9 @@ Result<StatusReply> await_first_sync(const std::string& home) {
       return fail(Error::Code::refused, "Syncline is running, but not syncing: " + status->reason +
                                             "; see: syncline doctor");
     if (!status || status->ready || std::chrono::steady_clock::now() > until) return status;
+    const std::uint64_t files = status->totals.files;
+    const std::uint64_t missing = std::min(files, status->totals.pending);
+    if (progress) progress->count(files - missing, missing > 0 ? files : 0);
     std::this_thread::sleep_for(std::chrono::milliseconds(50));
   }
 }

@@ -1,6 +1,7 @@
 #pragma once
 #include <string>
 
+#include "cli/progress.h"
 #include "protocol/control/control.h"
 
 // What the commands share that bring a folder into a cluster.
@@ -13,8 +14,9 @@ std::string join_command(const std::string& token, const std::string& folder);
 // Names the rsync jobs that touch this absolute folder, on standard error.
 void warn_of_rsync_jobs(const std::string& folder);
 
-// Blocks until the node is ready, for at most 15 s. Returns its latest status.
-Result<StatusReply> await_first_sync(const std::string& home);
+// Blocks until the node is ready, for at most 15 s. Returns its latest status. Counts the files
+// that are on this server in `progress`, if that is given.
+Result<StatusReply> await_first_sync(const std::string& home, ProgressDisplay* progress = nullptr);
 
 // Returns "N files (SIZE) OUTCOME" and the first paths, or "" for an empty group.
 std::string preview_lines(const PreviewGroup& group, std::string_view outcome,

@@ -18,7 +18,7 @@ int run_doctor(const Context& context, RunDoctor doctor) {
       return failed(good.error());
     doctor.folder = absolute_path(doctor.folder);
   }
-  const auto diagnostics = examine(context.home, doctor);
+  const auto diagnostics = examine(context, doctor);
   if (!diagnostics) return failed(diagnostics.error());
   if (doctor.report) return print(bug_report(context.home, *diagnostics)) ? kDone : kFailed;
   print(context.json ? diagnostics_json(*diagnostics) : render(*diagnostics));

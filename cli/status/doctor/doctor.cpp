@@ -6,6 +6,7 @@
 
 #include "cli/ask.h"
 #include "cli/process.h"
+#include "cli/progress.h"
 #include "cli/servers/members.h"
 #include "cli/setup/import/rsync_jobs.h"
 #include "cli/setup/releases.h"
@@ -98,8 +99,8 @@ Diagnostics check_disposable(const std::string& home) {
   return found;
 }
 
-Diagnostics examine_running(const std::string& home, const RunDoctor& options,
-                            const StatusReply& s) {
+Diagnostics examine_running(const std::string& home, const RunDoctor& options, const StatusReply& s,
+                            ProgressDisplay& progress) {
   const MembersReply members = ask(home, MembersRequest{}).value_or(MembersReply{});
   if (is_former_member(members)) {
     return {{Diagnostic::Grade::bad,
@@ -114,7 +115,10 @@ Diagnostics examine_running(const std::string& home, const RunDoctor& options,
   for (const auto check : {check_copies, check_clocks, check_watches}) append(found, check(s));
   append(found, check_disposable(home));
   append(found, check_free_space(home));
+  progress.begin("checking folders");
+  std::size_t checked = 0;
   for (const FolderStatus& folder : s.folders) {
+    progress.count(checked++, s.folders.size());
     append(found, check_free_space(folder.path));
     const auto symlink = check_symlinks(folder.path);
     if (symlink) found.push_back(*symlink);
@@ -126,6 +130,7 @@ Diagnostics examine_running(const std::string& home, const RunDoctor& options,
     }
     append(found, check_other_programs(folder.path));
   }
+  progress.begin("checking the web server");
   const auto http = parse_address(s.http);
   std::vector<std::string> paths;
   for (const FolderStatus& folder : s.folders) paths.push_back(folder.path);
@@ -135,10 +140,12 @@ Diagnostics examine_running(const std::string& home, const RunDoctor& options,
 
 }  // namespace
 
-Result<Diagnostics> examine(const std::string& home, const RunDoctor& options) {
+Result<Diagnostics> examine(const Context& context, const RunDoctor& options) {
+  const std::string& home = context.home;
+  ProgressDisplay progress(context, "checking");
   if (!options.folder.empty()) return examine_directory(options);
   const auto status = ask(home, StatusRequest{});
-  if (status) return examine_running(home, options, *status);
+  if (status) return examine_running(home, options, *status, progress);
   std::error_code unreadable;
   if (!std::filesystem::exists(home + "/cluster", unreadable))
     return tl::unexpected(status.error());

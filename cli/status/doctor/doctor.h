@@ -1,6 +1,7 @@
 #pragma once
 #include <string>
 
+#include "cli/command.h"
 #include "cli/status/doctor/diagnostic.h"
 #include "protocol/error.h"
 
@@ -15,6 +16,6 @@ struct RunDoctor {
 
 // Runs every check that applies. A node that does not answer gives a diagnostic. Fails if there is
 // no node to examine, or if `options.folder` cannot be tried. Blocks for about a second per folder.
-Result<Diagnostics> examine(const std::string& home, const RunDoctor& options);
+Result<Diagnostics> examine(const Context& context, const RunDoctor& options);
 
 }  // namespace syncline
