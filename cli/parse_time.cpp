@@ -20,10 +20,13 @@ static std::int64_t as_local_time(std::int64_t ms) {
   return std::int64_t{std::mktime(&fields)} * 1000 + ms % 1000;
 }
 
-// A day is not always 24 hours, so this counts by the calendar.
-static std::string local_date(WallTime now, int days_back) {
-  const auto seconds = static_cast<std::time_t>(now.ms / 1000);
-  std::tm day = *std::localtime(&seconds);
+// A day is not always 24 hours, so this counts by the calendar. Without an offset, the zone is the
+// local one.
+static std::string date_in_zone(WallTime now, std::optional<std::int64_t> offset_ms,
+                                int days_back) {
+  const auto seconds =
+      static_cast<std::time_t>((static_cast<std::int64_t>(now.ms) + offset_ms.value_or(0)) / 1000);
+  std::tm day = offset_ms ? *std::gmtime(&seconds) : *std::localtime(&seconds);
   day.tm_mday -= days_back;
   day.tm_hour = 12;
   std::mktime(&day);
@@ -45,18 +48,44 @@ static std::optional<std::int64_t> utc_ms(std::string_view date, std::string_vie
 
 constexpr std::string_view kEpochDate = "1970-01-01";
 
-// Reads a time of day, perhaps with a zone.
-static std::optional<WallTime> time_on(std::string_view date, std::string_view text) {
-  const std::string_view zone = text.substr(std::min(text.find_first_of("z+-"), text.size()));
-  auto ms = utc_ms(date, text.substr(0, text.size() - zone.size()));
+// Reads "+01", "+0100" or "-03:30" as ms east of UTC. Refuses offsets that no zone has.
+static std::optional<std::int64_t> zone_offset_ms(std::string_view zone) {
+  constexpr std::int64_t kQuarterMs = 15 * 60'000, kHourMs = 4 * kQuarterMs;
+  std::string clock(zone.substr(1));
+  if (clock.size() == 2) clock += "00";
+  if (clock.size() == 4 && clock.find(':') == std::string::npos) clock.insert(2, ":");
+  const auto ms = clock.size() <= 5 ? utc_ms(kEpochDate, clock) : std::nullopt;
+  const bool is_east = zone[0] == '+';
+  if (!ms || *ms % kQuarterMs != 0 || *ms > (is_east ? 14 : 12) * kHourMs) return std::nullopt;
+  return is_east ? *ms : -*ms;
+}
+
+// Returns where the zone at the end of a lower-case text begins, or the text's size.
+static std::size_t zone_position(std::string_view text) {
+  for (const std::string_view name : {"z", "utc", "gmt"})
+    if (text.ends_with(name)) return text.size() - name.size();
+  return std::min(text.find_first_of("+-", text.find(':')), text.size());
+}
+
+// "10:00-11:00" could be a time in Samoa. It counts as one only with seconds, or in the form of
+// ISO 8601, which is how programs write it.
+bool is_period(std::string_view text) {
+  const std::size_t colon = text.find(':'), dash = text.find('-', colon);
+  if (dash == std::string_view::npos) return false;
+  const std::string_view start = text.substr(0, dash), end = text.substr(dash + 1);
+  if (end.size() == 4 && end.find(':') == std::string_view::npos) return false;  // "-0500"
+  const std::size_t date_size = kEpochDate.size();
+  const bool is_iso =
+      colon > date_size && (text[date_size] == 'T' || text[date_size] == 't') && text[4] == '-';
+  const bool has_seconds = start.rfind(':') != colon;
+  return !(is_iso || has_seconds) || std::ranges::count(end, ':') > 1;
+}
+
+static std::optional<WallTime> time_on(std::string_view date, std::string_view clock,
+                                       std::optional<std::int64_t> offset_ms) {
+  auto ms = utc_ms(date, clock);
   if (!ms) return std::nullopt;
-  if (zone.empty()) {
-    ms = as_local_time(*ms);
-  } else if (zone != "z") {
-    const auto offset = utc_ms(kEpochDate, zone.substr(1));
-    if (!offset || zone[0] == 'z') return std::nullopt;
-    *ms += zone[0] == '+' ? -*offset : *offset;
-  }
+  ms = offset_ms ? *ms - *offset_ms : as_local_time(*ms);
   return *ms > 0 ? std::optional(WallTime{static_cast<std::uint64_t>(*ms)}) : std::nullopt;
 }
 
@@ -73,15 +102,24 @@ static std::optional<std::uint64_t> age_ms(std::string_view text) {
 std::optional<WallTime> parse_time(std::string_view typed, WallTime now) {
   if (const auto ms = age_ms(typed))
     return *ms < now.ms ? std::optional(WallTime{now.ms - *ms}) : std::nullopt;
+  if (is_period(typed)) return std::nullopt;
   std::string text = ascii_lower(std::string(typed));
+  std::optional<std::int64_t> offset;
+  if (const std::size_t zone = zone_position(text); zone < text.size()) {
+    const bool is_number = text[zone] == '+' || text[zone] == '-';
+    offset = is_number ? zone_offset_ms(text.substr(zone)) : std::optional<std::int64_t>(0);
+    if (!offset) return std::nullopt;
+    text.resize(zone);
+    if (text.ends_with(' ')) text.pop_back();
+  }
   for (const auto& [word, days_back] : {std::pair("today", 0), std::pair("yesterday", 1)})
     if (typed.starts_with(word))
-      text.replace(0, std::string_view(word).size(), local_date(now, days_back));
+      text.replace(0, std::string_view(word).size(), date_in_zone(now, offset, days_back));
   const std::size_t date_size = kEpochDate.size();
-  if (text.size() == date_size && text[4] == '-') return time_on(text, "00:00");
+  if (text.size() == date_size && text[4] == '-') return time_on(text, "00:00", offset);
   if (text.find_first_of("t ") == date_size)
-    return time_on(text.substr(0, date_size), text.substr(date_size + 1));
-  return time_on(local_date(now, 0), text);
+    return time_on(text.substr(0, date_size), text.substr(date_size + 1), offset);
+  return time_on(date_in_zone(now, offset, 0), text, offset);
 }
 
 std::optional<WallTime> parse_time(std::string_view text) {

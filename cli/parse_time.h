@@ -12,8 +12,12 @@ inline constexpr const char* kTimeForms =
 // - "yesterday" is 24 hours ago, as for date(1) and git.
 // - A day, a time of day, or both: "2026-05-04", "today", "10:42", "yesterday 10:42", RFC 3339. A
 //   day alone means its start. Seconds are optional, and a time without a zone is local.
+// - A zone is "Z", "UTC", "GMT", "+0100" or "+01:00". "10:42 UTC" is on today's date in that zone.
 std::optional<WallTime> parse_time(std::string_view text, WallTime now);
 // The same, for the system's clock.
 std::optional<WallTime> parse_time(std::string_view text);
+
+// True for two times with a dash between them, such as "10:20-10:25", which parse_time() refuses.
+bool is_period(std::string_view text);
 
 }  // namespace syncline

@@ -116,6 +116,9 @@ Option Command::arguments(const char* name, std::vector<std::string>& values, co
 
 Option Command::time(const char* name, WallTime& value) {
   const auto take = [name, &value](const std::string& text) {
+    if (is_period(text))
+      throw CLI::ValidationError(
+          name, text + " looks like a period; give one time, and write a zone as UTC or -0500");
     const auto parsed = parse_time(text);
     if (!parsed) throw CLI::ValidationError(name, text + " is not a time like " + kTimeForms);
     value = *parsed;

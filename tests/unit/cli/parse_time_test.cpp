@@ -24,6 +24,27 @@ TEST(ParseTime, AcceptsRfc3339AndDurations) {
   EXPECT_EQ(parsed("10m ago"), "2026-05-04T11:50:00.000Z");
 }
 
+TEST(ParseTime, AcceptsTheZonesThatLogsAndPeopleWrite) {
+  for (const char* text :
+       {"10:42 UTC", "10:42utc", "2026-05-04 10:42:00 GMT", "today 10:42 Z", "11:42 +0100",
+        "2026-05-04 11:42:00+01", "2026-05-04T16:27:00+0545", "05:42 -0500", "05:42:00-05:00",
+        "2026-05-04 11:42 +01:00", "2026-05-04T00:42-10:00"})
+    EXPECT_EQ(parsed(text), "2026-05-04T10:42:00.000Z") << text;
+  EXPECT_EQ(parsed("2026-05-01 UTC"), "2026-05-01T00:00:00.000Z");
+}
+
+TEST(ParseTime, ATimeWithAZoneIsOnThatZonesDate) {
+  EXPECT_EQ(parsed("00:30 +1300"), "2026-05-04T11:30:00.000Z");
+  EXPECT_EQ(parsed("yesterday 23:30 +1300"), "2026-05-04T10:30:00.000Z");
+}
+
+TEST(ParseTime, APeriodIsNotTakenForAZone) {
+  for (const char* text : {"10:20-10:25", "10:00-11:00", "9:00-9:30", "10:00 - 11:00", "10:00-11",
+                           "yesterday 10:00-11:00", "2026-05-04 10:00-10:30", "10:00:00-10:30:00",
+                           "10:20:00-10:25", "13:00:00-14:00", "10:20-1025"})
+    EXPECT_EQ(parsed(text), "refused") << text;
+}
+
 TEST(ParseTime, AcceptsWordsSuchAsYesterdayAndAgo) {
   EXPECT_EQ(parsed("now"), "2026-05-04T12:00:00.000Z");
   EXPECT_EQ(parsed("yesterday"), "2026-05-03T12:00:00.000Z");
