@@ -76,9 +76,10 @@ Result<Diff> diff_conflict(const ConflictShowReply& reply) {
   if (!loser) return tl::unexpected(loser.error());
   if (!is_text(*live) || !is_text(*loser))
     return Diff{*live == *loser, false, sides + "the contents differ\n"};
-  return Diff{
-      *live == *loser, true,
-      safe_text(unified_diff(*live, *loser, name_of(c.winner, c.path), name_of(c.loser, c.path)))};
+  return unified_diff(*live, *loser, name_of(c.winner, c.path), name_of(c.loser, c.path))
+      .map([&](const std::string& lines) {
+        return Diff{*live == *loser, true, safe_text(lines)};
+      });
 }
 
 std::string diff_json(const ConflictShowReply& conflict, const Diff& diff) {

@@ -15,12 +15,13 @@ struct Diff {
 
 // Compares the live file (---) with the loser (+++), reading the two files that the node named.
 // Error::not_found: the bytes are not on this node. Error::io: a file cannot be read.
+// Error::full: as for unified_diff().
 Result<Diff> diff_conflict(const ConflictShowReply& conflict);
 std::string diff_json(const ConflictShowReply& conflict, const Diff& diff);
 
-// Returns a unified diff with three lines of context, or "" for equal texts. A changed region of
-// more than about 20,000 lines is shown as replaced whole.
-std::string unified_diff(std::string_view old_text, std::string_view new_text,
-                         std::string_view old_name, std::string_view new_name);
+// Returns a unified diff with three lines of context, or "" for equal texts. Error::full: a text
+// has more than a million lines, or the search for the differences would take over about a second.
+Result<std::string> unified_diff(std::string_view old_text, std::string_view new_text,
+                                 std::string_view old_name, std::string_view new_name);
 
 }  // namespace syncline

@@ -1,18 +1,25 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <dtl/dtl.hpp>
+#include <map>
+#include <optional>
 #include <vector>
 
 #include "cli/status/diff.h"
+#include "cli/table.h"
 
 namespace syncline {
 namespace {
 
 using Lines = std::vector<std::string_view>;  // with their newlines
 
-// Counted in both texts, from the first change to the last. The time can grow with its square.
-constexpr std::size_t kMaxComparedLines = 40'000;
+// Each line costs about 200 bytes of memory, however short it is.
+constexpr std::size_t kMaxDiffLines = 1'000'000;
+// The search compares lines about as often as the square of the number of differences, up to a few
+// thousand of them, and from there in proportion. This many comparisons take about a second.
+constexpr std::uint64_t kMaxLineComparisons = 100'000'000;
 constexpr std::size_t kContext = 3;
 
 Lines split(std::string_view text) {
@@ -30,22 +37,97 @@ enum class Op : std::uint8_t { keep, remove, add };
 // The edits that turn `a` into `b`, in order.
 using Script = std::vector<Op>;
 
-// dtl finds the edits. Its own printer is not used: that numbers empty sides wrongly, and cannot
-// mark a missing last newline.
-Script compare(const Lines& a, const Lines& b) {
-  Script script;
-  if (a.size() + b.size() > kMaxComparedLines) {
-    script.assign(a.size(), Op::remove);
-    script.insert(script.end(), b.size(), Op::add);
-    return script;
+// The lines of a text that the other text has too, as numbers, and their positions. All other lines
+// are changed in any case, so a rewritten part costs the search nothing.
+struct SharedLines {
+  std::vector<std::size_t> numbers, positions;
+};
+std::array<SharedLines, 2> shared_lines(const Lines& a, const Lines& b) {
+  // Not a hash table, because the site chooses the lines, and could make them collide.
+  std::map<std::string_view, std::size_t> first_in_a;
+  std::vector<std::size_t> numbers_of_a;
+  for (const std::string_view line : a)
+    numbers_of_a.push_back(first_in_a.try_emplace(line, numbers_of_a.size()).first->second);
+  std::array<SharedLines, 2> shared;
+  std::vector<bool> is_in_b(a.size());
+  for (std::size_t i = 0; i < b.size(); ++i) {
+    const auto found = first_in_a.find(b[i]);
+    if (found == first_in_a.end()) continue;
+    is_in_b[found->second] = true;
+    shared[1].numbers.push_back(found->second);
+    shared[1].positions.push_back(i);
   }
-  dtl::Diff<std::string_view> diff(a, b, /*deletesFirst=*/true);
+  for (std::size_t i = 0; i < a.size(); ++i) {
+    if (!is_in_b[numbers_of_a[i]]) continue;
+    shared[0].numbers.push_back(numbers_of_a[i]);
+    shared[0].positions.push_back(i);
+  }
+  return shared;
+}
+
+// dtl cannot be interrupted. So past the limit all lines count as equal, which ends its search.
+struct LimitedComparison {
+  std::uint64_t* count = nullptr;
+  bool impl(std::size_t a, std::size_t b) const { return ++*count > kMaxLineComparisons || a == b; }
+};
+
+// dtl finds the lines that stay. Its own printer is not used: that numbers empty sides wrongly, and
+// cannot mark a missing last newline. Returns nullopt if there are too many differences.
+std::optional<Script> compare(const Lines& a, const Lines& b) {
+  const auto [of_a, of_b] = shared_lines(a, b);
+  std::uint64_t comparisons = 0;
+  dtl::Diff<std::size_t, std::vector<std::size_t>, LimitedComparison> diff(
+      of_a.numbers, of_b.numbers, LimitedComparison{&comparisons});
   diff.compose();
-  for (const auto& [line, edit] : diff.getSes().getSequence())
-    script.push_back(edit.type == dtl::SES_COMMON ? Op::keep
-                     : edit.type == dtl::SES_ADD  ? Op::add
-                                                  : Op::remove);
+  if (comparisons > kMaxLineComparisons) return std::nullopt;
+  Script script;
+  std::size_t x = 0, y = 0;
+  const auto change_up_to = [&](std::size_t next_x, std::size_t next_y) {
+    script.insert(script.end(), next_x - x, Op::remove);
+    script.insert(script.end(), next_y - y, Op::add);
+    x = next_x + 1;
+    y = next_y + 1;
+  };
+  std::size_t i = 0, j = 0;
+  for (const auto& [line, edit] : diff.getSes().getSequence()) {
+    if (edit.type == dtl::SES_COMMON) {
+      change_up_to(of_a.positions[i], of_b.positions[j]);
+      script.push_back(Op::keep);
+    }
+    if (edit.type != dtl::SES_ADD) ++i;
+    if (edit.type != dtl::SES_DELETE) ++j;
+  }
+  change_up_to(a.size(), b.size());
   return script;
+}
+
+// Both ends are mostly equal, and are kept out of the search.
+std::optional<Script> edits_between(const Lines& a, const Lines& b) {
+  const auto ends = std::ranges::mismatch(a, b);
+  const auto prefix = static_cast<std::size_t>(ends.in1 - a.begin());
+  std::size_t suffix = 0;
+  while (suffix < std::min(a.size(), b.size()) - prefix &&
+         a[a.size() - 1 - suffix] == b[b.size() - 1 - suffix])
+    ++suffix;
+  const auto middle = [&](const Lines& lines) {
+    return Lines(lines.begin() + static_cast<std::ptrdiff_t>(prefix),
+                 lines.end() - static_cast<std::ptrdiff_t>(suffix));
+  };
+  auto script = compare(middle(a), middle(b));
+  if (!script) return script;
+  script->insert(script->begin(), prefix, Op::keep);
+  script->insert(script->end(), suffix, Op::keep);
+  return script;
+}
+
+bool has_too_many_lines(std::string_view text) {
+  return static_cast<std::size_t>(std::ranges::count(text, '\n')) > kMaxDiffLines;
+}
+
+tl::unexpected<Error> not_compared(const std::string& why) {
+  return fail(Error::Code::full,
+              "the versions differ, but their lines were not compared, because " + why +
+                  "; `syncline conflicts show` names both files for another program");
 }
 
 void put(std::string& out, char sign, std::string_view line) {
@@ -81,25 +163,15 @@ std::vector<Hunk> hunks(const Script& script) {
 
 }  // namespace
 
-std::string unified_diff(std::string_view old_text, std::string_view new_text,
-                         std::string_view old_name, std::string_view new_name) {
-  if (old_text == new_text) return {};
-  Lines a = split(old_text), b = split(new_text);
-  // Both ends are mostly equal: keep them out of the search.
-  const auto ends = std::ranges::mismatch(a, b);
-  const auto prefix = static_cast<std::size_t>(ends.in1 - a.begin());
-  std::size_t suffix = 0;
-  while (suffix < std::min(a.size(), b.size()) - prefix &&
-         a[a.size() - 1 - suffix] == b[b.size() - 1 - suffix])
-    ++suffix;
-  const auto middle = [&](const Lines& lines) {
-    return Lines(lines.begin() + static_cast<std::ptrdiff_t>(prefix),
-                 lines.end() - static_cast<std::ptrdiff_t>(suffix));
-  };
-  Script script(prefix, Op::keep);
-  const Script inner = compare(middle(a), middle(b));
-  script.insert(script.end(), inner.begin(), inner.end());
-  script.insert(script.end(), suffix, Op::keep);
+Result<std::string> unified_diff(std::string_view old_text, std::string_view new_text,
+                                 std::string_view old_name, std::string_view new_name) {
+  if (old_text == new_text) return "";
+  if (has_too_many_lines(old_text) || has_too_many_lines(new_text))
+    return not_compared(fmt::format("one has more than {} lines", human_count(kMaxDiffLines)));
+  const Lines a = split(old_text), b = split(new_text);
+  const auto edits = edits_between(a, b);
+  if (!edits) return not_compared("they have too many differences");
+  const Script& script = *edits;
 
   std::string out = fmt::format("--- {}\n+++ {}\n", old_name, new_name);
   std::size_t at = 0, x = 0, y = 0;
