@@ -1,4 +1,6 @@
 #pragma once
+#include <set>
+
 #include "node/replica/ledger/folder_scope.h"
 #include "storage/index/history_table.h"
 
@@ -20,13 +22,14 @@ class ConflictBudget {
   bool admits(std::uint64_t size) const { return used_.fits(budget_) || size < refused_from_; }
 
   void on_changed(const Conflict& conflict);
-  // Recomputes used() if a conflict or the budget has changed. That costs O(open conflicts), so it
-  // is rate-limited.
+  // Recomputes used() after a new conflict, or a change of the budget. That costs O(open
+  // conflicts), so it is rate-limited.
   void update(const Footprint& budget);
 
  private:
   const FolderScope& folder_;
   const HistoryTable& table_;
+  std::set<std::pair<std::uint64_t, Hash128>> counted_;  // the losers of the last count, by size
   Footprint used_, budget_{UINT64_MAX, UINT64_MAX};
   // The smallest size that is refused while over the budget, and the earliest time of the next
   // count.

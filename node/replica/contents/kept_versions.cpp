@@ -7,6 +7,8 @@
 namespace syncline::core {
 
 constexpr std::size_t kMaxKeepJobs = 4;
+// Thousands of conflicts can be closed at once, and their contents then fall due together.
+constexpr std::size_t kMaxDropJobs = 256;
 constexpr unsigned kLoserDenials = 3;
 // How often to ask again for contents that only an absent member has. If the cluster has forgotten
 // that member by then, the conflict can be closed.
@@ -174,32 +176,42 @@ void KeptVersions::unpin(const Hash128& hash) {
 // The drop is delayed because a resolved conflict is often followed by another with the same
 // contents.
 void KeptVersions::drop_later(const Hash128& hash) {
-  if (!is_needed(hash)) drop_at_ms_.try_emplace(hash, folder_.now_ms() + kMaxRetryMs);
+  if (!is_needed(hash) && !is_dropping_.contains(hash)) schedule_drop(hash);
+}
+
+void KeptVersions::schedule_drop(const Hash128& hash) {
+  is_dropping_[hash] = false;
+  drops_.emplace(folder_.now_ms() + kMaxRetryMs, hash);
 }
 
 bool KeptVersions::is_being_dropped(const Hash128& hash) const {
-  const auto it = drop_at_ms_.find(hash);
-  return it != drop_at_ms_.end() && it->second == kNever;
+  const auto it = is_dropping_.find(hash);
+  return it != is_dropping_.end() && it->second;
 }
 
 void KeptVersions::drop_due() {
-  std::erase_if(drop_at_ms_, [&](const auto& drop) {
-    return drop.second <= folder_.now_ms() && is_needed(drop.first);
-  });
-  for (auto& drop : drop_at_ms_) {
-    if (folder_.now_ms() < drop.second) continue;
-    const Hash128 hash = drop.first;
+  const std::size_t running = is_dropping_.size() - drops_.size();
+  for (std::size_t jobs = running; jobs < kMaxDropJobs && !drops_.empty(); ++jobs) {
+    if (folder_.now_ms() < drops_.begin()->first) return;
+    const Hash128 hash = drops_.extract(drops_.begin()).value().second;
+    if (is_needed(hash)) {
+      is_dropping_.erase(hash);
+      continue;
+    }
     const bool in_use = std::ranges::any_of(tasks_, [&](const auto& entry) {
       const Task& task = entry.second;
       return task.target.content.hash == hash ||
              (task.applying && task.expected.content.hash == hash);
     });
-    drop.second = in_use ? folder_.now_ms() + kMaxRetryMs : kNever;
-    if (in_use) continue;
+    if (in_use) {
+      schedule_drop(hash);
+      continue;
+    }
+    is_dropping_[hash] = true;
     const DropVersionJob job{hash, history_.table.keeps(hash)};
     folder_.jobs.start<FileOutcome>(content_strand(hash), Priority::ordinary, job,
                                     [this, job](const auto&) {
-                                      drop_at_ms_.erase(job.hash);
+                                      is_dropping_.erase(job.hash);
                                       if (job.to_history) history_.drop_if_unreferenced(job.hash);
                                     });
   }

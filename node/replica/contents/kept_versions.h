@@ -25,7 +25,7 @@ class KeptVersions {
   // True if this node's private directories may have the contents: they are needed, have not been
   // deleted yet, or are in the history.
   bool may_have(const Hash128& hash) const {
-    return drop_at_ms_.contains(hash) || is_needed(hash) || history_.table.keeps(hash);
+    return is_dropping_.contains(hash) || is_needed(hash) || history_.table.keeps(hash);
   }
   bool is_being_dropped(const Hash128& hash) const;
 
@@ -64,6 +64,7 @@ class KeptVersions {
   void on_fetched(const Record& loser, const FetchResult& result);
   void release(const Record& loser);
   void clear_problem(const std::string& path);
+  void schedule_drop(const Hash128& hash);
   void drop_due();
 
   FolderScope& folder_;
@@ -76,8 +77,10 @@ class KeptVersions {
   // Like `retries_`, for the losers whose contents only an absent member has.
   std::multimap<std::uint64_t, Record> absent_;
   std::size_t running_ = 0;
-  // When to drop each of the unneeded contents. kNever means that its job is running.
-  std::map<Hash128, std::uint64_t> drop_at_ms_;
+  // The unneeded contents: true while the job that drops one is running, and false while it waits
+  // in `drops_`, which is ordered by due time.
+  std::map<Hash128, bool> is_dropping_;
+  std::set<std::pair<std::uint64_t, Hash128>> drops_;
 };
 
 }  // namespace syncline::core
