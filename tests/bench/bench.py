@@ -32,6 +32,7 @@ import rows_deploy  # noqa: E402
 import rows_files  # noqa: E402
 import rows_limits  # noqa: E402
 import rows_links  # noqa: E402
+import rows_recovery  # noqa: E402
 import rows_million  # noqa: E402
 import rows_removal  # noqa: E402
 import rows_site  # noqa: E402
@@ -55,6 +56,7 @@ ROWS = (
     *rows_upload.ROWS[2:],
     *rows_burst.ROWS,
     *rows_deploy.ROWS,
+    *rows_recovery.ROWS,
     *rows_barrier.ROWS,
     *rows_barrier_trouble.ROWS,
     *rows_removal.ROWS,
