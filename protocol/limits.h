@@ -76,13 +76,15 @@ inline constexpr std::size_t resolved_addresses = 256;  // per host name
 
 // The control socket and status reports.
 inline constexpr std::size_t control_clients = 64;
-inline constexpr std::size_t control_request_bytes = 64 * 1024;
+inline constexpr std::size_t control_request_bytes = 64 * 1024;  // over HTTP
+inline constexpr std::size_t control_line_bytes = 1024 * 1024;   // a request on the control socket
 inline constexpr std::size_t control_reply_bytes = 64 * 1024 * 1024;
 inline constexpr std::size_t control_path_bytes = 8 * 1024;  // an absolute path
 inline constexpr std::size_t status_transfers = 1024;
 inline constexpr std::size_t status_problems = 10'000;
 inline constexpr std::size_t status_held = 1000;  // paths held by a folder's mode
 inline constexpr std::size_t conflicts_listed = 100'000;
+inline constexpr std::size_t conflict_names = 10'000;  // IDs, paths and patterns in one command
 inline constexpr std::uint64_t wait_timeout_ms = 3600ull * 1000;
 
 // HTTP: requests that wait at once.

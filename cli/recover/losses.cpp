@@ -60,15 +60,10 @@ bool must_confirm(LossCommand command, const LossesReply& losses) {
 }
 
 Status keep_copies(const Context& context, LossesRequest request) {
-  if (request.command != LossCommand::restored && request.command != LossCommand::revert &&
-      request.command != LossCommand::overwrite)
-    return {};
+  if (request.command != LossCommand::restored && request.command != LossCommand::revert) return {};
   request.keep = true;
   return ask(context.home, request, kWalkMs).map([&](const LossesReply& kept) {
-    if (kept.copies == 0) return;
-    announce(context, fmt::format("Copied {} to {}. Delete that directory when you no longer need "
-                                  "it.\n",
-                                  counted(kept.copies, "file"), printable(kept.directory)));
+    announce_copies(context, kept);
   });
 }
 
@@ -88,12 +83,23 @@ int run_with_losses(const Context& context, LossesRequest request, const LossOpt
   if (options.dry_run)
     return tell(context, *losses, render_losses(request.command, *losses, "would"));
   if (!has_losses(*losses)) return act();
-  announce(context, render_losses(request.command, *losses, "will"));
+  announce_losses(context, request.command, *losses);
   if (!options.yes && must_confirm(request.command, *losses)) {
     if (const Status meant = confirm("Continue?"); !meant) return failed(meant.error());
   }
   const Status kept = keep_copies(context, std::move(request));
   return kept ? act() : failed(kept.error());
+}
+
+void announce_losses(const Context& context, LossCommand command, const LossesReply& losses) {
+  if (has_losses(losses)) announce(context, render_losses(command, losses, "will"));
+}
+
+void announce_copies(const Context& context, const LossesReply& kept) {
+  if (kept.copies == 0) return;
+  announce(context,
+           fmt::format("Copied {} to {}. Delete that directory when you no longer need it.\n",
+                       counted(kept.copies, "file"), printable(kept.directory)));
 }
 
 void announce(const Context& context, std::string_view text) {

@@ -26,5 +26,10 @@ int run_with_losses(const Context& context, LossesRequest request, const LossOpt
 
 // Prints what a command is about to do. With --json, the text goes to standard error.
 void announce(const Context& context, std::string_view text);
+// Announce which files a command will remove or replace, and where the node has copied them, if
+// any.
+void announce_losses(const Context& context, LossesRequest::Command command,
+                     const LossesReply& losses);
+void announce_copies(const Context& context, const LossesReply& kept);
 
 }  // namespace syncline

@@ -111,7 +111,7 @@ class Daemon final : private ControlHandler {
   SiteHandovers site_handovers_{loop_, driver_, members_, folders_};
   Arrivals arrivals_{driver_, members_,   folders_,
                      links_,  explainer_, [this] { return status(false); }};
-  ConflictCommands conflicts_{driver_, members_, folders_};
+  ConflictCommands conflicts_{loop_, scheduler_, driver_, members_, folders_, links_, arrivals_};
   Erasures erasures_{loop_, scheduler_, driver_, members_, folders_, links_};
   HistoryCommands history_{driver_, members_, folders_, erasures_};
   DeletedFiles deleted_{driver_, members_, folders_};
@@ -389,10 +389,10 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
       [&](const KeysRequest&) { answer(admissions_.list()); },
       [&](const KeyIssueRequest&) { admissions_.issue(answer); },
       [&](const KeyRevokeRequest& r) { admissions_.revoke(r, answer); },
-      [&](const ConflictsRequest& r) { answer(conflicts_.list(r)); },
-      [&](const ConflictShowRequest& r) { answer(conflicts_.show(r)); },
-      [&](const ConflictRestoreRequest& r) { answer(conflicts_.restore(r)); },
-      [&](const ConflictDropRequest& r) { answer(conflicts_.drop(r)); },
+      [&](const ConflictsRequest& r) { conflicts_.list(r, answer); },
+      [&](const ConflictShowRequest& r) { conflicts_.show(r, answer); },
+      [&](const ConflictRestoreRequest& r) { conflicts_.restore(r, answer); },
+      [&](const ConflictDropRequest& r) { conflicts_.drop(r, answer); },
       [&](const HistoryRequest& r) { history_.list(r, answer); },
       [&](const DeletedRequest& r) { deleted_.list(r, answer); },
       [&](const RewindRequest& r) { recoveries_.rewind(r, answer); },

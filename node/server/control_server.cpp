@@ -72,9 +72,9 @@ class Client : public std::enable_shared_from_this<Client> {
   // Handles one line of input. The next line waits until this one is answered.
   void next_line() {
     const std::size_t end = input_.find('\n');
-    if (end == std::string::npos && input_.size() <= limits::control_request_bytes) return;
+    if (end == std::string::npos && input_.size() <= limits::control_line_bytes) return;
     uv_read_stop(stream());
-    if (end == std::string::npos || end > limits::control_request_bytes) {
+    if (end == std::string::npos || end > limits::control_line_bytes) {
       last_ = true;
       return send(encode_reply(fail(Error::Code::invalid, "bad request: too long")));
     }
@@ -109,7 +109,7 @@ class Client : public std::enable_shared_from_this<Client> {
   uv_pipe_t pipe_{};
   uv_write_t write_{};
   std::array<char, 4096> piece_{};
-  std::string input_, output_;  // input: at most limits::control_request_bytes and a piece
+  std::string input_, output_;  // input: at most limits::control_line_bytes and a piece
   bool closed_ = false;
   bool last_ = false;  // hang up once this answer has gone
   std::shared_ptr<Client> alive_;

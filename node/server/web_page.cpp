@@ -19,7 +19,9 @@ constexpr std::size_t kMaxTokens = 64, kMaxPageRequests = 16, kMaxShownBytes = 1
 // the name. The page changes nothing without a plan that it has shown.
 bool page_may_ask(const ControlRequest& request) {
   if (const auto* restore = std::get_if<ConflictRestoreRequest>(&request))
-    return restore->as.empty();
+    return restore->as.empty() && (restore->dry_run || !restore->plan.empty());
+  if (const auto* drop = std::get_if<ConflictDropRequest>(&request))
+    return drop->dry_run || !drop->plan.empty();
   if (const auto* rewind = std::get_if<RewindRequest>(&request)) {
     using Action = RewindRequest::Action;
     const bool one_version = rewind->action == Action::restore && !rewind->version.empty();
@@ -29,7 +31,7 @@ bool page_may_ask(const ControlRequest& request) {
   }
   if (const auto* approve = std::get_if<ApproveRequest>(&request))
     return approve->dry_run || !approve->plan.empty();
-  static constexpr std::string_view kAllowed[] = {"status",  "events",  "conflicts", "drop",
+  static constexpr std::string_view kAllowed[] = {"status",  "events",  "conflicts",
                                                   "history", "deleted", "explain"};
   return std::ranges::count(kAllowed, request_name(request)) > 0;
 }

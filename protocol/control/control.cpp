@@ -83,7 +83,11 @@ Status check(const FolderAddRequest& add) {
 Status check(const FolderPreviewRequest& preview) { return check(preview.add); }
 template <class T>
 Status check(const T& request) {
-  if constexpr (requires { request.id; }) {
+  if constexpr (requires { request.choice; }) {
+    const ConflictChoice& choice = request.choice;
+    if (int{!request.id.empty()} + int{!choice.names.empty()} + int{choice.all} != 1)
+      return fail(Error::Code::invalid, "give one of \"id\", \"names\" and \"all\"");
+  } else if constexpr (requires { request.id; }) {
     if (request.id.empty()) return fail(Error::Code::invalid, "\"id\" is missing");
   }
   return {};
@@ -116,7 +120,7 @@ std::string encode_request(const ControlRequest& request) {
 }
 
 Result<ControlRequest> decode_request(std::string_view text) {
-  const auto object = parse_object(text, limits::control_request_bytes);
+  const auto object = parse_object(text, limits::control_line_bytes);
   const auto bad = [](const std::string& why) {
     return fail(Error::Code::invalid, "bad request: " + why);
   };
@@ -189,6 +193,7 @@ template Result<KeyReply> decode_reply(std::string_view);
 template Result<ConflictsReply> decode_reply(std::string_view);
 template Result<ConflictShowReply> decode_reply(std::string_view);
 template Result<RestoreReply> decode_reply(std::string_view);
+template Result<DropReply> decode_reply(std::string_view);
 template Result<WaitReply> decode_reply(std::string_view);
 template Result<RevertReply> decode_reply(std::string_view);
 template Result<DrainReply> decode_reply(std::string_view);

@@ -5,6 +5,7 @@
 #include <variant>
 #include <vector>
 
+#include "protocol/control/conflicts.h"
 #include "protocol/control/explain.h"
 #include "protocol/control/keys.h"
 #include "protocol/control/losses.h"
@@ -84,71 +85,6 @@ struct InviteRequest {
   std::uint32_t uses = 1;              // 1..limits::invite_uses
   std::uint64_t ttl_ms = 3600 * 1000;  // 1..limits::invite_ttl_ms
   bool operator==(const InviteRequest&) const = default;
-};
-
-// One side of a conflict.
-struct ConflictSide {
-  std::string node;  // the writer's name; a hex id if the name is unknown or ambiguous
-  WallTime time;     // from the version's HLC
-  Kind kind = Kind::deleted;
-  std::uint64_t size = 0;
-  std::uint32_t mode = 0;
-  WallTime mtime;
-  Hash128 hash;
-  std::string target;  // of a symlink
-  bool operator==(const ConflictSide&) const = default;
-};
-struct ConflictEntry {
-  std::string id;  // conflict_id(), the same on every node
-  std::string folder;
-  std::string path;
-  ConflictSide winner;  // the version that is live now
-  ConflictSide loser;
-  WallTime detected;
-  bool operator==(const ConflictEntry&) const = default;
-};
-struct ConflictsReply {
-  std::vector<ConflictEntry> conflicts;  // by folder, path, time; at most limits::conflicts_listed
-  std::uint64_t total = 0;               // including those left out
-  bool operator==(const ConflictsReply&) const = default;
-};
-struct ConflictsRequest {
-  using Reply = ConflictsReply;
-  std::string folder;       // name; empty: all
-  std::uint64_t limit = 0;  // how many to list; 0: limits::conflicts_listed
-  bool operator==(const ConflictsRequest&) const = default;
-};
-
-struct ConflictShowReply {
-  ConflictEntry conflict;
-  std::string winner_file;  // absolute path of the live file; empty if there is none
-  std::string loser_file;   // absolute path of the kept bytes, empty when they are not on this node
-  bool operator==(const ConflictShowReply&) const = default;
-};
-// Serves `conflicts show` and `conflicts diff`.
-struct ConflictShowRequest {
-  using Reply = ConflictShowReply;
-  std::string id;  // whole, or an unambiguous start of at least 4 digits
-  bool operator==(const ConflictShowRequest&) const = default;
-};
-
-struct RestoreReply {
-  std::string path;  // where the loser's bytes are now, relative to the folder
-  bool operator==(const RestoreReply&) const = default;
-};
-struct ConflictRestoreRequest {
-  using Reply = RestoreReply;
-  std::string id;
-  // A bare name for a path beside the conflict's, a path relative to the folder, or an absolute one
-  // inside it. Empty: the conflict's own path.
-  std::string as;
-  bool keep_both = false;  // in place of `as`: the node adds the conflict's ID to the file's name
-  bool operator==(const ConflictRestoreRequest&) const = default;
-};
-struct ConflictDropRequest {
-  using Reply = Done;
-  std::string id;
-  bool operator==(const ConflictDropRequest&) const = default;
 };
 
 // How many nodes must have a version, including the node that is asked.
@@ -370,7 +306,7 @@ using ControlRequest =
                  ExplainRequest, RefillRequest, LossesRequest, HandOverRequest, LocateRequest>;
 using ControlReply =
     std::variant<Done, ConfigReply, StatusReply, ReadyReply, MembersReply, InviteReply,
-                 ConflictsReply, ConflictShowReply, RestoreReply, WaitReply, RevertReply,
+                 ConflictsReply, ConflictShowReply, RestoreReply, DropReply, WaitReply, RevertReply,
                  DrainReply, EvictReply, AddressReply, VerifyReply, FolderReply, HistoryReply,
                  RewindReply, OrderReply, PreviewReply, EventsReply, UiReply, DeletedReply,
                  ApproveReply, KeysReply, KeyReply, ExplainReply, RefillReply, LossesReply,

@@ -4,6 +4,7 @@
 #include "protocol/control/control.h"
 #include "protocol/control/history_fields.h"
 #include "protocol/control/json.h"
+#include "protocol/control/recovery_fields.h"
 #include "protocol/control/settings_fields.h"
 #include "protocol/limits.h"
 
@@ -251,6 +252,7 @@ void fields(Io& io, T& v) {
 template <class Io, json::Is<ConflictsReply> T>
 void fields(Io& io, T& v) {
   io("conflicts", v.conflicts, limits::conflicts_listed), io("total", v.total);
+  io("folders", v.folders, limits::folders), io("next", v.next, 2 * limits::control_path_bytes);
 }
 template <class Io, json::Is<ConflictShowReply> T>
 void fields(Io& io, T& v) {
@@ -259,7 +261,17 @@ void fields(Io& io, T& v) {
 }
 template <class Io, json::Is<RestoreReply> T>
 void fields(Io& io, T& v) {
-  io("path", v.path, limits::control_path_bytes);
+  io("path", v.path, limits::control_path_bytes), io("dry_run", v.dry_run);
+  io("conflict", v.conflict), io("losses", v.losses);
+  fields(io, v.plan);
+  fields(io, v.verdict);
+}
+template <class Io, json::Is<DropReply> T>
+void fields(Io& io, T& v) {
+  io("dry_run", v.dry_run), io("dropped", v.dropped);
+  io("examples", v.examples, DropReply::kMaxExamples);
+  fields(io, v.plan);
+  fields(io, v.verdict);
 }
 
 template <class Io, json::Is<RevertReply> T>
@@ -369,17 +381,39 @@ void fields(Io& io, T& v) {
   io("name", v.name, limits::node_name_bytes), io("address", v.address, limits::address_bytes);
   io("linked", v.linked);
 }
+template <class Io, json::Is<ConflictName> T>
+void fields(Io& io, T& v) {
+  io("id", v.id, limits::name_bytes), io("path", v.path, limits::control_path_bytes);
+}
+template <class Io, json::Is<ConflictChoice> T>
+void fields(Io& io, T& v) {
+  io("folder", v.folder, limits::name_bytes), io("names", v.names, limits::conflict_names);
+  io("all", v.all);
+}
 template <class Io, json::Is<ConflictsRequest> T>
 void fields(Io& io, T& v) {
   io("folder", v.folder, limits::name_bytes), io("limit", v.limit, limits::conflicts_listed);
+  io("names", v.names, limits::conflict_names), io("paged", v.paged);
+  io("after", v.after, 2 * limits::control_path_bytes);
 }
-template <class Io, class T>
-requires json::Is<T, ConflictShowRequest> || json::Is<T, ConflictDropRequest>
-void fields(Io& io, T& v) { io("id", v.id, limits::name_bytes); }
+template <class Io, json::Is<ConflictShowRequest> T>
+void fields(Io& io, T& v) {
+  io("id", v.id, limits::name_bytes);
+  fields(io, v.choice);
+}
+template <class Io, json::Is<ConflictDropRequest> T>
+void fields(Io& io, T& v) {
+  io("id", v.id, limits::name_bytes);
+  fields(io, v.choice);
+  io("dry_run", v.dry_run), io("plan", v.plan, Plan::kMaxTokenBytes);
+}
 template <class Io, json::Is<ConflictRestoreRequest> T>
 void fields(Io& io, T& v) {
   io("id", v.id, limits::name_bytes), io("as", v.as, limits::control_path_bytes);
   io("keep_both", v.keep_both);
+  fields(io, v.choice);
+  io("timeout_ms", v.timeout_ms, limits::wait_timeout_ms);
+  io("dry_run", v.dry_run), io("plan", v.plan, Plan::kMaxTokenBytes);
 }
 template <class Io, json::Is<RevertRequest> T>
 void fields(Io& io, T& v) {

@@ -329,6 +329,7 @@ void Index::put_conflict(const Conflict& entry) {
   auto& open = impl_->counts_of(loser.folder).open_conflicts;
   if (was && !was->resolved) --open;
   if (!entry.resolved) ++open;
+  for (IndexListener* listener : impl_->listeners) listener->on_conflict_stored(entry);
   if (was || entry.resolved) return;
   for (IndexListener* listener : impl_->listeners) listener->on_new_conflict(entry);
 }
@@ -341,6 +342,14 @@ std::vector<Conflict> Index::conflicts(FolderId folder, bool include_resolved,
       impl_->view().conflicts(folder_key(Table::resolved_conflict, folder), limit - out.size());
   out.insert(out.end(), std::make_move_iterator(more.begin()), std::make_move_iterator(more.end()));
   return out;
+}
+
+std::vector<Conflict> Index::open_conflicts_after(FolderId folder, std::string_view path,
+                                                  const Dot& loser, std::size_t limit) const {
+  const Bytes all = folder_key(Table::open_conflict, folder);
+  const Bytes first =
+      path.empty() ? all : conflict_key(Table::open_conflict, folder, path, loser) + '\0';
+  return impl_->view().conflicts(first, prefix_end(all), limit);
 }
 
 std::vector<Conflict> Index::conflicts_of(FolderId folder, std::string_view path) const {

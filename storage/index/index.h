@@ -81,6 +81,7 @@ class IndexListener {
   virtual void on_entry(FolderId folder, std::string_view path, const PathEntry& was,
                         const PathEntry& is) = 0;
   virtual void on_new_conflict(const Conflict&) {}
+  virtual void on_conflict_stored(const Conflict&) {}  // new or not, open or resolved
   virtual void before_commit() {}
 
  protected:
@@ -118,6 +119,9 @@ class Index {
   void put_conflict(const Conflict& entry);
   // Returns the open conflicts first.
   std::vector<Conflict> conflicts(FolderId folder, bool include_resolved, std::size_t limit) const;
+  // Returns a page of the open conflicts, after that of `path` and `loser`. "" is the beginning.
+  std::vector<Conflict> open_conflicts_after(FolderId folder, std::string_view path,
+                                             const Dot& loser, std::size_t limit) const;
   // Returns both open and resolved conflicts. A path can have very many resolved ones, so do not
   // call this for every write.
   std::vector<Conflict> conflicts_of(FolderId folder, std::string_view path) const;

@@ -60,7 +60,9 @@ class Access(WatchingTest):
             {"request": "invite"},
             {"request": "ui"},
             {"request": "folder_add", "path": "/nowhere"},
-            {"request": "restore", "id": conflict, "as": "x.php"},
+            {"request": "restore", "id": conflict, "as": "x.php", "dry_run": True},
+            {"request": "restore", "id": conflict},
+            {"request": "drop", "id": conflict},
             {"request": "rewind", "path": "uploads", "remove_new": True, "dry_run": True},
             {"request": "rewind", "path": "uploads", "to": "2026-01-01T00:00:00.000Z"},
             {"request": "approve"},
@@ -85,11 +87,10 @@ class Access(WatchingTest):
         self.make_conflicts({name: (b"loser", b"winner") for name in names})
         token = node.command("ui").strip().partition("#token=")[2]
         for conflict in node.conflicts():
+            keep_both = {"id": conflict["id"], "keep_both": True}
+            plan = node.ask("restore", **keep_both, dry_run=True)["plan"]
             status, reply = request(
-                node,
-                "/ui/ask",
-                token,
-                {"request": "restore", "id": conflict["id"], "keep_both": True},
+                node, "/ui/ask", token, {"request": "restore", **keep_both, "plan": plan}
             )
             self.assertEqual(200, status, reply)
             self.until((node.folder / names[conflict["path"]].format(conflict["id"])).exists, reply)

@@ -1,12 +1,29 @@
 #include "node/daemon/commands/conflict_commands.h"
 
-#include "node/daemon/folders/command_paths.h"
 #include "protocol/arrival.h"
+#include "protocol/codec.h"
 #include "protocol/limits.h"
 #include "storage/folder/names.h"
 #include "storage/folder/version_files.h"
 
 namespace syncline {
+
+// A reply is encoded in one step of the loop, which takes about 20 ms for this many.
+constexpr std::size_t kConflictsOfAPage = 1'000;
+
+ConflictCommands::ConflictCommands(Loop& loop, WorkScheduler& scheduler, ReplicaDriver& driver,
+                                   const Members& members, const Folders& folders,
+                                   const Links& links, Arrivals& arrivals)
+    : scheduler_(scheduler),
+      driver_(driver),
+      members_(members),
+      folders_(folders),
+      links_(links),
+      arrivals_(arrivals),
+      work_(loop) {
+  // Runs once the loop does, so that the first command need not wait for it.
+  work_.add([this] { return ids_.load() ? std::nullopt : std::optional(SlicedWork::kSoon); });
+}
 
 ConflictSide ConflictCommands::side_of(const Record& record) const {
   ConflictSide side;
@@ -36,47 +53,100 @@ ConflictEntry ConflictCommands::entry_of(const Conflict& conflict) const {
   return e;
 }
 
-Result<ControlReply> ConflictCommands::list(const ConflictsRequest& request) const {
-  if (const auto f = folders_.named(request.folder); !f) return tl::unexpected(f.error());
-  const std::size_t limit = request.limit > 0 ? request.limit : limits::conflicts_listed;
-  ConflictsReply reply;
-  for (const auto& f : folders_.all()) {
-    if (!request.folder.empty() && f->home.name != request.folder) continue;
-    reply.total += driver_.index().counts(f->id()).open_conflicts;
-    for (const Conflict& c :
-         driver_.index().conflicts(f->id(), false, limit - reply.conflicts.size()))
-      reply.conflicts.push_back(entry_of(c));
-  }
-  return reply;
+Dot ConflictCommands::winner_of(const ConflictKey& key) const {
+  const PathEntry* entry = driver_.index().peek(key.folder, key.path);
+  return entry && entry->live ? entry->live->dot : Dot{};
 }
 
-Result<Conflict> ConflictCommands::find(const std::string& id) const {
-  std::vector<Conflict> found;
-  for (const auto& f : folders_.all()) {
-    for (Conflict& c : driver_.index().conflicts(f->id(), false, SIZE_MAX))
-      if (conflict_id(c.loser).rfind(id, 0) == 0) found.push_back(std::move(c));
-  }
-  if (found.size() > 1)
-    return fail(Error::Code::invalid, id + " matches more than one conflict ID; give more digits");
-  if (found.empty())
-    return fail(Error::Code::not_found, "no open conflict " + id + "; see: syncline conflicts");
-  return std::move(found.front());
+bool ConflictCommands::has_history(FolderId folder) const {
+  return driver_.replica().history_summary(folder).since_ms.has_value();
 }
 
-Result<ControlReply> ConflictCommands::show(const ConflictShowRequest& request) const {
-  const auto conflict = find(request.id);
-  if (!conflict) return tl::unexpected(conflict.error());
+static std::string conflict_cursor(const ConflictKey& key) {
+  Writer w;
+  w.u32(key.folder), write(w, key.loser), w.raw(key.path);
+  return to_hex(w.data());
+}
+
+static std::optional<ConflictKey> parse_conflict_cursor(const std::string& text) {
+  if (text.empty()) return ConflictKey{};
+  const Bytes bytes = from_hex(text).value_or("");
+  Reader r(bytes);
+  ConflictKey key;
+  key.folder = r.u32();
+  key.loser = read_dot(r);
+  key.path = r.raw(r.left());
+  return r.done() ? std::optional(key) : std::nullopt;
+}
+
+void ConflictCommands::list(const ConflictsRequest& request, ControlAnswer answer) {
+  const auto after = parse_conflict_cursor(request.after);
+  if (!after) return answer(fail(Error::Code::invalid, "\"after\" is not from an earlier reply"));
+  const auto selection = std::make_shared<ConflictSelection>(
+      driver_, folders_, ids_, ConflictChoice{request.folder, request.names, request.names.empty()},
+      ConflictSelection::Use::list, *after);
+  const std::size_t most = request.paged ? kConflictsOfAPage : limits::conflicts_listed;
+  const std::size_t limit = request.limit > 0 ? std::min<std::size_t>(request.limit, most) : most;
+  work_.add([this, selection, limit, answer = std::move(answer), reply = ConflictsReply{},
+             last = ConflictKey{}]() mutable -> std::optional<Clock::duration> {
+    const auto found = selection->next();
+    if (!found) {
+      answer(tl::unexpected(found.error()));
+      return std::nullopt;
+    }
+    for (const Conflict& conflict : *found) {
+      if (reply.conflicts.size() == limit) {
+        reply.next = conflict_cursor(last);
+        break;
+      }
+      reply.conflicts.push_back(entry_of(conflict));
+      last = key_of_conflict(conflict);
+    }
+    if (reply.next.empty() && !selection->is_done()) return SlicedWork::kSoon;
+    for (const FolderId folder : selection->folders()) {
+      reply.total += driver_.index().counts(folder).open_conflicts;
+      reply.folders.push_back(folders_.name_of(folder));
+    }
+    answer(std::move(reply));
+    return std::nullopt;
+  });
+}
+
+ConflictChoice ConflictCommands::choice_of(const std::string& id, ConflictChoice choice) {
+  if (!id.empty()) choice.names = {{id, ""}};
+  return choice;
+}
+
+void ConflictCommands::find_one(ConflictChoice choice, ControlAnswer answer,
+                                std::function<void(Conflict)> then) {
+  const auto selection = std::make_shared<ConflictSelection>(
+      driver_, folders_, ids_, std::move(choice), ConflictSelection::Use::one);
+  work_.add([selection, answer = std::move(answer),
+             then = std::move(then)]() -> std::optional<Clock::duration> {
+    auto found = selection->next();
+    if (found && !selection->is_done()) return SlicedWork::kSoon;
+    if (!found) {
+      answer(tl::unexpected(found.error()));
+    } else if (found->empty()) {
+      answer(fail(Error::Code::not_found, "that conflict is closed; see: syncline conflicts"));
+    } else {
+      then(std::move(found->front()));
+    }
+    return std::nullopt;
+  });
+}
+
+ConflictShowReply ConflictCommands::details_of(const Conflict& conflict) const {
   ConflictShowReply reply;
-  reply.conflict = entry_of(*conflict);
-  const FolderId id = conflict->loser.folder;
+  reply.conflict = entry_of(conflict);
+  const FolderId id = conflict.loser.folder;
   const std::string root = folders_.find(id)->path();
   const auto folder = folders_.slots()->get(id);
-  const auto entry = driver_.index().get(id, conflict->loser.path);
+  const auto entry = driver_.index().get(id, conflict.loser.path);
   if (entry && entry->disk && entry->disk->state.present())
-    reply.winner_file = root + "/" + conflict->loser.path;
-  const Hash128& hash = conflict->loser.content.hash;
-  if (folder && conflict->loser.content.kind == Kind::file &&
-      folder->folder->versions().has(hash)) {
+    reply.winner_file = root + "/" + conflict.loser.path;
+  const Hash128& hash = conflict.loser.content.hash;
+  if (folder && conflict.loser.content.kind == Kind::file && folder->folder->versions().has(hash)) {
     const std::string store = folder->fs->store_path();
     reply.loser_file = folder_names::located(store.empty() ? root + "/.syncline" : store,
                                              folder_names::version(hash));
@@ -84,52 +154,9 @@ Result<ControlReply> ConflictCommands::show(const ConflictShowRequest& request) 
   return reply;
 }
 
-// "offer.tar.gz" becomes "offer-ID.tar.gz". All extensions stay as they are, because web servers
-// decide by them whether to serve, run or refuse a file.
-static std::string name_of_kept_loser(const Record& loser) {
-  const std::string name = loser.path.substr(loser.path.rfind('/') + 1);
-  const std::size_t dot = std::min(name.find('.', 1), name.size());
-  const std::string tail = '-' + conflict_id(loser) + name.substr(dot);
-  std::size_t stem = std::min(dot, limits::name_bytes - std::min(tail.size(), limits::name_bytes));
-  while (stem > 0 && (name[stem] & 0xc0) == 0x80) --stem;  // cuts between two UTF-8 characters
-  return name.substr(0, stem) + tail;
-}
-
-Result<ControlReply> ConflictCommands::restore(const ConflictRestoreRequest& request) {
-  const auto conflict = find(request.id);
-  if (!conflict) return tl::unexpected(conflict.error());
-  std::string as = conflict->loser.path;
-  const FolderId id = conflict->loser.folder;
-  const std::string asked = request.keep_both ? name_of_kept_loser(conflict->loser) : request.as;
-  if (!asked.empty()) {
-    const auto place = CommandPaths(driver_, folders_).locate_copy(folders_.name_of(id), as, asked);
-    if (!place) return tl::unexpected(place.error());
-    as = place->path;
-  }
-  if (!driver_.replica().folder_stopped(id).empty())
-    return fail(Error::Code::refused, "the folder is not in service here; see: syncline status");
-  const auto folder = folders_.slots()->get(id);
-  const Content& content = conflict->loser.content;
-  if (content.kind == Kind::file && content.size > 0 &&
-      !(folder && folder->folder->versions().has(content.hash))) {
-    return fail(Error::Code::busy,
-                "this version has not arrived yet; try again, or use the server that wrote it");
-  }
-  const Record& loser = conflict->loser;
-  driver_.post(Tick{});
-  const Status s =
-      driver_.replica().restore_conflict(id, loser.path, loser.dot, as, current_time());
-  return s.map([&] { return RestoreReply{as}; });
-}
-
-Result<ControlReply> ConflictCommands::drop(const ConflictDropRequest& request) {
-  const auto conflict = find(request.id);
-  if (!conflict) return tl::unexpected(conflict.error());
-  const Record& loser = conflict->loser;
-  driver_.post(Tick{});
-  const Status s =
-      driver_.replica().drop_conflict(loser.folder, loser.path, loser.dot, current_time());
-  return s.map([] { return Done{}; });
+void ConflictCommands::show(const ConflictShowRequest& request, ControlAnswer answer) {
+  find_one(choice_of(request.id, request.choice), answer,
+           [this, answer](const Conflict& conflict) { answer(details_of(conflict)); });
 }
 
 }  // namespace syncline

@@ -1,29 +1,44 @@
 #pragma once
-#include "node/daemon/drivers/member_driver.h"
-#include "node/daemon/folders/folders.h"
+#include "node/daemon/commands/arrivals.h"
+#include "node/daemon/commands/conflict_selection.h"
+#include "node/daemon/drivers/sliced_work.h"
 
 namespace syncline {
 
-// Carries out `syncline conflicts`. A request names a conflict by any unique prefix of its id.
+// Carries out `syncline conflicts`. Each method calls `answer` once, later. Loop thread.
 class ConflictCommands {
  public:
-  ConflictCommands(ReplicaDriver& driver, const Members& members, const Folders& folders)
-      : driver_(driver), members_(members), folders_(folders) {}
+  ConflictCommands(Loop& loop, WorkScheduler& scheduler, ReplicaDriver& driver,
+                   const Members& members, const Folders& folders, const Links& links,
+                   Arrivals& arrivals);
 
-  Result<ControlReply> list(const ConflictsRequest& request) const;
-  Result<ControlReply> show(const ConflictShowRequest& request) const;
-  // Returns Error::busy while the losing version's content has not reached this node.
-  Result<ControlReply> restore(const ConflictRestoreRequest& request);
-  Result<ControlReply> drop(const ConflictDropRequest& request);
+  void list(const ConflictsRequest& request, ControlAnswer answer);
+  void show(const ConflictShowRequest& request, ControlAnswer answer);
+  void restore(const ConflictRestoreRequest& request, ControlAnswer answer);
+  void drop(const ConflictDropRequest& request, ControlAnswer answer);
 
  private:
-  Result<Conflict> find(const std::string& id) const;
+  class Restore;  // in conflict_restore.cpp
+  class Drop;     // in conflict_drop.cpp
+
+  static ConflictChoice choice_of(const std::string& id, ConflictChoice choice);
+  // Calls `then` with the one conflict of `choice`, or `answer` with an error.
+  void find_one(ConflictChoice choice, ControlAnswer answer, std::function<void(Conflict)> then);
   ConflictEntry entry_of(const Conflict& conflict) const;
   ConflictSide side_of(const Record& record) const;
+  ConflictShowReply details_of(const Conflict& conflict) const;
+  // Returns the dot of the path's live version, or an empty one.
+  Dot winner_of(const ConflictKey& key) const;
+  bool has_history(FolderId folder) const;
 
+  WorkScheduler& scheduler_;
   ReplicaDriver& driver_;
   const Members& members_;
   const Folders& folders_;
+  const Links& links_;
+  Arrivals& arrivals_;
+  ConflictIds ids_{driver_, folders_};
+  SlicedWork work_;
 };
 
 }  // namespace syncline

@@ -45,22 +45,26 @@ function conflictButtons({id, path, winner, loser}) {
   // The files may be two users' uploads, so the choice that loses neither is the highlighted one.
   const canKeepBoth = loser.kind === "file" && winner.kind !== "deleted";
   return el("div.buttons",
-    action("button", "Discard losing version", {
+    plannedAction("button", "Discard losing version", {
       question: `Discard the version of ${path} from ${loser.node}?`,
       consequence: "The current version stays, and the conflict ends on all servers.",
-      act: () => ask("drop", {id}).then(() => `Discarded the losing version of ${path}`),
+      run: (fields) => ask("drop", {id, ...fields}),
+      done: () => `Discarded the losing version of ${path}`,
     }),
-    canKeepBoth && action("button.primary", "Keep both", {
+    canKeepBoth && plannedAction("button.primary", "Keep both", {
       question: `Keep both versions of ${path}?`,
       consequence: `The version from ${loser.node} is restored beside the current one, with ` +
         `"-${id}" added to its name. If your application keeps a record of that upload, ` +
         "enter the new name there.",
-      act: () => ask("restore", {id, keep_both: true}).then((kept) => `Restored as ${kept.path}`),
+      run: (fields) => ask("restore", {id, keep_both: true, ...fields}),
+      done: (kept) => `Restored as ${kept.path}`,
     }),
-    action(canKeepBoth ? "button" : "button.primary", "Restore losing version", {
+    plannedAction(canKeepBoth ? "button" : "button.primary", "Restore losing version", {
       question: `Restore the version of ${path} from ${loser.node}?`,
       consequence: `It replaces the version from ${winner.node} on all servers.`,
-      act: () => ask("restore", {id}).then(() => `Restored ${path}`),
+      run: (fields) => ask("restore", {id, ...fields}),
+      done: ({losses}) => `Restored ${path}` +
+        (losses.copies ? `. The replaced file was copied to ${losses.directory}` : ""),
     }));
 }
 

@@ -148,7 +148,7 @@ TEST_F(ControlServerTest, AMalformedRequestGetsAnErrorAndTheConnectionStaysOpen)
 
 TEST_F(ControlServerTest, AnOverlongLineIsRefusedAndTheConnectionClosed) {
   Client client(path_);
-  client.send(std::string(limits::control_request_bytes + 1, 'x'));
+  client.send(std::string(limits::control_line_bytes + 1, 'x'));
   EXPECT_THAT(client.line(), HasSubstr("too long"));
   EXPECT_EQ(client.line(), "");
 }

@@ -30,7 +30,9 @@ TEST(ControlRequest, EveryRequestRoundTrips) {
   round_trip(ReadyRequest{});
   round_trip(MembersRequest{});
   round_trip(InviteRequest{3, 60'000});
-  round_trip(ConflictsRequest{"uploads"});
+  round_trip(ConflictsRequest{"uploads", 5, {{"", "caf\xe9"}}, true, "00"});
+  round_trip(ConflictDropRequest{"", {"uploads", {{"ab", "ab"}, {"", "*.log"}}}, true, "1-2"});
+  round_trip(ConflictDropRequest{"", {.all = true}});
   round_trip(ConflictShowRequest{"0123456789ab"});
   round_trip(ConflictRestoreRequest{"0123", "other/name.jpg"});
   round_trip(ConflictDropRequest{"0123"});
@@ -119,7 +121,7 @@ TEST(ControlRequest, LengthsAreBounded) {
   };
   EXPECT_TRUE(decode_request(wait(limits::control_path_bytes)));
   EXPECT_FALSE(decode_request(wait(limits::control_path_bytes + 1)));
-  EXPECT_THAT(error_of(decode_request(wait(limits::control_request_bytes))), HasSubstr("too long"));
+  EXPECT_THAT(error_of(decode_request(wait(limits::control_line_bytes))), HasSubstr("too long"));
 }
 
 // The strings and numbers are a contract with scripts: see protocol/CONTROL.md.

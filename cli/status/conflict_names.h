@@ -1,0 +1,25 @@
+#pragma once
+#include "cli/ask.h"
+#include "cli/command.h"
+
+// How the `conflicts` commands pass their arguments to the node, which finds the conflicts.
+namespace syncline {
+
+// Reads IDs, paths and patterns as they were typed. `folder` is the name from --folder, or "".
+// Error::invalid: they do not fit one request. Fails also if the node does not answer.
+Result<ConflictChoice> read_conflict_names(const Context& context, const std::string& folder,
+                                           const std::vector<std::string>& words);
+
+tl::unexpected<Error> node_is_older();
+
+// Sends a request with a `choice`. Leave its `id` empty: an older node then refuses the request,
+// where it would otherwise ignore `dry_run`, and act.
+template <class Request>
+Result<typename Request::Reply> ask_about_conflicts(const Context& context, const Request& request,
+                                                    std::uint64_t timeout_ms = kAnswerMs) {
+  auto reply = ask(context.home, request, timeout_ms);
+  if (!reply && reply.error().message == "bad request: \"id\" is missing") return node_is_older();
+  return reply;
+}
+
+}  // namespace syncline

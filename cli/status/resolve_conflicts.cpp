@@ -1,0 +1,103 @@
+#include "cli/status/resolve_conflicts.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "cli/output.h"
+#include "cli/progress.h"
+#include "cli/recover/losses.h"
+#include "cli/status/conflict_names.h"
+#include "cli/table.h"
+#include "cli/typed_paths.h"
+#include "protocol/limits.h"
+
+namespace syncline {
+namespace {
+
+template <class Request>
+Result<typename Request::Reply> ask_with_progress(const Context& context, const char* activity,
+                                                  const Request& request) {
+  const ProgressDisplay progress(context, activity);
+  return ask_about_conflicts(context, request, limits::wait_timeout_ms + kAnswerMs);
+}
+
+void announce_conflict_warnings(const Context& context, const Plan& plan) {
+  for (const PlanWarning& warning : plan.warnings)
+    announce(context, printable(warning.text) + '\n');
+}
+
+// A server that is down is named, but is no failure: it serves nobody, and catches up when it
+// returns.
+int report_restored(const Context& context, const RestoreReply& reply) {
+  std::string reasons;
+  for (const ServerState& server : reply.verdict.servers) {
+    if (server.state == "down")
+      fmt::print(stderr, "{} is down, and gets the file when it returns\n", printable(server.name));
+    else
+      reasons += fmt::format("on {}: {}; ", server.name, server.reason);
+  }
+  if (reasons.empty() && (reply.verdict.complete || !reply.verdict.servers.empty()))
+    return tell(context, reply, fmt::format("restored {}\n", printable(reply.path)));
+  tell(context, reply, "");
+  return failed(
+      {Error::Code::refused,
+       fmt::format("the conflict is closed, but {} is not restored yet{} {}{}", reply.path,
+                   reasons.empty() ? ";" : "", reasons, fmt::join(reply.verdict.advice, "; "))});
+}
+
+Status confirm_drop(const Context& context, const DropReply& plan) {
+  announce_conflict_warnings(context, plan.plan);
+  if (plan.dropped > 1) {
+    for (const ConflictEntry& each : plan.examples)
+      announce(context, printable(fmt::format("  {}/{}", each.folder, each.path)) + '\n');
+    if (plan.dropped > plan.examples.size())
+      announce(context,
+               fmt::format("  and {} more\n", human_count(plan.dropped - plan.examples.size())));
+  }
+  return confirm("Continue?");
+}
+
+}  // namespace
+
+// The user has named the one file, so the plan has nothing to ask.
+int restore_loser(const Context& context, const ConflictChoice& choice, std::string as) {
+  if (const Status read = TypedPaths(context, "").resolve_copy(as); !read)
+    return failed(read.error());
+  ConflictRestoreRequest request{
+      .id = "", .as = as, .choice = choice, .dry_run = true, .timeout_ms = limits::wait_timeout_ms};
+  const auto plan = ask_with_progress(context, "restoring", request);
+  if (!plan) return failed(plan.error());
+  announce_losses(context, LossesRequest::Command::overwrite, plan->losses);
+  announce_conflict_warnings(context, plan->plan);
+  request.choice.names = {{plan->conflict.id, ""}};
+  request.dry_run = false;
+  const auto reply = ask_with_progress(context, "waiting for all servers", request);
+  if (!reply) return failed(reply.error());
+  announce_copies(context, reply->losses);
+  return report_restored(context, *reply);
+}
+
+int drop_conflicts(const Context& context, const ConflictChoice& choice, bool yes) {
+  ConflictDropRequest request{.id = "", .choice = choice, .dry_run = !yes};
+  auto reply = ask_with_progress(context, "closing conflicts", request);
+  while (reply && reply->dry_run) {
+    if (reply->plan.asks) {
+      if (const Status meant = confirm_drop(context, *reply); !meant) return failed(meant.error());
+    }
+    // A plan that nobody has seen need not be held to, and on a busy site could not be.
+    request.plan = reply->plan.asks ? reply->plan.token : "";
+    request.dry_run = false;
+    reply = ask_with_progress(context, "closing conflicts", request);
+  }
+  if (!reply) return failed(reply.error());
+  for (const ServerState& server : reply->verdict.servers)
+    fmt::print(stderr, "{} is {}, and follows by itself\n", printable(server.name),
+               printable(server.state));
+  const bool is_obvious = reply->dropped == 1 && choice.names.size() == 1;
+  return tell(context, *reply,
+              is_obvious ? ""
+                         : fmt::format("dropped {} conflict{}\n", human_count(reply->dropped),
+                                       reply->dropped == 1 ? "" : "s"));
+}
+
+}  // namespace syncline
