@@ -203,11 +203,12 @@ void Replica::take_history_lines(std::uint64_t id) {
   }
 }
 
-Result<Hlc> Replica::purge_history(FolderId folder, const std::string& path, Now now) {
+Result<Hlc> Replica::purge_history(FolderId folder, const std::string& path, Now now,
+                                   std::optional<Hlc> written_before) {
   core::FolderHistory* history = at(now).histories.find(folder);
   if (const core::ClockGuard& clock = core_->gossip.clock; clock.is_disputed())
     return fail(Error::Code::refused, clock.disagreement());
-  return history ? history->purges.order(path) : no_such_folder();
+  return history ? history->purges.order(path, written_before) : no_such_folder();
 }
 
 Remainder Replica::purge_remainder(const ErasureQuery& purge) const {

@@ -8,6 +8,7 @@
 namespace syncline {
 
 constexpr char kErasureQueryType = 67, kErasureAnswerType = 68;  // behind those of explain.cpp
+constexpr std::uint64_t kErasedCountTag = 1;                     // in the extensions of an answer
 
 bool is_erasure_message(BytesView message) {
   return message.starts_with(kErasureQueryType) || message.starts_with(kErasureAnswerType);
@@ -27,6 +28,12 @@ Bytes encode_erasure_message(const ErasureMessage& message) {
   w.u64(answer.ordered.value);
   w.u8(static_cast<std::uint8_t>(answer.remainder.what));
   w.bytes(answer.remainder.path.substr(0, limits::control_path_bytes));
+  if (answer.remainder.erased == 0) return w.take();
+  Writer count, extensions;
+  count.varint(answer.remainder.erased);
+  extensions.varint(kErasedCountTag);
+  extensions.bytes(count.data());
+  write_extensions(w, extensions.data());
   return w.take();
 }
 
@@ -34,8 +41,11 @@ Bytes encode_erasure_message(const ErasureMessage& message) {
 static Remainder read_remainder(Reader& r) {
   using What = Remainder::What;
   const auto what = static_cast<What>(r.u8());
-  return {what <= What::recovery_copy ? what : What::undeleted,
-          std::string(r.bytes(limits::control_path_bytes))};
+  Remainder remainder{what <= What::ignored_copy ? what : What::undeleted,
+                      std::string(r.bytes(limits::control_path_bytes))};
+  if (Reader field(read_trailing_extensions(r)); field.varint() == kErasedCountTag)
+    remainder.erased = Reader(field.bytes(limits::extension_bytes)).varint();
+  return remainder;
 }
 
 std::optional<ErasureMessage> decode_erasure_message(BytesView bytes) {
@@ -47,10 +57,10 @@ std::optional<ErasureMessage> decode_erasure_message(BytesView bytes) {
     if (!query.path.empty() && (!is_canonical_path(query.path) || is_own_path(query.path)))
       return std::nullopt;
     message = query;
+    read_trailing_extensions(r);
   } else {
     message = ErasureAnswer{Hlc{r.u64()}, read_remainder(r)};
   }
-  read_trailing_extensions(r);
   return r.done() ? std::optional(std::move(message)) : std::nullopt;
 }
 

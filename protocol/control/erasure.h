@@ -22,9 +22,12 @@ struct Remainder {
     stopped,         // the folder has stopped
     removed_folder,  // it no longer syncs the folder, but still has the history directory `path`
     recovery_copy,   // a command has set a copy aside at the absolute `path`
+    ignored_copy,    // an ignore rule keeps the file at `path` in the folder
   };
   What what = What::nothing;
   std::string path{};
+  // The versions that it has erased in its present series of purges. Shows that it makes progress.
+  std::uint64_t erased = 0;
   bool operator==(const Remainder&) const = default;
 };
 

@@ -361,6 +361,24 @@ std::vector<Conflict> Index::conflicts_of(FolderId folder, std::string_view path
   return out;
 }
 
+std::vector<Conflict> Index::conflicts_below(FolderId folder, std::string_view path, Bytes& cursor,
+                                             std::size_t limit) const {
+  const Bytes subtree = path.empty() ? Bytes() : (path_key(path) + '\0').substr(0, kPathHeadBytes);
+  std::vector<Conflict> out;
+  for (const Table table : {Table::open_conflict, Table::resolved_conflict}) {
+    const Bytes all = folder_key(table, folder) + subtree;
+    if (!cursor.empty() && !cursor.starts_with(all)) continue;
+    const Bytes first = cursor.empty() ? all : cursor + '\0';
+    for (Conflict& c : impl_->view().conflicts(first, prefix_end(all), limit - out.size()))
+      out.push_back(std::move(c));
+    cursor.clear();
+    if (out.size() < limit) continue;
+    cursor = conflict_key(table, folder, out.back().loser.path, out.back().loser.dot);
+    break;
+  }
+  return out;
+}
+
 std::vector<Conflict> Index::open_conflicts_of(FolderId folder, std::string_view path) const {
   if (counts(folder).open_conflicts == 0) return {};
   return impl_->view().conflicts(conflict_key(Table::open_conflict, folder, path), SIZE_MAX);

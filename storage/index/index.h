@@ -130,6 +130,11 @@ class Index {
   // begins at `first`, and continues with the lowest dot after the highest.
   std::vector<Conflict> resolved_conflicts_of(FolderId folder, std::string_view path,
                                               const Dot& first, std::size_t limit) const;
+  // Returns a page of the conflicts at and below `path` ("": all), first the open and then the
+  // resolved ones. Advances `cursor`, which is empty before the first page and after the last. For
+  // a very long path, the page may include conflicts from outside the subtree.
+  std::vector<Conflict> conflicts_below(FolderId folder, std::string_view path, Bytes& cursor,
+                                        std::size_t limit) const;
   // Erases a stored conflict, which must be resolved, together with its log entry.
   void erase_conflict(const Conflict& entry);
   // True if the losing version of an open conflict has this content.

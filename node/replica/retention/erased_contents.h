@@ -16,6 +16,7 @@ class ErasedContents {
   void add(const Content& content);
   void save();
   bool empty() const { return sizes_.empty(); }
+  std::size_t size() const { return sizes_.size(); }
   // True if the caller must add no further page, so that the list stays bounded.
   bool is_full() const { return sizes_.size() >= kPageEntries; }
 

@@ -40,14 +40,19 @@ std::optional<Purges::Purge> Purges::read(const std::string& name) const {
 // A purge of a file covers the versions by when they were written, because a member that was down
 // may never learn when they were replaced. A purge of an existing directory cannot do that, because
 // it would also cover the files that are still current, and keep them out of the history later.
-Result<Hlc> Purges::order(const std::string& path) {
+Result<Hlc> Purges::order(const std::string& path, std::optional<Hlc> written_before) {
   const PathEntry entry = folder_.get(path.empty() ? kRootPath : path);
   const Hlc now = folder_.ledger.clock.tick();
-  Hlc written_before = read(name_of(path)).value_or(Purge{}).written_before;
-  const bool is_directory = path.empty() || live_kind(entry) == Kind::directory;
-  if (!is_directory) written_before = exists(entry) ? entry.live->hlc : now;
+  Purge purge = read(name_of(path)).value_or(Purge{});  // what it has covered stays covered
+  purge.is_directory = !written_before && (path.empty() || live_kind(entry) == Kind::directory);
+  if (written_before)
+    purge.written_before = std::max(purge.written_before, *written_before);
+  else if (!purge.is_directory)
+    purge.written_before = exists(entry) ? entry.live->hlc : now;
+  if (!written_before) purge.replaced_before_ms = now.ms() + 1;
   Writer out;
-  out.bytes(path), out.u64(written_before.value), out.varint(now.ms() + 1), out.u8(is_directory);
+  out.bytes(path), out.u64(purge.written_before.value), out.varint(purge.replaced_before_ms);
+  out.u8(purge.is_directory);
   if (out.data().size() > limits::value_bytes)
     return fail(Error::Code::invalid, "the path is too long; purge its directory");
   const std::string name = name_of(path);
@@ -84,9 +89,12 @@ Remainder Purges::remainder(const std::string& path, Hlc ordered) const {
   if (folder_.stopped()) return {folder_.paused ? What::paused : What::stopped};
   const std::string name = name_of(path);
   const auto purge = read(name);
-  if (!purge || purge->ordered < ordered) return {What::unfinished};
-  if (!erased_.empty()) return {What::undeleted};
-  if (folder_.env.load(name) != value_of(name) || !folder_.scanned) return {What::unfinished};
+  const std::uint64_t erased =
+      erased_count_ - std::min<std::uint64_t>(erased_count_, erased_.size());
+  if (!purge || purge->ordered < ordered) return {What::unfinished, "", erased};
+  if (!erased_.empty()) return {What::undeleted, "", erased};
+  if (folder_.env.load(name) != value_of(name) || !folder_.scanned || sweep_after_)
+    return {What::unfinished, "", erased};
   const std::string unapplied = unapplied_path(path, ordered);
   if (!unapplied.empty()) return {What::unapplied, folder_.env.shown(folder_.id, unapplied)};
   return {};
@@ -106,7 +114,11 @@ void Purges::on_value(const std::string& name) {
 
 void Purges::enqueue(const std::string& name) {
   any_ = true;
-  if (!queue_.empty() && queue_.front() == name) cursor_.clear();
+  if (queue_.empty() && erased_.empty()) erased_count_ = 0;
+  if (!queue_.empty() && queue_.front() == name) {
+    cursor_.clear();
+    conflict_cursor_.clear();
+  }
   if (queue_.size() < kPageEntries) {
     queue_.push_back(name);
   } else {
@@ -124,36 +136,41 @@ void Purges::find_unfinished() {
   search_after_ = page.empty() ? std::nullopt : std::optional(page.back().first);
 }
 
-// Erases the covered versions in one page of the history, and returns false after the last page.
-// For a directory this includes all versions that were written before the purge and have been
-// replaced or deleted.
-bool Purges::erase_page(Purge purge) {
+// Erases the covered versions in one page of the history, or of the conflicts, and returns false
+// after the last page. For a directory this includes all versions that were written before the
+// purge and have been replaced or deleted. Adds the size of the page to `examined`.
+bool Purges::erase_page(Purge purge, std::size_t& examined) {
   if (purge.is_directory) purge.written_before = purge.ordered;
-  const auto rows = contents_.history.table.list(purge.path, true, cursor_, kPageEntries);
-  for (const HistoryRow& row : rows) {
-    if (!purge.covers(row)) continue;
-    contents_.history.erase(row);
-    contents_.kept.unpin(row.record.content.hash);
-    erased_.add(row.record.content);
+  if (conflict_cursor_.empty()) {
+    const auto rows = contents_.history.table.list(purge.path, true, cursor_, kPageEntries);
+    for (const HistoryRow& row : rows) {
+      if (!purge.covers(row)) continue;
+      contents_.history.erase(row);
+      contents_.kept.unpin(row.record.content.hash);
+      erased_.add(row.record.content);
+      ++erased_count_;
+    }
+    examined += rows.size();
+    cursor_ = rows.size() == kPageEntries ? history_position(rows.back().record) : Bytes();
+    if (!cursor_.empty()) return true;
   }
-  erased_.save();
-  cursor_ = rows.size() == kPageEntries ? history_position(rows.back().record) : Bytes();
-  if (cursor_.empty()) drop_losers([&](const PastVersion& loser) { return purge.covers(loser); });
-  return !cursor_.empty();
+  examined += drop_losers(purge.path, conflict_cursor_,
+                          [&](const PastVersion& loser) { return purge.covers(loser); });
+  return !conflict_cursor_.empty();
 }
 
-void Purges::drop_losers(const std::function<bool(const PastVersion&)>& is_purged) {
-  for (const Conflict& conflict : folder_.index.conflicts(folder_.id, true, SIZE_MAX)) {
+// Goes through one page of the conflicts at and below `path`, and returns its size.
+std::size_t Purges::drop_losers(const std::string& path, Bytes& cursor,
+                                const std::function<bool(const PastVersion&)>& is_purged) {
+  const auto page = folder_.index.conflicts_below(folder_.id, path, cursor, kPageEntries);
+  for (const Conflict& conflict : page) {
     if (!is_purged({.record = conflict.loser, .until_ms = conflict.detected.ms()})) continue;
     if (!conflict.resolved) folder_.ledger.conflicts.resolve(conflict);
     contents_.kept.unpin(conflict.loser.content.hash);
     erased_.add(conflict.loser.content);
+    ++erased_count_;
   }
-  erased_.save();
-}
-
-void Purges::release_losers() {
-  if (any_) drop_losers([this](const PastVersion& loser) { return covers(loser); });
+  return page.size();
 }
 
 void Purges::tick(const Peers& peers) {
@@ -163,20 +180,30 @@ void Purges::tick(const Peers& peers) {
       [&](const Peer& peer) { return !peer.greeted || !peers.has_caught_up_with(peer); });
   if (caught_up && queue_.empty() && std::exchange(repeats_, false)) search_after_.emplace();
   if (!has_work()) return;
-  if (queue_.empty()) return find_unfinished();
-  const std::string& name = queue_.front();
-  if (const auto purge = read(name); purge && name == name_of(purge->path)) {
-    // A node that is behind repeats the purge once it has caught up. An archive does not, because a
-    // hostile member could delay that moment until it has replaced more files.
-    repeats_ |= !caught_up && !is_archive();
-    if (erase_page(*purge)) return;
-    if (!repeats_) folder_.env.save(name, value_of(name));
+  if (sweep_after_) {
+    drop_losers("", *sweep_after_, [this](const PastVersion& loser) { return covers(loser); });
+    if (sweep_after_->empty()) sweep_after_.reset();
+    return erased_.save();
   }
-  queue_.pop_front();
+  if (queue_.empty()) return find_unfinished();
+  // The many small purges of a pattern share a step, and so one flush of the history.
+  constexpr std::size_t kRowsPerOrder = 8;
+  for (std::size_t work = 0; !queue_.empty() && work < kPageEntries; work += kRowsPerOrder) {
+    const std::string name = queue_.front();
+    if (const auto purge = read(name); purge && name == name_of(purge->path)) {
+      // A node that is behind repeats the purge once it has caught up. An archive does not, because
+      // a hostile member could delay that moment until it has replaced more files.
+      repeats_ |= !caught_up && !is_archive();
+      if (erase_page(*purge, work)) break;
+      if (!repeats_) folder_.env.save(name, value_of(name));
+    }
+    queue_.pop_front();
+  }
+  erased_.save();
 }
 
 bool Purges::has_work() const {
-  return (search_after_ || !queue_.empty()) && !contents_.history.needs_flush() &&
+  return (search_after_ || sweep_after_ || !queue_.empty()) && !contents_.history.needs_flush() &&
          !erased_.is_full();
 }
 

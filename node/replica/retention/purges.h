@@ -19,7 +19,7 @@ class Purges {
 
   // Orders a purge of `path` and everything below it; "" is the whole folder. See
   // Replica::purge_history().
-  Result<Hlc> order(const std::string& path);
+  Result<Hlc> order(const std::string& path, std::optional<Hlc> written_before);
   // See Replica::purge_remainder().
   Remainder remainder(const std::string& path, Hlc ordered) const;
   // True if the version must not enter the history.
@@ -29,7 +29,7 @@ class Purges {
   // Drops the contents of the losing versions of conflicts that a purge covers. Call this when
   // leftover files were found in the directory that stores those contents (see KeptVersions),
   // because the node may have stopped in the middle of a purge.
-  void release_losers();
+  void release_losers() { sweep_after_ = any_ ? std::optional(Bytes()) : std::nullopt; }
 
   void tick(const Peers& peers);
   std::uint64_t next_tick_ms() const;
@@ -53,8 +53,9 @@ class Purges {
   std::string unapplied_path(const std::string& path, Hlc ordered) const;
   bool has_work() const;
   void find_unfinished();
-  bool erase_page(Purge purge);
-  void drop_losers(const std::function<bool(const PastVersion&)>& is_purged);
+  bool erase_page(Purge purge, std::size_t& examined);
+  std::size_t drop_losers(const std::string& path, Bytes& cursor,
+                          const std::function<bool(const PastVersion&)>& is_purged);
 
   FolderScope& folder_;
   Contents& contents_;
@@ -68,7 +69,10 @@ class Purges {
   // The cursor of the search for unfinished purges, which runs at the start and after the queue has
   // overflowed. Unset otherwise.
   std::optional<std::string> search_after_{""};
-  Bytes cursor_;  // the position in the history that the first purge in the queue has reached
+  // How far the first purge in the queue has come: in the history, and then among the conflicts.
+  Bytes cursor_, conflict_cursor_;
+  std::optional<Bytes> sweep_after_;  // the cursor of release_losers(), while that runs
+  std::uint64_t erased_count_ = 0;    // for Remainder::erased; includes those in `erased_`
 };
 
 }  // namespace syncline::core
