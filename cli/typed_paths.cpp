@@ -58,6 +58,11 @@ Result<LocateReply> TypedPaths::pin(std::string& folder, std::string& path) {
   return target;
 }
 
+std::string TypedPaths::hint_line(const std::string& path) const {
+  const auto place = ask(home_, LocateRequest{folder_, path});
+  return place && !place->hint.empty() ? printable(place->hint) + '\n' : "";
+}
+
 bool names_whole_folder(const std::string& typed, const LocateReply& target) {
   std::string name = with_slashes(typed);
   while (name.ends_with('/')) name.pop_back();

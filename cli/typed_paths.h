@@ -31,6 +31,9 @@ class TypedPaths {
   // node what it means, and replaces `folder` and `path` by a form that no symlink can redirect
   // later.
   Result<LocateReply> pin(std::string& folder, std::string& path);
+  // For a resolved path at which a command has found nothing: asks the node which one may have been
+  // meant. Returns a line for printing, or "".
+  std::string hint_line(const std::string& path) const;
 
  private:
   const FolderStatus* folder_around(const std::string& path) const;

@@ -1,7 +1,9 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "cli/history/purge.h"
 #include "cli/output.h"
+#include "cli/progress.h"
 #include "cli/recover/rewind_report.h"
 #include "cli/recover/run_rewind.h"
 #include "cli/table.h"
@@ -37,28 +39,19 @@ std::string render_history(const HistoryReply& history) {
   return out + without_answer(history.absent);
 }
 
-int run_purge(const Context& context, PurgeRequest request, bool yes) {
-  const std::string typed = request.path;
-  const auto target = TypedPaths(context, request.folder).pin(request.folder, request.path);
-  if (!target) return failed(target.error());
-  const std::string text = target_text(target->folder, target->path);
-  if (target->path.empty() && !names_whole_folder(typed, *target))
-    return failed({Error::Code::invalid,
-                   fmt::format("{} leads to {}; name a path below {}, or that directory itself if "
-                               "you mean all files",
-                               shell_word(typed), text, shell_word(target->root))});
-  if (!yes) {
-    const Status confirmed =
-        confirm(fmt::format("Permanently erase the history of {} on all servers?", text));
-    if (!confirmed) return failed(confirmed.error());
-  }
-  const auto reply = ask(context.home, request, 2 * kAnswerMs);  // the node waits twice
-  if (!reply) return failed(reply.error());
-  if (reply->absent.empty()) return tell(context, *reply, "erased on all servers\n");
-  tell(context, *reply, order_line(*reply));
-  return failed({Error::Code::refused,
-                 fmt::format("not erased yet on {}; start the servers that are down, or evict them",
-                             fmt::join(reply->absent, ", "))});
+int show_history(const Context& context, HistoryRequest request) {
+  if (request.path.empty()) return usage_error("PATH is required");
+  TypedPaths typed(context, request.folder);
+  const auto history = typed.resolve(request.path).and_then([&] {
+    const ProgressDisplay progress(context, "asking the servers");
+    return ask(context.home, request);
+  });
+  if (!history) return failed(history.error());
+  const int status = tell(context, *history, render_history(*history));
+  if (history->versions.empty() && !context.json)
+    print("searched: " + target_text(history->folder, history->path) + '\n' +
+          typed.hint_line(request.path));
+  return status;
 }
 
 }  // namespace
@@ -69,23 +62,8 @@ void add_history_command(Command above) {
   auto& request = command.values<HistoryRequest>();
   command.option("--folder", request.folder, kFolderHelp);
   command.option("PATH", request.path, kPathHelp);
-  command.runs([&request](const Context& context) {
-    if (request.path.empty()) return usage_error("PATH is required");
-    if (const Status read = TypedPaths(context, request.folder).resolve(request.path); !read)
-      return failed(read.error());
-    return ask_and_tell(context, request, render_history);
-  });
-
-  Command purge =
-      command.add("purge", "permanently erase the history of a file or directory on all servers")
-          .with_json();
-  auto& yes = purge.values<bool>();
-  purge.option("--folder", request.folder, kFolderHelp);
-  purge.option("PATH", request.path, kPathHelp).required();
-  purge.flag("--yes", yes, "do not ask for confirmation");
-  purge.runs([&request, &yes](const Context& context) {
-    return run_purge(context, {request.folder, request.path}, yes);
-  });
+  command.runs([&request](const Context& context) { return show_history(context, request); });
+  add_purge_command(command, request);
 }
 
 }  // namespace syncline

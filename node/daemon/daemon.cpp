@@ -9,6 +9,7 @@
 #include "node/daemon/commands/cluster_settings.h"
 #include "node/daemon/commands/conflict_commands.h"
 #include "node/daemon/commands/deleted_files.h"
+#include "node/daemon/commands/erasures.h"
 #include "node/daemon/commands/explainer.h"
 #include "node/daemon/commands/folder_generations.h"
 #include "node/daemon/commands/folder_removals.h"
@@ -113,7 +114,7 @@ class Daemon final : private ControlHandler {
                      links_,  explainer_, [this] { return status(false); }};
   ConflictCommands conflicts_{loop_, scheduler_, driver_, members_, folders_, links_, arrivals_};
   Erasures erasures_{loop_, scheduler_, driver_, members_, folders_, links_};
-  HistoryCommands history_{driver_, members_, folders_, erasures_};
+  HistoryCommands history_{driver_, members_, folders_};
   DeletedFiles deleted_{driver_, members_, folders_};
   Recoveries recoveries_{{driver_, members_, folders_, links_, arrivals_}};
   Alarms alarms_{driver_, members_, folders_, events_};
@@ -239,6 +240,7 @@ void Daemon::turn() {
   recoveries_.poll();
   history_.poll();
   deleted_.poll();
+  erasures_.poll();
   alarms_.poll();
   availability_.poll();
   handover_.poll();
@@ -396,8 +398,8 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
       [&](const HistoryRequest& r) { history_.list(r, answer); },
       [&](const DeletedRequest& r) { deleted_.list(r, answer); },
       [&](const RewindRequest& r) { recoveries_.rewind(r, answer); },
-      [&](const LocateRequest& r) { answer(history_.locate(r)); },
-      [&](const PurgeRequest& r) { history_.purge(r, answer); },
+      [&](const LocateRequest& r) { answer(CommandPaths(driver_, folders_).describe(r)); },
+      [&](const PurgeRequest& r) { erasures_.purge(r, answer); },
       [&](const ApproveRequest& r) { recoveries_.approve(r, answer); },
       [&](const WaitRequest& r) { clients_.wait(r, answer); },
       [&](const ExplainRequest& r) { explainer_.handle(r, answer); },

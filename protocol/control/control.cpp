@@ -210,6 +210,7 @@ template Result<DeletedReply> decode_reply(std::string_view);
 template Result<ExplainReply> decode_reply(std::string_view);
 template Result<OrderReply> decode_reply(std::string_view);
 template Result<LocateReply> decode_reply(std::string_view);
+template Result<PurgeReply> decode_reply(std::string_view);
 
 std::string json_text(const std::vector<DeletedEntry>& files) {
   std::string text;

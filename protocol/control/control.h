@@ -11,6 +11,7 @@
 #include "protocol/control/losses.h"
 #include "protocol/control/monitoring.h"
 #include "protocol/control/preview.h"
+#include "protocol/control/purge.h"
 #include "protocol/control/refill.h"
 #include "protocol/control/settings.h"
 #include "protocol/control/status.h"
@@ -310,7 +311,7 @@ using ControlReply =
                  DrainReply, EvictReply, AddressReply, VerifyReply, FolderReply, HistoryReply,
                  RewindReply, OrderReply, PreviewReply, EventsReply, UiReply, DeletedReply,
                  ApproveReply, KeysReply, KeyReply, ExplainReply, RefillReply, LossesReply,
-                 LocateReply>;
+                 LocateReply, PurgeReply>;
 
 // Convert to and from lines without their newline. Decoding fails with Error::invalid, or with the
 // error that a reply carries. A reply above limits::control_reply_bytes is encoded as Error::full.

@@ -4,6 +4,7 @@
 #include "protocol/control/control.h"
 #include "protocol/control/history_fields.h"
 #include "protocol/control/json.h"
+#include "protocol/control/purge_fields.h"
 #include "protocol/control/recovery_fields.h"
 #include "protocol/control/settings_fields.h"
 #include "protocol/limits.h"

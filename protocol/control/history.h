@@ -57,6 +57,8 @@ struct DeletedReply {
   Bytes next{};                       // `after` for the next request; empty at the end
   WallTime since{};                   // how far back the longest history reaches
   std::vector<std::string> absent{};  // members that did not answer
+  // The folder of this page, followed by the others in which the pattern has a meaning, too.
+  std::vector<std::string> folders{};
   bool operator==(const DeletedReply&) const = default;
 };
 // Lists a page of all members' histories of one folder, by path. Even a page that is not the last
@@ -168,6 +170,8 @@ struct OrderReply {
 struct LocateReply {
   std::string folder, root;  // the folder's name, and its configured path
   std::string path;          // relative to the folder; "" for the whole folder
+  std::string reach{};       // how the path has led to the whole folder, or "below"
+  std::string hint{};        // for an unknown path: which one may have been meant, as a sentence
   bool operator==(const LocateReply&) const = default;
 };
 // Tells what a command would take `path` for, so that it can be shown before a confirmation.
@@ -175,13 +179,6 @@ struct LocateRequest {
   using Reply = LocateReply;
   std::string folder, path;
   bool operator==(const LocateRequest&) const = default;
-};
-// Erases the past of `path` and of all below it. Error::not_found: this node knows no such path.
-// Error::refused: the order is given, but another member is an archive, and keeps the versions.
-struct PurgeRequest {
-  using Reply = OrderReply;
-  std::string folder, path;
-  bool operator==(const PurgeRequest&) const = default;
 };
 // The reply to ApproveRequest. `absent` and `archives` are as in OrderReply.
 struct ApproveReply {

@@ -29,13 +29,14 @@ void fields(Io& io, T& v) {
   io("versions", v.versions, limits::history_listed);
 }
 template <class Io, class T>
-requires json::Is<T, HistoryRequest> || json::Is<T, PurgeRequest> || json::Is<T, LocateRequest>
+requires json::Is<T, HistoryRequest> || json::Is<T, LocateRequest>
 void fields(Io& io, T& v) {
   io("folder", v.folder, limits::name_bytes), io("path", v.path, limits::control_path_bytes);
 }
 template <class Io, json::Is<LocateReply> T>
 void fields(Io& io, T& v) {
   io("folder", v.folder), io("root", v.root, limits::control_path_bytes);
+  io("reach", v.reach), io("hint", v.hint, limits::control_path_bytes);
   io("path", v.path, limits::control_path_bytes);
 }
 
@@ -49,6 +50,7 @@ void fields(Io& io, T& v) {
 template <class Io, json::Is<DeletedReply> T>
 void fields(Io& io, T& v) {
   io("files", v.files, limits::history_listed), io("next", v.next), io("since", v.since);
+  io("folders", v.folders, limits::folders);
   io("absent", v.absent, limits::members);
 }
 template <class Io, json::Is<DeletedRequest> T>

@@ -4,6 +4,7 @@ import shutil
 import time
 
 import e2e_case
+import needs
 from farm import tree
 from terminal import Terminal
 
@@ -111,6 +112,22 @@ class TypedPaths(e2e_case.ClusterTest):
         self.assertIn("whole folder", self.assert_asks("restore", site / "uploads", "--at", before))
         self.node.command("rewind", site / "uploads", "--to", before, "--yes")
         self.assertEqual(set(FILES), self.those_with("old"))
+
+    def test_a_symlink_that_the_site_can_have_made_does_not_select_the_whole_folder(self):
+        needs.root()
+        before, site = self.damage_and_plant_symlinks()
+        shutil.chown(site, "nobody")
+        for command in (
+            ("rewind", "--to", before),
+            ("restore", "--at", before),
+            ("folder", "revert"),
+        ):
+            with self.subTest(command=command):
+                done = self.node.cli(*command, site / "uploads", "--yes")
+                self.assertIn("leads to the whole folder uploads", done.stderr)
+        done = self.node.cli("history", "purge", site / "uploads/*", "--yes")
+        self.assertIn("leads to the whole folder uploads", done.stderr)
+        self.assertEqual(set(FILES), self.those_with("new"))
 
     def test_a_whole_folder_is_purged_only_by_its_name_or_configured_path(self):
         _, site = self.damage_and_plant_symlinks()

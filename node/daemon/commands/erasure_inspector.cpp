@@ -2,6 +2,7 @@
 
 #include <filesystem>
 
+#include "node/replica/base/entries.h"
 #include "protocol/subtree.h"
 #include "storage/folder/names.h"
 #include "storage/folder/set_aside.h"
@@ -64,6 +65,37 @@ Remainder find_former_history(const std::vector<std::string>& former, const std:
   return {};
 }
 
+// Runs on a worker. Returns a file at or below the path, or a path that cannot be examined, or "".
+std::string first_file_on_disk(FileSystem& fs, const std::string& top) {
+  for (std::vector<std::string> paths{top}; !paths.empty();) {
+    std::string path = std::move(paths.back());
+    paths.pop_back();
+    const auto stat = fs.stat(path);
+    if (stat ? stat->type == FileType::file : stat.error().code != Error::Code::not_found)
+      return path;
+    if (!stat || stat->type != FileType::directory) continue;
+    const auto items = fs.list(path);
+    if (!items) return path;
+    for (const DirectoryItem& item : *items) paths.push_back(path + '/' + item.name);
+  }
+  return {};
+}
+
+// Runs on a worker. The node does not notice when an ignored file is deleted, nor does it pass that
+// on. Of a directory that is synced, only the files that were synced once are looked for.
+std::string first_ignored_copy(FileSystem& fs, const IndexReader& index,
+                               const ErasureQuery& purge) {
+  for (std::string after;;) {
+    const auto page = index.below(purge.folder, purge.path, after, core::kPageEntries);
+    if (page.empty()) return {};
+    for (const auto& [path, entry] : page) {
+      if (entry.held != Held::ignored || core::disk_kind(entry) != Kind::file) continue;
+      if (std::string found = first_file_on_disk(fs, path); !found.empty()) return found;
+    }
+    after = page.back().first;
+  }
+}
+
 }  // namespace
 
 // The node no longer touches a folder that was removed, so only an administrator can erase it.
@@ -91,12 +123,24 @@ void ErasureInspector::inspect(const ErasureQuery& purge, Done done) {
     return done(std::move(known));
   const auto open = folder->runner->open();
   if (!open) return done({What::stopped});
-  const auto look = [open, root = folder->path(), path = purge.path,
+  const auto is_ignored_as = [&](Kind kind) {
+    return driver_.replica().explain(purge.folder, purge.path, kind, current_time()).reason ==
+           PathReason::ignored;
+  };
+  // Nobody expects a purge of the whole folder to remove its caches and other ignored files.
+  const bool is_part = !purge.path.empty();
+  const bool is_ignored = is_part && (is_ignored_as(Kind::file) || is_ignored_as(Kind::directory));
+  const auto look = [open, root = folder->path(), purge, is_part, is_ignored,
+                     index = IndexReader(driver_.kv()),
                      former = LostStore::former_places(driver_.index(), purge.folder),
                      present = LostStore::last_place(driver_.index(), purge.folder)] {
-    StoreLeftovers found = find_leftovers(*open->fs, root, path);
+    StoreLeftovers found = find_leftovers(*open->fs, root, purge.path);
     if (found.remainder.what == What::nothing)
       found.remainder = find_former_history(former, present);
+    if (found.remainder.what != What::nothing || !is_part) return found;
+    const std::string copy = is_ignored ? first_file_on_disk(*open->fs, purge.path)
+                                        : first_ignored_copy(*open->fs, index, purge);
+    if (!copy.empty()) found.remainder = {What::ignored_copy, copy};
     return found;
   };
   const auto judge = [this, id = purge.folder, done](const StoreLeftovers& found) {

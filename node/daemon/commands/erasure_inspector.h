@@ -6,8 +6,8 @@
 namespace syncline {
 
 // Finds out what this server may still have of the contents that a purge covers. It asks the
-// replica, and then looks in the places of the store that the index does not know. Changes nothing.
-// Loop thread.
+// replica, and then looks in the places that the index does not follow: some of the store, and
+// ignored files. Changes nothing. Loop thread.
 class ErasureInspector {
  public:
   using Done = std::function<void(Remainder)>;

@@ -8,25 +8,16 @@
 namespace syncline {
 namespace {
 
-// Long enough for the loser of a conflict, which is deleted with a delay.
-constexpr std::chrono::seconds kErasureTimeout{20};
-constexpr std::chrono::milliseconds kErasureQueryPause{100};
-
-// False if the answer is final, or only an administrator can change it.
-bool may_be_erased_soon(const std::optional<Remainder>& remainder) {
-  using What = Remainder::What;
-  return !remainder || remainder->what == What::unfinished || remainder->what == What::undeleted ||
-         remainder->what == What::unapplied;
-}
+constexpr std::size_t kMaxPurgeJobs = 16;
+constexpr std::uint64_t kPurgePlanLifetimeMs = 3'600'000;
 
 // The advice is this node's own, so that a peer cannot choose a command.
 std::string remainder_text(const Remainder& remainder) {
   const std::string& path = remainder.path;
   switch (remainder.what) {
     case Remainder::What::nothing:
-      break;
     case Remainder::What::unfinished:
-      return "it is still working on the purge";
+      break;
     case Remainder::What::undeleted:
       return "it could not delete the contents from its disk so far";
     case Remainder::What::unapplied:
@@ -41,8 +32,66 @@ std::string remainder_text(const Remainder& remainder) {
              path;
     case Remainder::What::recovery_copy:
       return "delete the recovery copy " + path;
+    case Remainder::What::ignored_copy:
+      return "an ignore rule keeps " + path + " in its folder; delete that file there";
   }
-  return {};
+  return "it is still working on the purge";
+}
+
+std::string purge_gap_text(const PurgeRun& run, const PurgeRun::Gap& gap) {
+  switch (gap.why) {
+    case PurgeRun::Gap::Why::down:
+      return "it is down";
+    case PurgeRun::Gap::Why::silent:
+      return "it has not answered";
+    case PurgeRun::Gap::Why::unsettled:
+      return "changes of this path may still be on their way from or to it";
+    case PurgeRun::Gap::Why::refused:
+      return run.refusal();
+    case PurgeRun::Gap::Why::remainder:
+      break;
+  }
+  return remainder_text(gap.remainder);
+}
+
+// True if the member may only be slow.
+bool may_close_by_itself(const PurgeRun::Gap& gap) {
+  using Why = PurgeRun::Gap::Why;
+  return gap.why == Why::silent || gap.why == Why::unsettled ||
+         (gap.why == Why::remainder && gap.remainder.what == Remainder::What::unfinished);
+}
+
+const char* relation_text(PurgeSelection::Relation relation) {
+  switch (relation) {
+    case PurgeSelection::Relation::renamed:
+      return "was renamed into a purged file";
+    case PurgeSelection::Relation::shared_name:
+      return "was renamed into a purged file, but other files have had this name before";
+    case PurgeSelection::Relation::current_copy:
+      return "exists, and has the same contents";
+    case PurgeSelection::Relation::past_copy:
+      return "has an old version with the same contents";
+    case PurgeSelection::Relation::deleted_beside:
+      break;
+  }
+  return "was deleted when a purged file was written, and may be a part of it";
+}
+
+void add_purge_plan(const PurgeSelection& found, PurgeReply& reply) {
+  const auto add = [](std::vector<std::string>& list, const std::string& path) {
+    if (list.size() < limits::history_listed) list.push_back(path);
+  };
+  if (!reply.pattern.empty()) {
+    for (const std::string& path : found.paths()) add(reply.matches, path);
+    reply.match_count = found.paths().size();
+  }
+  for (const auto& [path, before] : found.earlier_names()) add(reply.earlier_names, path);
+  reply.earlier_name_count = found.earlier_names().size();
+  for (const auto& [relation, path] : found.related())
+    reply.related.push_back({path, relation_text(relation)});
+  reply.related_count = found.related_count();
+  reply.current = found.current();
+  reply.untraced = found.is_untraced();
 }
 
 }  // namespace
@@ -58,57 +107,83 @@ Erasures::Erasures(Loop& loop, WorkScheduler& scheduler, ReplicaDriver& driver,
   links_.on_erasure_message = std::bind_front(&Erasures::on_message, this);
 }
 
-void Erasures::carry_out(FolderId folder, std::string path, Order order, ControlAnswer answer) {
-  Confirmation& open = confirmations_.emplace_back(Confirmation{
-      {folder, path, {}}, std::move(answer), Clock::now() + kErasureTimeout, std::move(order)});
-  WaitGoal goal{.who = WaitGoal::Who::connected,
-                .catches_up = true,
-                .whole_folder = true,
-                .versions_only = true};
-  for (const NodeId& peer : members_.peers())
-    if (links_.report_of(peer) && !syncs_folder(links_, peer, folder))
-      goal.declined.push_back(peer);
-  // A member in its first scan answers for a file before it has noticed that the file is gone. For
-  // the root directory it answers only after that scan, with all that the scan has found.
-  for (const std::string& each : {path, std::string(kRootPath)}) {
-    const auto wait = driver_.replica().start_wait(folder, each, goal, current_time());
-    if (wait)
-      open.waits.push_back(*wait);
-    else
-      open.unsettled[members_.all().front().node] = wait.error().message;
+Result<PurgeTarget> Erasures::target_of(const PurgeRequest& request) const {
+  const auto all =
+      paths_.pin_everywhere(request.folder, request.path, CommandPaths::Takes::path_or_wildcards);
+  if (!all) return tl::unexpected(all.error());
+  const Target& target = all->front();
+  const LocalFolder& folder = *target.folder;
+  // A hacked site may have chosen where a symlink or the current directory leads.
+  if (target.reach != Target::Reach::below && target.reach != Target::Reach::named)
+    return tl::unexpected(whole_folder_refusal(request.path, folder));
+  if (!target.pattern.empty() && all->size() > 1)
+    return fail(
+        Error::Code::invalid,
+        "this server has several folders; say with --folder to which one the pattern applies");
+  // An archive must keep what a hostile member has renamed. And ransomware renames its victims, so
+  // that a purge of its files would erase the originals.
+  const bool trusts_renames = !traits_of(members_.all().front()).archive &&
+                              driver_.replica().history_summary(folder.id()).alarms.empty();
+  return PurgeTarget{folder.id(), target.path, target.pattern, trusts_renames};
+}
+
+Result<std::uint64_t> Erasures::start(const PurgeRequest& request) {
+  const auto target = target_of(request);
+  if (!target) return tl::unexpected(target.error());
+  if (!driver_.problem().empty()) return fail(Error::Code::refused, driver_.problem());
+  if (jobs_.size() >= kMaxPurgeJobs) {
+    const auto idle = std::ranges::find_if(jobs_, [](const auto& each) {
+      const Job& job = each.second;
+      return !job.answer && (job.request.dry_run || job.run->phase() == PurgePhase::over);
+    });
+    if (idle == jobs_.end()) return fail(Error::Code::busy, "too many purges at once; try again");
+    jobs_.erase(idle);
   }
-  driver_.post(Tick{});
+  const auto obeying = [this] {
+    std::vector<NodeId> members{members_.all().front().node};
+    for (const NodeId& peer : members_.peers())
+      if (!traits_of(*members_.find(peer)).archive) members.push_back(peer);
+    return members;
+  };
+  const Now now = current_time();
+  // A command is about the disk as it is now, even if the watcher has not reported that yet. The
+  // run's wait covers this read.
+  if (!target->path.empty() && driver_.replica().folder_stopped(target->folder).empty())
+    driver_.replica().read_path(target->folder, target->path, {}, now);
+  // IDs come from the clock, because a client may still ask for an ID from before a restart.
+  last_id_ = std::max(last_id_ + 1, now.wall_ms);
+  Job& job = jobs_[last_id_];
+  job.request = request;
+  job.run.emplace(driver_.replica(), driver_.index(),
+                  PurgeRun::Host{[this] { driver_.post(Tick{}); }, obeying,
+                                 std::bind_front(&Erasures::ask, this)},
+                  *target, members_without(target->folder, members_, links_), !request.dry_run,
+                  now);
+  return last_id_;
+}
+
+void Erasures::purge(const PurgeRequest& request, ControlAnswer answer) {
+  const auto id = request.run == 0 ? start(request) : request.run;
+  if (!id) return answer(tl::unexpected(id.error()));
+  const auto found = jobs_.find(*id);
+  if (found == jobs_.end() || found->second.answer)
+    return answer(
+        fail(Error::Code::refused, "Syncline no longer knows this purge; run the command again"));
+  Job& job = found->second;
+  job.request.dry_run &= request.dry_run;
+  job.request.timeout_ms = request.timeout_ms;
+  job.answer = std::move(answer);
+  job.asked_ms = current_time().mono_ms;
+  if (!request.dry_run) job.run->confirm();
   alarm_.set(Clock::now());
 }
 
-bool Erasures::is_any_wait(const Confirmation& open, bool (*predicate)(const WaitView&)) const {
-  return std::ranges::any_of(open.waits, [&](std::uint64_t wait) {
-    return predicate(driver_.replica().wait_state(wait));
+bool Erasures::ask(const NodeId& member, const ErasureQuery& query) {
+  if (member != members_.all().front().node) return links_.send_erasure_message(member, query);
+  inspector_.inspect(query, [this, member, ordered = query.ordered](Remainder own) {
+    on_message(member, ErasureAnswer{ordered, std::move(own)});
   });
-}
-
-void Erasures::end_waits(Confirmation& open) {
-  for (const std::uint64_t wait : std::exchange(open.waits, {})) {
-    const WaitView view = driver_.replica().wait_state(wait);
-    driver_.replica().end_wait(wait);
-    for (const auto& members : {view.lacking, view.absent}) {
-      for (const NodeId& member : members)
-        open.unsettled[member] = "changes of this path may still be on their way from or to it";
-    }
-    if (!view.refusal.empty()) open.unsettled[members_.all().front().node] = view.refusal;
-  }
-}
-
-Status Erasures::give_order(Confirmation& open) {
-  return std::exchange(open.order, {})().map([&](Hlc ordered) {
-    open.purge.ordered = ordered;
-    open.deadline = Clock::now() + kErasureTimeout;
-    open.remainders[members_.all().front().node];
-    // Another archive does not obey this purge, so it need not be asked.
-    for (const NodeId& peer : members_.peers())
-      if (!traits_of(*members_.find(peer)).archive) open.remainders[peer];
-    driver_.post(Tick{});  // commits the order
-  });
+  return true;
 }
 
 void Erasures::on_message(const NodeId& peer, const ErasureMessage& message) {
@@ -118,94 +193,87 @@ void Erasures::on_message(const NodeId& peer, const ErasureMessage& message) {
     });
     return;
   }
-  const auto& answer = std::get<ErasureAnswer>(message);
-  for (Confirmation& open : confirmations_) {
-    const auto known = open.remainders.find(peer);
-    if (open.purge.ordered == answer.ordered && known != open.remainders.end() &&
-        may_be_erased_soon(known->second))
-      known->second = answer.remainder;
-  }
-}
-
-// Returns whether some member is still awaited.
-bool Erasures::ask_again(Confirmation& open) {
-  const NodeId self = members_.all().front().node;
-  bool is_awaited = false;
-  open.absent.clear();
-  for (const auto& [member, remainder] : open.remainders) {
-    if (!may_be_erased_soon(remainder)) continue;
-    if (member == self) {
-      inspector_.inspect(open.purge, [this, self, ordered = open.purge.ordered](Remainder own) {
-        on_message(self, ErasureAnswer{ordered, std::move(own)});
-      });
-    } else if (!links_.send_erasure_message(member, open.purge)) {
-      open.absent.push_back(member);
-      continue;
-    }
-    is_awaited = true;
-  }
-  return is_awaited;
-}
-
-// The purge is given once this node has the members' changes. That the members have each other's
-// only matters for the answer. A wait that fails keeps the purge from being called complete, but
-// not from being given. Returns true if the client has been answered.
-bool Erasures::advance(Confirmation& open) {
-  const bool is_late = Clock::now() >= open.deadline;
-  if (open.order) {
-    if (is_any_wait(open, [](const WaitView& v) { return !v.over && !v.is_checked_here; })) {
-      if (!is_late) return false;
-      end_waits(open);
-    }
-    const Status given = give_order(open);
-    if (given) return false;
-    end_waits(open);
-    open.answer(tl::unexpected(given.error()));
-    return true;
-  }
-  // A member that lacks the deletion would answer that it has nothing, so none is asked too early.
-  const bool is_waiting = is_any_wait(open, [](const WaitView& v) { return !v.over; });
-  if (is_waiting && !is_late) return false;
-  end_waits(open);
-  if (is_waiting && !open.unsettled.empty()) {
-    open.remainders.clear();  // names only the members that have caused the timeout
-    for (const auto& [member, why] : open.unsettled) open.remainders[member].emplace();
-  } else if (ask_again(open) && !is_late) {
-    return false;
-  }
-  open.answer(outcome_of(open));
-  return true;
+  for (auto& [id, job] : jobs_)
+    job.run->on_answer(peer, std::get<ErasureAnswer>(message), current_time());
+  if (!jobs_.empty()) alarm_.set(Clock::now());
 }
 
 void Erasures::poll() {
-  confirmations_.remove_if([this](Confirmation& open) { return advance(open); });
-  if (!confirmations_.empty()) alarm_.set(Clock::now() + kErasureQueryPause);
+  if (jobs_.empty()) return;
+  const Now now = current_time();
+  std::uint64_t due_ms = now.mono_ms + kPurgePlanLifetimeMs;
+  for (auto at = jobs_.begin(); at != jobs_.end();) {
+    Job& job = at->second;
+    due_ms = std::min(due_ms, job.run->poll(now));
+    const PurgePhase phase = job.run->phase();
+    const bool is_over = phase == PurgePhase::over;
+    const bool has_stopped = is_over || (phase == PurgePhase::planned && job.request.dry_run);
+    const bool is_polled = job.answer && job.request.timeout_ms != 0;
+    const std::uint64_t reply_ms = is_polled ? job.asked_ms + job.request.timeout_ms : UINT64_MAX;
+    const bool answers = job.answer && (has_stopped || now.mono_ms >= reply_ms);
+    if (answers)
+      std::exchange(job.answer, {})(reply_of(at->first, job));
+    else
+      due_ms = std::min(due_ms, reply_ms);
+    const bool has_expired = has_stopped && now.mono_ms >= job.asked_ms + kPurgePlanLifetimeMs;
+    at = (is_over && answers) || has_expired ? jobs_.erase(at) : std::next(at);
+  }
+  alarm_.set(Clock::now() + std::chrono::milliseconds(due_ms - std::min(due_ms, now.mono_ms)));
 }
 
-Result<ControlReply> Erasures::outcome_of(const Confirmation& ended) const {
-  std::vector<std::string> gaps, parts;
-  for (const auto& [member, remainder] : ended.remainders) {
-    std::string why = remainder ? remainder_text(*remainder) : "it has not answered";
-    if (why.empty() && ended.unsettled.contains(member)) why = ended.unsettled.at(member);
-    if (std::ranges::count(ended.absent, member) > 0) why = "it is down";
-    if (!why.empty()) gaps.push_back(fmt::format("{} ({})", members_.name_of(member), why));
+void Erasures::add_result(const PurgeRun& run, PurgeReply& reply) const {
+  const std::vector<PurgeRun::Gap> gaps = run.gaps();
+  std::vector<std::string> places, parts;
+  for (const PurgeRun::Gap& gap : gaps) {
+    const std::string name = members_.name_of(gap.member);
+    places.push_back(fmt::format("{} ({})", name, purge_gap_text(run, gap)));
+    if (gap.why == PurgeRun::Gap::Why::down) reply.absent.push_back(name);
   }
-  const std::vector<std::string> archives = members_.other_archives();
-  if (archives.empty() && gaps.size() == ended.absent.size())
-    return OrderReply{members_.names_of(ended.absent)};
+  reply.archives = members_.other_archives();
+  if (reply.archives.empty() && gaps.size() == reply.absent.size()) return;
   if (!gaps.empty())
-    parts.push_back(fmt::format("not erased yet on {}; fix that, and run this command again",
-                                fmt::join(gaps, ", ")));
-  if (!archives.empty()) {
-    const std::string& path = ended.purge.path;
+    parts.push_back(fmt::format(
+        "not erased yet on {}; {}, and run this command again", fmt::join(places, ", "),
+        std::ranges::all_of(gaps, may_close_by_itself)
+            ? "the purge goes on by itself; wait until `syncline status` shows no backlog"
+            : "fix that"));
+  if (!reply.archives.empty()) {
+    const std::string& pattern = reply.pattern;
     const std::string place =
-        folders_.name_of(ended.purge.folder) + (path.empty() ? "" : '/' + path);
+        !pattern.empty() ? "--folder " + shell_word(reply.folder) + ' ' + shell_word(pattern)
+                         : shell_word(reply.folder + (reply.path.empty() ? "" : '/' + reply.path));
     parts.push_back(
         fmt::format("the purge was sent, but the archive {} still has these versions; run this "
                     "on the archive: syncline history purge {}",
-                    fmt::join(archives, " and the archive "), shell_word(place)));
+                    fmt::join(reply.archives, " and the archive "), place));
   }
-  return fail(Error::Code::refused, fmt::format("{}", fmt::join(parts, "; ")));
+  reply.failure = fmt::format("{}", fmt::join(parts, "; "));
+}
+
+Result<ControlReply> Erasures::reply_of(std::uint64_t id, const Job& job) const {
+  const PurgeRun& run = *job.run;
+  const PurgeTarget& target = run.selection().target();
+  PurgeReply reply{.run = id,
+                   .phase = run.phase(),
+                   .folder = folders_.name_of(target.folder),
+                   .path = target.path,
+                   .pattern = target.pattern};
+  if (run.error() && run.error()->code == Error::Code::not_found) {
+    const Error miss{
+        Error::Code::not_found,
+        fmt::format("this server knows no {} in the folder {}, and no connected "
+                    "server has old versions of it",
+                    target.pattern.empty() ? target.path : target.pattern, reply.folder)};
+    return tl::unexpected(paths_.with_hint(miss, job.request.folder, job.request.path));
+  }
+  if (run.error()) return tl::unexpected(*run.error());
+  std::tie(reply.count, reply.total) = run.progress();
+  if (reply.phase == PurgePhase::planned || reply.phase == PurgePhase::over)
+    add_purge_plan(run.selection(), reply);
+  if (reply.phase == PurgePhase::over) add_result(run, reply);
+  if (job.request.timeout_ms == 0 && !reply.failure.empty())
+    return fail(Error::Code::refused, reply.failure);
+  return reply;
 }
 
 }  // namespace syncline

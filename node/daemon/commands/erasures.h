@@ -1,55 +1,48 @@
 #pragma once
-#include <list>
 #include <map>
 
 #include "node/daemon/cluster/links.h"
 #include "node/daemon/commands/erasure_inspector.h"
+#include "node/daemon/folders/command_paths.h"
+#include "node/replica/purge_run.h"
 
 namespace syncline {
 
-// Decides whether `syncline history purge` has succeeded. A purge covers only what was replaced
-// before it, so this node first gets the members' changes of the path. Then every member is asked,
-// again and again, what it still has of the contents. Also answers that question. Loop thread.
+// Carries out `syncline history purge`: gives each PurgeRun its clock and its links, and puts its
+// result into words. Also answers the members' questions about their purges. Loop thread.
 class Erasures {
  public:
   Erasures(Loop& loop, WorkScheduler& scheduler, ReplicaDriver& driver, const Members& members,
            const Folders& folders, Links& links);
 
-  using Order = std::function<Result<Hlc>()>;  // gives the purge; see Replica::purge_history()
-
-  // Calls `order` within 20 seconds, and answers within another 20. The reply is an OrderReply if
-  // every member has erased the contents, apart from those that it lists as absent. Otherwise it is
-  // the error of `order`, or Error::refused, which names the members.
-  void carry_out(FolderId folder, std::string path, Order order, ControlAnswer answer);
+  void purge(const PurgeRequest& request, ControlAnswer answer);
+  // Advances the runs, and answers their clients. Call every turn.
+  void poll();
 
  private:
-  struct Confirmation {
-    ErasureQuery purge;
-    ControlAnswer answer;
-    Clock::time_point deadline;
-    Order order;                                // empty once the purge is given
-    std::vector<std::uint64_t> waits{};         // those still running; see Replica::start_wait()
-    std::map<NodeId, std::string> unsettled{};  // why the waits have not covered these members
-    // The latest answer of each member that is asked; nullopt until the first one.
-    std::map<NodeId, std::optional<Remainder>> remainders{};
-    std::vector<NodeId> absent{};
+  // A run that is confirmed goes on without its client.
+  struct Job {
+    PurgeRequest request;  // the first one, but with the latest `dry_run` and `timeout_ms`
+    std::optional<PurgeRun> run{};
+    ControlAnswer answer{};  // empty while no client waits
+    std::uint64_t asked_ms = 0;
   };
+  Result<PurgeTarget> target_of(const PurgeRequest& request) const;
+  Result<std::uint64_t> start(const PurgeRequest& request);
+  bool ask(const NodeId& member, const ErasureQuery& query);
   void on_message(const NodeId& peer, const ErasureMessage& message);
-  void poll();
-  bool advance(Confirmation& open);
-  bool is_any_wait(const Confirmation& open, bool (*predicate)(const WaitView&)) const;
-  void end_waits(Confirmation& open);
-  Status give_order(Confirmation& open);
-  bool ask_again(Confirmation& open);
-  Result<ControlReply> outcome_of(const Confirmation& ended) const;
+  void add_result(const PurgeRun& run, PurgeReply& reply) const;
+  Result<ControlReply> reply_of(std::uint64_t id, const Job& job) const;
 
   ReplicaDriver& driver_;
   const Members& members_;
   const Folders& folders_;
   Links& links_;
+  const CommandPaths paths_{driver_, folders_};
   ErasureInspector inspector_;
   Loop::Alarm& alarm_;
-  std::list<Confirmation> confirmations_;  // one for each waiting client of the control socket
+  std::map<std::uint64_t, Job> jobs_;
+  std::uint64_t last_id_ = 0;
 };
 
 }  // namespace syncline

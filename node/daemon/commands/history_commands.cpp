@@ -29,30 +29,6 @@ void HistoryCommands::list(const HistoryRequest& request, ControlAnswer answer) 
   driver_.post(Tick{});
 }
 
-Result<ControlReply> HistoryCommands::locate(const LocateRequest& request) const {
-  const auto place = paths_.locate(request.folder, request.path);
-  if (!place) return tl::unexpected(place.error());
-  return LocateReply{place->folder->home.name, place->folder->path(), place->path};
-}
-
-void HistoryCommands::purge(const PurgeRequest& request, ControlAnswer answer) {
-  const auto place = paths_.locate(request.folder, request.path);
-  if (!place) return answer(tl::unexpected(place.error()));
-  const FolderId id = place->folder->id();
-  const auto order = [this, id, path = place->path]() -> Result<Hlc> {
-    LocalFolder* folder = folders_.find(id);
-    if (folder && paths_.is_known({folder, path}))
-      return driver_.replica().purge_history(id, path, current_time());
-    return fail(Error::Code::not_found,
-                fmt::format("this server knows no {} in the folder {}; see `syncline deleted`, or "
-                            "run this on a server that knows it",
-                            printable(path), folders_.name_of(id)));
-  };
-  after_read(id, place->path, [this, id, path = place->path, order, answer] {
-    erasures_.carry_out(id, path, order, answer);
-  });
-}
-
 HistoryReply HistoryCommands::versions_of(const HistoryOrder& order,
                                           const HistoryView& view) const {
   HistoryReply reply{folders_.name_of(order.folder),

@@ -1,5 +1,4 @@
 #pragma once
-#include "node/daemon/commands/erasures.h"
 #include "node/daemon/drivers/member_driver.h"
 #include "node/daemon/folders/command_paths.h"
 
@@ -8,13 +7,10 @@ namespace syncline {
 // Carries out `syncline history`.
 class HistoryCommands {
  public:
-  HistoryCommands(ReplicaDriver& driver, const Members& members, const Folders& folders,
-                  Erasures& erasures)
-      : driver_(driver), members_(members), folders_(folders), erasures_(erasures) {}
+  HistoryCommands(ReplicaDriver& driver, const Members& members, const Folders& folders)
+      : driver_(driver), members_(members), folders_(folders) {}
 
   void list(const HistoryRequest& request, ControlAnswer answer);
-  Result<ControlReply> locate(const LocateRequest& request) const;
-  void purge(const PurgeRequest& request, ControlAnswer answer);
   // Answers the clients whose run is over. Call every turn.
   void poll();
 
@@ -29,7 +25,6 @@ class HistoryCommands {
   ReplicaDriver& driver_;
   const Members& members_;
   const Folders& folders_;
-  Erasures& erasures_;
   const CommandPaths paths_{driver_, folders_};
   std::vector<Client> clients_;
 };

@@ -273,6 +273,16 @@ Error CommandPaths::with_hint(Error miss, const std::string& name, const std::st
   return miss;
 }
 
+Result<ControlReply> CommandPaths::describe(const LocateRequest& request) const {
+  static constexpr std::array kReaches{"below", "named", "current_directory", "symlink", "implied"};
+  const auto target = pin(request.folder, request.path);
+  if (!target) return tl::unexpected(target.error());
+  const bool is_miss = !is_known({target->folder, target->path});
+  return LocateReply{target->folder->home.name, target->folder->path(), target->path,
+                     kReaches.at(static_cast<std::size_t>(target->reach)),
+                     is_miss ? hint_for(request.folder, request.path) : ""};
+}
+
 std::string CommandPaths::scope_of(const std::string& name, const std::string& pattern) const {
   const auto place = locate(name, pattern);
   return place && is_known(*place) ? place->path : "";

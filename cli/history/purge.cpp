@@ -1,0 +1,159 @@
+#include "cli/history/purge.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <filesystem>
+
+#include "cli/output.h"
+#include "cli/progress.h"
+#include "cli/recover/losses.h"
+#include "cli/recover/run_rewind.h"
+#include "protocol/text/plural.h"
+
+namespace syncline {
+namespace {
+
+struct PurgeOptions {
+  bool dry_run = false, yes = false;
+};
+
+const char* purge_activity(PurgePhase phase) {
+  switch (phase) {
+    case PurgePhase::selecting:
+      return "searching the history";
+    case PurgePhase::ordering:
+      return "sending the purge";
+    case PurgePhase::erasing:
+      return "erasing";
+    default:
+      return "waiting for the other servers";
+  }
+}
+
+// Leaves the ID of the run in `request`.
+Result<PurgeReply> follow_purge(const Context& context, PurgeRequest& request) {
+  PurgePhase shown = PurgePhase::catching_up;
+  ProgressDisplay progress(context, purge_activity(shown));
+  for (;;) {
+    auto reply = ask(context.home, request);
+    if (!reply) return reply;
+    request.run = reply->run;
+    if (reply->phase == PurgePhase::over ||
+        (request.dry_run && reply->phase == PurgePhase::planned))
+      return reply;
+    if (std::exchange(shown, reply->phase) != shown) progress.begin(purge_activity(shown));
+    progress.count(reply->count, reply->total);
+  }
+}
+
+std::string purge_list(const std::string& head, const std::vector<std::string>& lines,
+                       std::uint64_t count, bool lists_all) {
+  constexpr std::size_t kFewLines = 20;
+  if (count == 0) return {};
+  const std::size_t listed = lists_all ? lines.size() : std::min(lines.size(), kFewLines);
+  std::string out = head + ":\n";
+  for (std::size_t n = 0; n < listed; ++n) out += "  " + printable(lines[n]) + '\n';
+  return out + (count > listed ? fmt::format("  and {} more\n", count - listed) : "");
+}
+
+// The related files are always listed in full, because a second run cannot find them any more.
+std::string render_purge_plan(const PurgeReply& plan, const std::string& root, bool lists_all) {
+  std::vector<std::string> related;
+  for (const auto& [path, why] : plan.related) related.push_back(path + ": " + why);
+  std::string out = purge_list("the pattern matches", plan.matches, plan.match_count, lists_all) +
+                    purge_list("included up to their rename, because they are earlier names",
+                               plan.earlier_names, plan.earlier_name_count, lists_all) +
+                    purge_list("NOT included, but some of the contents may remain there", related,
+                               plan.related_count, true);
+  if (!related.empty())
+    out += "check those files, and purge them too, for example: syncline history purge " +
+           shell_word(root + '/' + plan.related.front().path) + '\n';
+  if (plan.untraced) out += "there are too many files to search for all of their earlier names\n";
+  return out;
+}
+
+std::string current_files_line(const PurgeReply& reply) {
+  if (reply.current == 0) return {};
+  return fmt::format("NOT erased: {} that nobody has deleted; to erase a file, delete it first\n",
+                     counted(reply.current, "current file"));
+}
+
+int report_purge(const Context& context, const PurgeReply& reply, const std::string& plan) {
+  if (reply.failure.empty() && reply.absent.empty()) {
+    const char* erased =
+        reply.current == 0 ? "erased on all servers\n" : "erased the old versions on all servers\n";
+    return tell(context, reply, erased + current_files_line(reply) + plan);
+  }
+  const bool is_sent = reply.failure.empty();
+  tell(context, reply, (is_sent ? order_line(OrderReply{reply.absent}) : "") + plan);
+  if (!is_sent) return failed({Error::Code::refused, reply.failure});
+  return failed({Error::Code::refused,
+                 fmt::format("not erased yet on {}; start the servers that are down, or evict them",
+                             fmt::join(reply.absent, ", "))});
+}
+
+// Makes the path absolute, and returns the directory of its folder.
+Result<std::string> resolve_for_purge(const Context& context, PurgeRequest& request) {
+  const std::filesystem::path typed = request.path;
+  const auto place =
+      TypedPaths(context, request.folder).resolve_pattern(request.path).and_then([&] {
+        return ask(context.home, LocateRequest{request.folder, request.path});
+      });
+  // An older node would take a dry run for the purge itself.
+  if (place ? place->reach.empty() : place.error().code == Error::Code::unsupported)
+    return fail(Error::Code::refused,
+                "the running Syncline is older than this command; run `syncline restart`, and try "
+                "again");
+  if (!place) return tl::unexpected(place.error());
+  // The node must learn that the current directory, and not a name, has led to the whole folder.
+  const std::filesystem::path last = (typed / "").lexically_normal().parent_path().filename();
+  if (place->path.empty() && typed.is_relative() && (last.empty() || last == ".."))
+    request.path = typed == request.path ? "." : request.path + "/.";
+  return place->root;
+}
+
+int run_purge(const Context& context, PurgeRequest request, const PurgeOptions& options) {
+  constexpr std::uint64_t kPurgeProgressMs = 400;
+  const auto root = resolve_for_purge(context, request);
+  if (!root) return failed(root.error());
+  request.dry_run = options.dry_run || !options.yes;
+  request.timeout_ms = kPurgeProgressMs;
+  const auto first = follow_purge(context, request);
+  if (!first) return failed(first.error());
+  const std::string plan = render_purge_plan(*first, *root, options.dry_run);
+  if (!request.dry_run) return report_purge(context, *first, plan);
+  const std::string what = first->pattern.empty()
+                               ? target_text(first->folder, first->path)
+                               : target_text(first->folder, counted(first->match_count, "path"));
+  if (options.dry_run)
+    return tell(context, *first,
+                "would erase the history of " + what + '\n' + current_files_line(*first) + plan);
+  announce(context, plan);
+  const auto reply =
+      confirm(fmt::format("Permanently erase the history of {} on all servers?", what))
+          .and_then([&] {
+            request.dry_run = false;
+            return follow_purge(context, request);
+          });
+  return reply ? report_purge(context, *reply, "") : failed(reply.error());
+}
+
+}  // namespace
+
+void add_purge_command(Command history, HistoryRequest& arguments) {
+  Command purge =
+      history.add("purge", "permanently erase the history of a file or directory on all servers")
+          .with_json();
+  auto& options = purge.values<PurgeOptions>();
+  purge.option("--folder", arguments.folder, kFolderHelp);
+  purge.option("PATH", arguments.path, "a file, a directory, or a quoted pattern like 'photo*'")
+      .required();
+  purge.flag("--dry-run", options.dry_run, kDryRunHelp);
+  purge.flag("--yes", options.yes, "do not ask for confirmation");
+  purge.runs([&arguments, &options](const Context& context) {
+    return run_purge(context, {arguments.folder, arguments.path}, options);
+  });
+}
+
+}  // namespace syncline

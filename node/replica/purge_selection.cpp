@@ -1,0 +1,210 @@
+#include "node/replica/purge_selection.h"
+
+#include <fmt/format.h>
+
+#include "node/replica/base/entries.h"
+#include "protocol/arrival.h"
+#include "protocol/subtree.h"
+#include "storage/index/history_table.h"
+
+namespace syncline {
+
+// The two halves of a rename are published separately, and are dated this far apart at most.
+constexpr std::uint64_t kRenameSpreadMs = 2'000;
+// These bound the memory and the time. Each pass follows a file back by at least one name.
+constexpr std::size_t kMaxTracedArrivals = 250'000, kMaxTracingPasses = 8;
+// What an order needs beside its path.
+constexpr std::size_t kPurgeOrderBytes = 32;
+
+PurgeSelection::PurgeSelection(const Index& index, PurgeTarget target)
+    : index_(index),
+      target_(std::move(target)),
+      pattern_(target_.pattern.empty() ? IgnoreRules()
+                                       : IgnoreRules::parse("- " + target_.pattern)) {
+  if (!target_.pattern.empty()) return;
+  paths_.insert(target_.path);
+  if (!target_.path.empty()) return;
+  // The whole folder includes all earlier names.
+  current_ = index_.counts(target_.folder).files;
+  is_known_ = true;
+  step_ = Step::done;
+}
+
+bool PurgeSelection::is_selected(const std::string& path) const {
+  return is_at_or_below(path, target_.path) &&
+         (target_.pattern.empty() || pattern_.ignores(path, false));
+}
+
+void PurgeSelection::select(const std::string& path) {
+  if (!target_.pattern.empty()) paths_.insert(path);
+  if (paths_.size() > kMaxPaths) step_ = Step::done;
+}
+
+void PurgeSelection::add_arrival(const Arrival& arrival) {
+  if (!needs_bytes(arrival.content)) return;
+  is_untraced_ |= arrivals_.size() >= kMaxTracedArrivals;
+  if (arrivals_.size() >= kMaxTracedArrivals) return;
+  has_new_arrivals_ |= arrivals_.emplace(arrival.content.hash, arrival.writer, arrival.ms).second;
+  std::uint64_t& size = sizes_[{arrival.writer, arrival.ms}];
+  size = std::max(size, arrival.content.size);
+}
+
+void PurgeSelection::take_entry(const std::string& path, const PathEntry& entry,
+                                std::uint64_t wall_ms) {
+  ++examined_;
+  if (!entry.live || path == kRootPath || !is_selected(path)) return;
+  is_known_ = true;
+  const Record& live = *entry.live;
+  if (live.content.kind == Kind::directory) return;
+  const bool is_current = core::exists(entry) && entry.held != Held::ignored;
+  current_ += is_current ? 1 : 0;
+  add_arrival({live.content, live.dot.actor, arrival_ms(live, wall_ms)});
+  // A current file needs an order only if it has a past. The history may be turned off.
+  if (!is_current || !index_.open_conflicts_of(target_.folder, path).empty()) select(path);
+}
+
+bool PurgeSelection::read_index(std::uint64_t wall_ms) {
+  if (step_ != Step::index) return true;
+  if (after_.empty() && !target_.path.empty()) {
+    const auto entry = index_.get(target_.folder, target_.path);
+    is_known_ = entry && target_.pattern.empty();
+    if (entry) take_entry(target_.path, *entry, wall_ms);
+  }
+  const auto page = index_.below(target_.folder, target_.path, after_, core::kPageEntries);
+  for (const auto& [path, entry] : page) take_entry(path, entry, wall_ms);
+  after_ = page.empty() ? "" : page.back().first;
+  if (page.empty() && step_ == Step::index) step_ = Step::own_past;
+  return step_ != Step::index;
+}
+
+std::optional<HistoryOrder> PurgeSelection::next_page() const {
+  if (step_ == Step::done) return std::nullopt;
+  return HistoryOrder{.what = HistoryOrder::What::past,
+                      .folder = target_.folder,
+                      .path = step_ == Step::own_past ? target_.path : "",
+                      .after = after_};
+}
+
+void PurgeSelection::take_own(const FoundVersion& version) {
+  constexpr std::size_t kCopiesSearched = 8;
+  const Record& record = version.record;
+  if (!is_selected(record.path)) return;
+  is_known_ = true;
+  if (record.content.kind != Kind::directory) select(record.path);
+  add_arrival({record.content, record.dot.actor, version.from_ms});
+  if (!needs_bytes(record.content) || is_untraced_) return;
+  past_contents_.insert(record.content.hash);
+  for (std::string& path :
+       index_.paths_with(target_.folder, record.content.hash, kCopiesSearched)) {
+    if (!is_selected(path) && current_copies_.size() < limits::history_listed)
+      current_copies_.insert(std::move(path));
+  }
+}
+
+bool PurgeSelection::was_renamed(const PastVersion& version) const {
+  const auto key = [&](std::uint64_t ms) {
+    return std::tuple(version.record.content.hash, version.replaced_on, ms);
+  };
+  const auto first =
+      arrivals_.lower_bound(key(version.until_ms - std::min(version.until_ms, kRenameSpreadMs)));
+  return first != arrivals_.end() && *first <= key(version.until_ms + kRenameSpreadMs);
+}
+
+// An upload that is appended to a temporary file may be renamed before its last part is published.
+bool PurgeSelection::was_deleted_beside(const PastVersion& version) const {
+  constexpr std::size_t kArrivalsSearched = 64;
+  const std::pair last(version.replaced_on, version.until_ms + kRenameSpreadMs);
+  auto at = sizes_.lower_bound(
+      {version.replaced_on, version.until_ms - std::min(version.until_ms, kRenameSpreadMs)});
+  for (std::size_t n = 0; at != sizes_.end() && at->first <= last; ++at, ++n) {
+    if (at->second >= version.record.content.size || n == kArrivalsSearched) return true;
+  }
+  return false;
+}
+
+void PurgeSelection::take_other(const FoundVersion& version) {
+  const Record& record = version.record;
+  if (record.path != candidate_.path) close_candidate();
+  candidate_.path = record.path;
+  if (record.content.kind != Kind::file || is_selected(record.path)) return;
+  Candidate& found = candidate_;
+  const bool has_bytes = !version.holders.empty();
+  if (version.replaced_by == Kind::deleted) {
+    if (needs_bytes(record.content) && was_renamed(version))
+      found.renamed = found.renamed.value_or(record.hlc);
+    else if (found.renamed)
+      found.is_shared = true;
+    else
+      found.was_deleted_beside |= was_deleted_beside(version);
+  }
+  if (found.renamed && !found.is_shared && found.arrivals.size() < kMaxTracedArrivals)
+    found.arrivals.push_back({record.content, record.dot.actor, version.from_ms});
+  if (found.renamed || !has_bytes) return;
+  if (past_contents_.contains(record.content.hash))
+    found.relation = Relation::past_copy;
+  else if (found.was_deleted_beside && !found.relation)
+    found.relation = Relation::deleted_beside;
+}
+
+void PurgeSelection::close_candidate() {
+  Candidate found = std::exchange(candidate_, {});
+  if (found.renamed) {
+    for (const Arrival& arrival : found.arrivals) add_arrival(arrival);
+    const bool fits = found.path.size() + kPurgeOrderBytes <= limits::value_bytes &&
+                      (earlier_names_.size() < kMaxPaths || earlier_names_.contains(found.path));
+    // An order has no beginning, so it would erase the files that had the name before, too.
+    if (found.is_shared)
+      found.relation = Relation::shared_name;
+    else if (!fits || !target_.trusts_renames)
+      found.relation = Relation::renamed;
+    else
+      earlier_names_[found.path] = std::max(earlier_names_[found.path], found.renamed->next());
+  }
+  if (found.relation && !current_copies_.contains(found.path))
+    add_related(*found.relation, found.path);
+}
+
+void PurgeSelection::add_related(Relation relation, const std::string& path) {
+  ++related_count_;
+  related_.emplace(relation, path);
+  if (related_.size() > limits::history_listed) related_.erase(std::prev(related_.end()));
+}
+
+// An earlier name may have had an earlier name itself, which a pass has already gone by.
+void PurgeSelection::end_pass() {
+  close_candidate();
+  after_.clear();
+  const bool goes_on = std::exchange(has_new_arrivals_, false);
+  if (goes_on && passes_++ < kMaxTracingPasses) {
+    step_ = Step::other_paths;
+    related_.clear();
+    related_count_ = 0;
+    return;
+  }
+  is_untraced_ |= goes_on;
+  step_ = Step::done;
+  for (const std::string& path : current_copies_) add_related(Relation::current_copy, path);
+}
+
+void PurgeSelection::take(const HistoryView& page) {
+  examined_ += page.versions.size();
+  for (const FoundVersion& version : page.versions) {
+    if (step_ == Step::own_past) take_own(version);
+    if (step_ == Step::other_paths) take_other(version);
+  }
+  if (page.more)
+    after_ = history_position(page.versions.back().record);
+  else if (step_ != Step::done)
+    end_pass();
+}
+
+Status PurgeSelection::check() const {
+  if (paths_.size() > kMaxPaths)
+    return fail(Error::Code::invalid,
+                fmt::format("the pattern matches more than {} paths; purge their directory, or "
+                            "use a narrower pattern",
+                            kMaxPaths));
+  return is_known_ ? Status{} : fail(Error::Code::not_found, "no server knows such a path");
+}
+
+}  // namespace syncline

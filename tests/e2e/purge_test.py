@@ -1,0 +1,191 @@
+"""What `history purge` selects, and what it says of the contents that remain."""
+import os
+import shutil
+import subprocess
+import time
+
+import e2e_case
+import needs
+from terminal import Terminal
+
+SECRET = b"the number of a passport"
+STALL_TIMEOUT_S = 20
+ERASED = "erased on all servers\n"
+
+
+class Purge(e2e_case.ClusterTest):
+    nodes = 2
+
+    def setUp(self):
+        super().setUp()
+        self.one, self.two = self.farm.nodes
+        self.folder = self.one.folder
+
+    def sync(self):
+        self.one.command("wait", self.folder, "--strict", "--timeout", "100s", timeout=120)
+
+    def write(self, files):
+        for path, contents in files.items():
+            (self.folder / path).parent.mkdir(exist_ok=True)
+            (self.folder / path).write_bytes(contents)
+        self.sync()
+
+    def delete(self, *paths):
+        for path in paths:
+            (self.folder / path).unlink()
+        self.sync()
+
+    def rename(self, old, new):
+        (self.folder / old).rename(self.folder / new)
+        self.sync()
+
+    def purge(self, *arguments):
+        return self.one.cli("history", "purge", *arguments, "--yes", timeout=300)
+
+    def assert_erased(self, *arguments):
+        done = self.purge(*arguments)
+        self.assertEqual(0, done.returncode, done.stderr)
+        self.assertTrue(done.stdout.startswith(ERASED), done.stdout)
+        return done.stdout
+
+    def copies(self, contents=SECRET):
+        found = set()
+        for node in self.farm.nodes:
+            for directory, _, names in (*os.walk(node.folder), *os.walk(node.store())):
+                for name in names:
+                    try:
+                        with open(os.path.join(directory, name), "rb") as file:
+                            if contents in file.read():
+                                found.add(file.name)
+                    except FileNotFoundError:
+                        pass
+        return found
+
+    def past_paths(self):
+        return {entry["path"] for entry in self.two.json("deleted")}
+
+    def test_ignored_copies_are_named_until_they_are_deleted(self):
+        self.write({"private/passport.pdf": SECRET})
+        for rule, path in (("*.pdf", "private"), ("/private/", "private/passport.pdf")):
+            self.write({".synclineignore": rule.encode()})
+            (self.folder / "private/passport.pdf").unlink(missing_ok=True)
+            self.assert_refused(
+                self.purge(path), 1, "web2 (an ignore rule keeps private/passport.pdf"
+            )
+        (self.two.folder / "private/passport.pdf").unlink()
+        self.assert_erased("private/passport.pdf")
+        self.assertEqual(set(), self.copies())
+
+    def test_a_file_that_nobody_has_deleted_is_not_called_erased(self):
+        self.write({"d/passport": SECRET})
+        self.write({"d/passport": b"blurred"})
+        for path in ("d/passport", "d", "d/pass*"):
+            done = self.purge(path)
+            self.assertEqual(0, done.returncode, done.stderr)
+            self.assertNotIn(ERASED, done.stdout)
+            self.assertIn("NOT erased: 1 current file", done.stdout)
+        self.assertEqual(set(), self.copies())
+
+    def test_earlier_names_are_erased_up_to_their_rename(self):
+        self.write({"z.part": SECRET + b"1"})
+        self.write({"z.part": SECRET + b"12"})
+        self.rename("z.part", "scan.jpg")
+        self.write({"scan.jpg": SECRET + b"123"})
+        self.rename("scan.jpg", "passport.jpg")
+        self.write({"scan.jpg": b"another scan, which is larger than the passport"})
+        self.delete("scan.jpg", "passport.jpg")
+        self.assertIn("  scan.jpg\n  z.part\n", self.assert_erased("passport.jpg"))
+        self.assertEqual(set(), self.copies())
+        self.one.command("restore", "scan.jpg")
+        self.assertIn(b"another scan", (self.folder / "scan.jpg").read_bytes())
+
+    def test_what_may_belong_to_another_file_is_named_and_stays(self):
+        self.write({"upload.tmp": b"somebody else's file, which is rather long"})
+        self.delete("upload.tmp")
+        self.write({"upload.tmp": SECRET * 2, "chunks": SECRET, "copy.jpg": SECRET * 2})
+        (self.folder / "chunks").unlink()
+        self.rename("upload.tmp", "passport.jpg")
+        self.delete("passport.jpg")
+        said = self.assert_erased("passport.jpg")
+        self.assertRegex(said, "upload.tmp: was renamed .* other files have had this name")
+        self.assertIn("copy.jpg: exists, and has the same contents", said)
+        self.assertRegex(said, "chunks: was deleted .* may be a part")
+        self.assertEqual({"upload.tmp", "chunks"}, self.past_paths())
+
+    def test_the_files_of_ransomware_do_not_take_the_originals_along(self):
+        self.one.command("config", "set", "mass_change_files", "10")
+        photos = {f"{n}.jpg": f"photo {n}".encode() for n in range(40)}
+        self.write(photos)
+        self.rename("0.jpg", "0.jpg.locked")
+        for name in list(photos)[1:]:
+            (self.folder / name).unlink()
+        e2e_case.wait_until(
+            lambda: self.one.status()["folders"][0]["alarms"], "the alarm", self.deadline(60)
+        )
+        (self.folder / "0.jpg.locked").unlink()
+        self.assertIn("0.jpg: was renamed", self.purge("*.locked").stdout)
+        self.assertIn("0.jpg", self.past_paths())
+
+    def test_a_pattern_takes_the_thumbnails_that_its_question_has_shown(self):
+        names = ("d/photo.jpg", "d/photo-150x150.jpg")
+        self.write({**{name: SECRET + name.encode() for name in names}, "d/other.jpg": b"other"})
+        self.delete(*names, "d/other.jpg")
+        plan = self.one.json("history", "purge", "d/photo*", "--dry-run")
+        self.assertEqual(sorted(names), plan["matches"])
+        self.assertEqual({*names, "d/other.jpg"}, self.past_paths())
+        terminal = Terminal(self, self.one, "history", "purge", "d/photo*")
+        self.assertIn("history of 2 paths in the folder uploads", terminal.await_question())
+        self.write({"d/photo-of-a-cat.jpg": b"cat"})
+        self.delete("d/photo-of-a-cat.jpg")
+        self.assertEqual(0, terminal.answer("y").returncode)
+        self.assertEqual(set(), self.copies())
+        self.assertEqual({"d/other.jpg", "d/photo-of-a-cat.jpg"}, self.past_paths())
+
+    def test_what_selects_nothing_is_refused_by_its_name(self):
+        self.assert_refused(self.purge("O'Brien.jpg"), 1, "knows no O'Brien.jpg in the folder")
+        self.assert_refused(self.purge("*.png"), 1, "knows no *.png")
+        self.assert_refused(self.purge("[a"), 1, "bad pattern")
+        self.one.command("folder", "add", self.folder.with_name("media"))
+        self.assert_refused(self.purge("*.png"), 1, "--folder")
+
+    def test_a_program_gets_one_reply_at_the_end(self):
+        self.write({"passport": SECRET})
+        self.delete("passport")
+        self.assertEqual([], self.one.ask("purge", path="passport")["absent"])
+        self.assertEqual(set(), self.copies())
+
+    def test_more_paths_and_versions_than_fit_a_page(self):
+        self.one.command("config", "set", "mass_change_files", "1000000")
+        self.write(
+            {f"{top}/{n}": SECRET + f"{top}{n}".encode() for top in "ab" for n in range(1100)}
+        )
+        for top in "ab":
+            shutil.rmtree(self.folder / top)
+        self.sync()
+        self.assert_erased("a")
+        self.assertIn("and 1080 more", self.assert_erased("./b/*"))
+        self.assertEqual(set(), self.copies())
+
+    def test_a_slow_server_is_awaited_while_it_makes_progress(self):
+        needs.program("strace")
+        self.write({f"d/{n}": SECRET + str(n).encode() for n in range(100)})
+        shutil.rmtree(self.folder / "d")
+        self.sync()
+        self.two.stop()
+        slow_removal = ["-e", "trace=unlinkat", "-e", "inject=unlinkat:delay_enter=250ms"]
+        self.two.process = self.two.host.popen(
+            ["strace", "-Df", "--seccomp-bpf", "-o", os.devnull, *slow_removal]
+            + [self.farm.binaries / "syncline", "run", "--home", self.two.home],
+            stderr=subprocess.DEVNULL,
+            env=os.environ | {"ASAN_OPTIONS": "detect_leaks=0"},  # that check fails under strace
+        )
+        self.two.wait_ready(self.deadline(120))
+        self.farm.wait_linked(self.deadline(30))
+        began = time.monotonic()
+        self.assert_erased("d")
+        self.assertLess(STALL_TIMEOUT_S, time.monotonic() - began)
+        self.assertEqual(set(), self.copies())
+
+
+if __name__ == "__main__":
+    e2e_case.main()
