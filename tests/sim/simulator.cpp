@@ -6,6 +6,7 @@
 
 #include "protocol/messages.h"
 #include "tests/sim/next_release.h"
+#include "tests/sim/purges.h"
 #include "tests/sim/rewinds.h"
 #include "tests/sim/status.h"
 #include "tests/sim/trace.h"
@@ -586,6 +587,8 @@ void Simulator::judge() {
   quiescent_ = false;
   if (world_.violations.empty() && world_.conditions.rewinds != 0)
     check_rewind(world_, members(), [this] { return converge(world_.queue.now_us()); });
+  if (world_.violations.empty() && world_.conditions.rewinds != 0)
+    check_purge(world_, members(), [this] { return converge(world_.queue.now_us()); });
   std::ranges::move(wrong_claims, std::back_inserter(world_.violations));
 }
 
