@@ -1,12 +1,16 @@
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include <algorithm>
-#include <iostream>
 
 #include "cli/ask.h"
 #include "cli/commands.h"
 #include "cli/output.h"
+#include "cli/progress.h"
 #include "cli/recover/rewind_report.h"
 #include "cli/recover/run_rewind.h"
 #include "cli/table.h"
+#include "protocol/limits.h"
 #include "protocol/text/local_time.h"
 
 namespace syncline {
@@ -25,33 +29,55 @@ std::string render_deleted(const DeletedReply& deleted, bool names_folders) {
   return table.text() + "to restore a file, run: syncline restore PATH --version VERSION\n";
 }
 
-// Without a folder and a pattern, lists all folders.
-Status show_deleted(const Context& context, const DeletedRequest& wanted) {
-  std::vector<DeletedRequest> requests{wanted};
-  if (wanted.folder.empty() && wanted.pattern.empty()) {
-    const auto status = ask(context.home, StatusRequest{});
-    if (!status) return tl::unexpected(status.error());
-    requests.clear();
-    for (const FolderStatus& folder : status->folders)
-      requests.push_back({folder.name, "", wanted.since});
-  }
+// The first reply names the folders in which to look.
+Result<DeletedReply> find_deleted(const Context& context, DeletedRequest request) {
+  constexpr std::uint64_t kPageMs = 600'000;  // every server may read all of its history
+  ProgressDisplay progress(context, "searching the history");
   DeletedReply all;
-  for (DeletedRequest& request : requests) {
-    do {
-      constexpr std::uint64_t kPageMs = 600'000;  // every server may read all of its history
-      const auto page = ask(context.home, request, kPageMs);
-      if (!page) return tl::unexpected(page.error());
-      all.files.insert(all.files.end(), page->files.begin(), page->files.end());
-      all.since.ms = std::max(all.since.ms, page->since.ms);
-      for (const std::string& server : page->absent)
-        if (std::ranges::count(all.absent, server) == 0) all.absent.push_back(server);
-      request.after = page->next;
-    } while (!request.after.empty());
+  for (std::size_t folder = 0, examined = 0;;) {
+    const auto page = ask(context.home, request, kPageMs);
+    if (!page) return page;
+    if (page->folders.empty())
+      return fail(Error::Code::refused,
+                  "the running Syncline is older than this command; run `syncline restart`, and "
+                  "try again");
+    if (all.folders.empty()) all.folders = page->folders;
+    all.files.insert(all.files.end(), page->files.begin(), page->files.end());
+    all.since.ms = std::max(all.since.ms, page->since.ms);
+    for (const std::string& server : page->absent)
+      if (std::ranges::count(all.absent, server) == 0) all.absent.push_back(server);
+    // A page that is not the last has examined so many versions, however few have matched.
+    progress.count(examined += page->next.empty() ? 0 : limits::history_listed);
+    request.after = page->next;
+    if (!request.after.empty()) continue;
+    if (++folder == all.folders.size()) return all;
+    request.folder = all.folders[folder];
   }
-  std::ranges::stable_sort(all.files, {}, [](const DeletedEntry& file) { return file.time.ms; });
-  std::cout << (context.json
-                    ? json_text(all.files) + "\n"
-                    : render_deleted(all, requests.size() > 1) + without_answer(all.absent));
+}
+
+std::string searched_line(const DeletedRequest& request, const DeletedReply& reply) {
+  return printable(fmt::format("searched: {} in the folder{} {}, {}",
+                               request.pattern.empty() ? "all files" : request.pattern,
+                               reply.folders.size() > 1 ? "s" : "", fmt::join(reply.folders, ", "),
+                               request.since.ms > reply.since.ms
+                                   ? "since " + exact_local_time(request.since)
+                                   : "as far back as the history reaches")) +
+         '\n';
+}
+
+Status show_deleted(const Context& context, DeletedRequest request) {
+  TypedPaths typed(context, request.folder);
+  auto all = typed.resolve_pattern(request.pattern).and_then([&] {
+    return find_deleted(context, request);
+  });
+  if (!all) return tl::unexpected(all.error());
+  std::ranges::stable_sort(all->files, {}, [](const DeletedEntry& file) { return file.time.ms; });
+  print(context.json ? json_text(all->files) + "\n"
+                     : render_deleted(*all, all->folders.size() > 1) + without_answer(all->absent));
+  if (!all->files.empty() || context.json) return {};
+  const std::string hint = request.pattern.empty() ? "" : typed.hint_line(request.pattern);
+  // The other hint is about the folders that were not searched.
+  print(searched_line(request, *all) + (hint.ends_with("?\n") ? hint : ""));
   return {};
 }
 
@@ -64,12 +90,8 @@ void add_deleted_command(Command above) {
   command.option("--folder", request.folder, kFolderHelp);
   command.option("PATTERN", request.pattern, kPatternHelp);
   command.time("--since", request.since);
-  command.runs([&request](const Context& context) {
-    if (const Status read = TypedPaths(context, request.folder).resolve_pattern(request.pattern);
-        !read)
-      return failed(read.error());
-    return exit_status(show_deleted(context, request));
-  });
+  command.runs(
+      [&request](const Context& context) { return exit_status(show_deleted(context, request)); });
 }
 
 }  // namespace syncline

@@ -4,7 +4,6 @@
 #include <tuple>
 
 #include "protocol/attributes.h"
-#include "storage/index/history_table.h"
 
 namespace syncline {
 
@@ -32,25 +31,6 @@ static std::vector<HistoryRow> recent_rows(const HistoryTable& table, std::uint6
   return rows;
 }
 
-// Leaves out each replaced version whose contents a later version of its path has, too. That is the
-// copy that a joining server has brought along, or the file before a chmod. `versions` has the
-// later ones first, and `previous` is the last version of the page before.
-template <class Version>
-static std::vector<Version> without_copies(const std::vector<Version>& versions,
-                                           const std::optional<HistoryRow>& previous) {
-  std::set<std::tuple<std::string, Hash128, std::string>> seen;
-  const auto is_first = [&](const Record& record) {
-    return seen.emplace(record.path, record.content.hash, record.content.target).second;
-  };
-  if (previous) is_first(previous->record);
-  std::vector<Version> distinct;
-  for (const Version& version : versions) {
-    if (is_first(version.record) || version.replaced_by == Kind::deleted)
-      distinct.push_back(version);
-  }
-  return distinct;
-}
-
 // False for a version that has come back, or has only got other attributes.
 bool DeletedFiles::is_gone(const Record& version) const {
   const Content& past = version.content;
@@ -59,19 +39,28 @@ bool DeletedFiles::is_gone(const Record& version) const {
   return !entry || !entry->live || !same_data(entry->live->content, past);
 }
 
+// Leaves out each replaced version whose contents a later version of its path has, too. That is the
+// copy that a joining server has brought along, or the file before a chmod. `versions` has the
+// later ones first, and `previous` is the last version of the page before.
 template <class Version>
-DeletedReply DeletedFiles::reply_of(const Filter& filter,
-                                    const std::vector<Version>& versions) const {
+DeletedReply DeletedFiles::reply_of(const Filter& filter, const std::vector<Version>& versions,
+                                    const std::optional<HistoryRow>& previous) const {
   const IgnoreRules pattern = IgnoreRules::parse("- " + filter.pattern);
-  DeletedReply reply;
+  const std::string ignore_file = '/' + std::string(kIgnoreFile);  // no pattern matches that
+  std::set<std::tuple<std::string, Hash128, std::string>> seen;
+  const auto is_first = [&](const Record& record) {
+    return seen.emplace(record.path, record.content.hash, record.content.target).second;
+  };
+  if (previous) is_first(previous->record);
+  DeletedReply reply{.folders = filter.folders};
   for (const PastVersion& version : versions) {
     const Record& record = version.record;
-    // No pattern matches the ignore file.
-    const bool matches = filter.pattern == "*" || filter.pattern == '/' + record.path ||
-                         pattern.ignores(record.path, false);
+    const bool matches = filter.pattern == "*" || pattern.ignores(record.path, false) ||
+                         (filter.pattern == ignore_file && record.path == kIgnoreFile);
+    if (!matches || !(is_first(record) || version.replaced_by == Kind::deleted)) continue;
     const bool is_directory = record.content.kind == Kind::directory;
     if (is_directory && !filter.has_directories) continue;
-    if (version.until_ms < filter.since_ms || !matches || !is_gone(record)) continue;
+    if (version.until_ms < filter.since_ms || !is_gone(record)) continue;
     reply.files.push_back({folders_.name_of(filter.folder),
                            driver_.replica().shown(filter.folder, record.path),
                            conflict_id(record),
@@ -86,8 +75,7 @@ DeletedReply DeletedFiles::reply_of(const Filter& filter,
 
 DeletedReply DeletedFiles::recent(const Filter& filter) const {
   const HistoryTable table(driver_.index(), filter.folder);
-  DeletedReply reply =
-      reply_of(filter, without_copies(recent_rows(table, current_time().wall_ms), std::nullopt));
+  DeletedReply reply = reply_of(filter, recent_rows(table, current_time().wall_ms), std::nullopt);
   reply.since = {driver_.replica().history_summary(filter.folder).since_ms.value_or(0)};
   return reply;
 }
@@ -96,7 +84,7 @@ DeletedReply DeletedFiles::page_of(const Filter& filter, const HistoryView& view
   std::optional<HistoryRow> previous;
   if (!view.order.after.empty())
     previous = HistoryTable(driver_.index(), filter.folder).get(view.order.after);
-  DeletedReply reply = reply_of(filter, without_copies(view.versions, previous));
+  DeletedReply reply = reply_of(filter, view.versions, previous);
   reply.since = {view.since_ms.value_or(0)};
   reply.absent = members_.names_of(view.absent);
   if (view.more) reply.next = history_position(view.versions.back().record);
@@ -104,19 +92,21 @@ DeletedReply DeletedFiles::page_of(const Filter& filter, const HistoryView& view
 }
 
 void DeletedFiles::list(const DeletedRequest& request, ControlAnswer answer) {
-  const auto place =
-      paths_.locate_pattern(request.folder, request.pattern.empty() ? "." : request.pattern);
-  if (!place) return answer(tl::unexpected(place.error()));
-  const IgnoreRules pattern = IgnoreRules::parse("- " + place->path);
-  if (!pattern.problems().empty())
-    return answer(fail(Error::Code::invalid, "bad pattern: " + pattern.problems().front().text));
+  const auto targets =
+      paths_.pin_everywhere(request.folder, request.pattern.empty() ? "." : request.pattern,
+                            CommandPaths::Takes::pattern);
+  if (!targets) return answer(tl::unexpected(targets.error()));
+  if (request.since.ms > current_time().wall_ms)
+    return answer(fail(Error::Code::invalid, "--since is in the future; give the date too"));
   if (request.after.size() > limits::history_position_bytes)
     return answer(fail(Error::Code::invalid, "\"after\" is not from an earlier reply"));
-  const Filter filter{place->folder->id(), place->path, request.since.ms, request.directories};
+  const Target& target = targets->front();
+  Filter filter{target.folder->id(), target.pattern, request.since.ms, request.directories};
+  for (const Target& each : *targets) filter.folders.push_back(each.folder->home.name);
   if (request.recent) return answer(recent(filter));
   const HistoryOrder order{.what = HistoryOrder::What::past,
                            .folder = filter.folder,
-                           .path = paths_.scope_of(request.folder, request.pattern),
+                           .path = target.path,
                            .at_ms = std::clamp<std::uint64_t>(filter.since_ms, 1, Hlc::kMaxMs) - 1,
                            .after = request.after};
   const auto run = driver_.replica().start_history(order, current_time());

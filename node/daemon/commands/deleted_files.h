@@ -2,6 +2,7 @@
 #include "node/daemon/drivers/member_driver.h"
 #include "node/daemon/folders/command_paths.h"
 #include "protocol/ignore.h"
+#include "storage/index/history_table.h"
 
 namespace syncline {
 
@@ -23,6 +24,7 @@ class DeletedFiles {
     std::string pattern;
     std::uint64_t since_ms = 0;
     bool has_directories = false;
+    std::vector<std::string> folders{};  // see DeletedReply
   };
   struct Client {
     std::uint64_t run = 0;
@@ -31,7 +33,8 @@ class DeletedFiles {
   };
   bool is_gone(const Record& version) const;
   template <class Version>
-  DeletedReply reply_of(const Filter& filter, const std::vector<Version>& versions) const;
+  DeletedReply reply_of(const Filter& filter, const std::vector<Version>& versions,
+                        const std::optional<HistoryRow>& previous) const;
   DeletedReply recent(const Filter& filter) const;
   DeletedReply page_of(const Filter& filter, const HistoryView& view) const;
 

@@ -24,9 +24,12 @@ Explainer::Explainer(const Home& home, ReplicaDriver& driver, const Members& mem
 }
 
 void Explainer::handle(const ExplainRequest& request, ControlAnswer answer) {
-  const auto place = CommandPaths(driver_, folders_).locate_entry(request.folder, request.path);
+  const CommandPaths paths(driver_, folders_);
+  const auto place = paths.locate_entry(request.folder, request.path);
   if (!place) return answer(tl::unexpected(place.error()));
-  explain(place->folder->id(), place->path, kExplainTimeout, [answer](ExplainReply reply) {
+  const std::string hint = paths.is_known(*place) ? "" : paths.suggestion_for(request.path);
+  explain(place->folder->id(), place->path, kExplainTimeout, [answer, hint](ExplainReply reply) {
+    if (!hint.empty()) reply.notes.push_back(hint);
     if (reply.servers.empty())
       return answer(fail(Error::Code::busy, "too many requests; try again"));
     answer(std::move(reply));

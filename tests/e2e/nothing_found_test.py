@@ -1,0 +1,100 @@
+"""An empty answer says what was searched, and names the path that may have been meant."""
+import unicodedata
+
+import e2e_case
+
+PHOTO = "2026/my photo.jpg"
+COMPOSED = "2026/Café Việt.jpg"
+DECOMPOSED = unicodedata.normalize("NFD", "2026/Müller ガ.jpg")
+
+
+class NothingFound(e2e_case.ClusterTest):
+    nodes = 1
+
+    def setUp(self):
+        super().setUp()
+        self.node = self.farm.nodes[0]
+
+    def upload_and_delete(self, folder, *paths):
+        for path in paths:
+            (folder / path).parent.mkdir(exist_ok=True)
+            (folder / path).write_text(path)
+        self.node.command("wait", folder)
+        for path in paths:
+            (folder / path).unlink()
+        self.node.command("wait", folder)
+
+    def said(self, *command, **options):
+        done = self.node.cli(*command, **options)
+        return done.stdout + done.stderr
+
+    def test_a_pasted_path_gets_a_suggestion(self):
+        self.upload_and_delete(self.node.folder, PHOTO, COMPOSED, DECOMPOSED)
+        pasted = {
+            "2026/my%20photo.jpg": PHOTO,
+            "2026/my%2520photo.jpg": PHOTO,
+            "2026/my+photo.jpg": PHOTO,
+            "/wp-content/uploads/2026/my photo.jpg": PHOTO,
+            "https://example.com/uploads/2026/my%20photo.jpg?ver=2#top": PHOTO,
+            "GET /uploads/2026/my%20photo.jpg HTTP/1.1": PHOTO,
+            " 2026/my photo.jpg ": PHOTO,
+            "2026\\my photo.jpg": PHOTO,
+            unicodedata.normalize("NFD", COMPOSED): COMPOSED,
+            unicodedata.normalize("NFC", DECOMPOSED): DECOMPOSED,
+            "2026/Caf\\xC3\\xA9 Vi%E1%BB%87t.jpg": COMPOSED,
+        }
+        for typed, known in pasted.items():
+            for command in (["deleted"], ["history"], ["explain"], ["history", "purge", "--yes"]):
+                for cwd in ("/", self.node.folder):
+                    with self.subTest(typed=typed, command=command, cwd=cwd):
+                        self.assertIn(
+                            f"did you mean {known} in the folder uploads?",
+                            self.said(*command, typed, cwd=cwd),
+                        )
+        self.assertEqual(3, len(self.node.json("deleted")))
+        self.assertNotIn("did you mean", self.said("deleted", "2026/another.jpg"))
+        self.assertNotIn("did you mean", self.said("deleted", PHOTO, "--since", "0 seconds ago"))
+
+    def test_a_pattern_is_looked_up_in_every_folder(self):
+        media = self.node.folder.with_name("media")
+        self.node.command("folder", "add", media)
+        self.upload_and_delete(media, "docs/offer.pdf")
+        for pattern in ("*.pdf", "docs/offer.pdf", "/docs/offer.pdf", "media/docs"):
+            found = self.node.json("deleted", pattern)
+            self.assertEqual(
+                [("media", "docs/offer.pdf")], [(e["folder"], e["path"]) for e in found]
+            )
+        self.assertIn(
+            "searched: *.png in the folders uploads, media, as far back",
+            self.said("deleted", "*.png"),
+        )
+        self.assertIn(
+            "searched: *.pdf in the folder uploads, ",
+            self.said("deleted", "*.pdf", "--folder", "uploads"),
+        )
+        self.assertIn(
+            "searched: docs/offer.pdf in the folder uploads\n"
+            "did you mean docs/offer.pdf in the folder media?",
+            self.said("history", "docs/offer.pdf"),
+        )
+        self.assertIn("add --folder", self.said("history", "unknown.pdf"))
+
+    def test_a_leading_slash_means_the_same_in_all_commands(self):
+        self.upload_and_delete(self.node.folder, PHOTO)
+        for command in ("history", "explain"):
+            self.assertEqual(PHOTO, self.node.json(command, "/" + PHOTO)["path"])
+        self.assertEqual(
+            [PHOTO], [entry["path"] for entry in self.node.json("deleted", "/" + PHOTO)]
+        )
+        for command in (["history"], ["explain"], ["deleted"], ["history", "purge", "--yes"]):
+            self.assert_refused(self.node.cli(*command, "/elsewhere/a.jpg"), 1, "is not inside")
+        self.assertEqual(1, self.node.cli("history", "purge", "/", "--yes").returncode)
+        self.node.command("history", "purge", "/" + PHOTO, "--yes")
+        self.assertEqual([], self.node.json("deleted"))
+
+    def test_a_period_in_the_future_is_refused(self):
+        self.assert_refused(self.node.cli("deleted", "--since", "2099-01-01 10:00"), 1, "future")
+
+
+if __name__ == "__main__":
+    e2e_case.main()
