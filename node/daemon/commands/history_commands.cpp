@@ -6,15 +6,6 @@
 
 namespace syncline {
 
-// A command is about the disk as it is now, even if the watcher has not reported that yet.
-void HistoryCommands::after_read(FolderId folder, const std::string& path,
-                                 std::function<void()> then) {
-  if (path.empty() || !driver_.replica().folder_stopped(folder).empty()) return then();
-  const auto done = [this, then](bool) { driver_.defer(then); };
-  driver_.replica().read_path(folder, path, done, current_time());
-  driver_.post(Tick{});
-}
-
 void HistoryCommands::list(const HistoryRequest& request, ControlAnswer answer) {
   const auto place = paths_.locate(request.folder, request.path);
   if (!place) return answer(tl::unexpected(place.error()));

@@ -19,7 +19,6 @@ class HistoryCommands {
     std::uint64_t run = 0;
     ControlAnswer answer;
   };
-  void after_read(FolderId folder, const std::string& path, std::function<void()> then);
   HistoryReply versions_of(const HistoryOrder& order, const HistoryView& view) const;
 
   ReplicaDriver& driver_;

@@ -96,7 +96,10 @@ Result<HistoryOrder> RecoveryPlanner::common_order(const RewindRequest& request)
   if (request.version.empty() == (request.to.ms == 0))
     return fail(Error::Code::invalid, "name either a time or a version");
   if (request.to.ms > current_time().wall_ms)
-    return fail(Error::Code::invalid, iso8601(request.to) + " is in the future; give the date too");
+    return tl::unexpected(
+        Error{.code = Error::Code::invalid,
+              .message = "that time is in the future; give the date too, because it was read as",
+              .time_ms = request.to.ms});
   const bool takes_one =
       request.action == Action::rewind || !request.version.empty() || !request.as.empty();
   if (takes_one && request.paths.size() > 1)
