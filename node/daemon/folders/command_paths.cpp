@@ -9,6 +9,7 @@
 #include "node/home/home_file.h"
 #include "node/home/home_folders.h"
 #include "protocol/ignore.h"
+#include "protocol/text/ascii.h"
 #include "protocol/text/native_path.h"
 #include "storage/index/history_table.h"
 
@@ -43,9 +44,7 @@ bool CommandPaths::is_known(const Folders::Location& place) const {
 static bool is_named_like(const std::string& path, const LocalFolder& folder) {
   const auto last_name = [](const std::string& each) {
     std::string name = each.substr(each.rfind('/') + 1);
-    if (kOnWindows)
-      for (char& c : name) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c | 0x20) : c;
-    return name;
+    return kOnWindows ? ascii_lower(name) : name;
   };
   const std::array names{folder.home.name, folder.path(), real_path(folder.path())};
   return std::ranges::count(names, last_name(path), last_name) > 0;
@@ -281,31 +280,6 @@ Result<ControlReply> CommandPaths::describe(const LocateRequest& request) const 
   return LocateReply{target->folder->home.name, target->folder->path(), target->path,
                      kReaches.at(static_cast<std::size_t>(target->reach)),
                      is_miss ? hint_for(request.folder, request.path) : ""};
-}
-
-std::string CommandPaths::scope_of(const std::string& name, const std::string& pattern) const {
-  const auto place = locate(name, pattern);
-  return place && is_known(*place) ? place->path : "";
-}
-
-Result<Folders::Location> CommandPaths::locate_pattern(const std::string& name,
-                                                       const std::string& pattern) const {
-  auto place = locate(name, pattern);
-  if (!place) {  // "/*.jpg" is no absolute path, but an anchored pattern
-    if (place.error().code == Error::Code::invalid) return place;
-    return folders_.named(name).map([&](LocalFolder* f) { return Folders::Location{f, pattern}; });
-  }
-  std::string& path = place->path;
-  const std::string slash = pattern.ends_with('/') ? "/" : "";
-  if (path.empty())
-    path.push_back('*');
-  else if (is_known(*place))
-    path = literal_pattern(path);
-  else if (path + slash == with_slashes(pattern))
-    path = pattern;
-  else
-    path = '/' + path + slash;
-  return place;
 }
 
 }  // namespace syncline

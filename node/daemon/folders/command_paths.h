@@ -71,12 +71,6 @@ class CommandPaths {
   // name stays in the original's directory, because that may be all that keeps the file private.
   Result<Folders::Location> locate_copy(const std::string& name, const std::string& original,
                                         const std::string& as) const;
-  // Returns the known path at and below which all matches of the pattern are, or "".
-  std::string scope_of(const std::string& name, const std::string& pattern) const;
-  // Returns a pattern as in .synclineignore in the place of the path. A known path is taken
-  // literally, and a pattern that names its folder is anchored.
-  Result<Folders::Location> locate_pattern(const std::string& name,
-                                           const std::string& pattern) const;
   // True if this node has a version, a tombstone or a past at the path.
   bool is_known(const Folders::Location& place) const;
 
