@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <charconv>
 
-#include "protocol/ip_syntax.h"
 #include "protocol/limits.h"
+#include "protocol/text/ip_syntax.h"
 #include "protocol/text/text.h"
 
 namespace syncline {

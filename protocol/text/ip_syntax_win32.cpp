@@ -1,6 +1,6 @@
 #include <ws2tcpip.h>
 
-#include "protocol/ip_syntax.h"
+#include "protocol/text/ip_syntax.h"
 
 namespace syncline {
 
