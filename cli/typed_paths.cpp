@@ -63,12 +63,6 @@ std::string TypedPaths::hint_line(const std::string& path) const {
   return place && !place->hint.empty() ? printable(place->hint) + '\n' : "";
 }
 
-bool names_whole_folder(const std::string& typed, const LocateReply& target) {
-  std::string name = with_slashes(typed);
-  while (name.ends_with('/')) name.pop_back();
-  return name == target.folder || name == target.root;
-}
-
 std::string target_text(const std::string& folder, const std::string& path) {
   return printable((path.empty() ? "the whole folder " : path + " in the folder ") + folder);
 }

@@ -42,15 +42,7 @@ class TypedPaths {
   std::optional<std::vector<FolderStatus>> folders_;
 };
 
-// True if `typed` is the name or the configured path of the target's folder. A symlink or "." is
-// neither, because the site may have chosen where those lead.
-bool names_whole_folder(const std::string& typed, const LocateReply& target);
-
 // Returns "the whole folder uploads", or "2026/a.jpg in the folder uploads", ready for printing.
 std::string target_text(const std::string& folder, const std::string& path);
-
-inline bool has_wildcards(const std::string& path) {
-  return path.find_first_of("*?[") != path.npos;
-}
 
 }  // namespace syncline
