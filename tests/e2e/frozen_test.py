@@ -104,7 +104,7 @@ class Frozen(e2e_case.ClusterTest):
         shutil.chown(site, "www-data")
         node.folder = node.folder.rename(site / "uploads")
         shutil.chown(node.folder, owner)
-        configure(node, path=str(node.folder))
+        node.use_key(self.farm.directory / "key", [])
         node.start()
         node.wait_answering(self.deadline(30))
         return node
@@ -134,6 +134,7 @@ class Frozen(e2e_case.ClusterTest):
         for name in ("page.html", "2026/photo.txt"):  # too many to know the folder by its files
             (node.folder / name).unlink()
         node.start()
+        node.wait_answering(self.deadline(30))
         e2e_case.wait_until(
             lambda: node.status()["folders"][0]["files"] == 0, "the deletions", self.deadline(30)
         )
