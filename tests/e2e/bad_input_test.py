@@ -9,11 +9,30 @@ import resource
 import shutil
 import socket
 import subprocess
+import threading
 import time
 
 import e2e_case
 
 NOBODY = 65534
+
+
+class OlderNode(e2e_case.ClusterTest):
+    nodes = 0
+
+    def test_any_request_that_it_does_not_know_advises_a_restart(self):
+        node = self.farm.new_node()
+        node.home.mkdir(0o700)
+        listener = socket.create_server(str(node.home / "control.sock"), family=socket.AF_UNIX)
+        self.addCleanup(listener.close)
+
+        def refuse():
+            with listener.accept()[0] as client:
+                client.makefile().readline()
+                client.sendall(b'{"ok":false,"code":"unsupported","error":"no such request"}\n')
+
+        threading.Thread(target=refuse, daemon=True).start()
+        self.assert_refused(node.cli("members"), 1, "no such request", "syncline restart")
 
 
 class Join(e2e_case.ClusterTest):

@@ -109,6 +109,21 @@ TEST_F(SubtreeWaitTest, ADurableWaitNeedsThePeersSync) {
   EXPECT_TRUE(view(id).done);
 }
 
+TEST_F(SubtreeWaitTest, AnAnswerWithoutDurabilityFailsADurableWait) {
+  farm_.held = [](const Farm::Packet& p) { return p.from == 1 && p.is<Settled>(); };
+  const std::uint64_t id = start("d", true);
+  for (Farm::Packet& packet : farm_.packets) {
+    if (!packet.is<Settled>()) continue;
+    Settled answer = std::get<Settled>(*decode(packet.message));
+    answer.what = Settled::What::applied;
+    packet.message = encode(answer);
+  }
+  farm_.held = nullptr;
+  pass(1000);
+  EXPECT_FALSE(view(id).done);
+  EXPECT_EQ(view(id).never, std::vector{Farm::node(1)});
+}
+
 TEST_F(SubtreeWaitTest, APausedPeerIsNoCopy) {
   farm_.feed(1, FolderStopped{1, "paused", true});
   farm_.upload(0, "d/new", "new");
