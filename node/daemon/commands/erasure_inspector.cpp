@@ -119,8 +119,8 @@ void ErasureInspector::inspect(const ErasureQuery& purge, Done done) {
   const LocalFolder* folder = folders_.find(purge.folder);
   if (!folder || folder->home.removing) return inspect_former_store(purge.folder, std::move(done));
   if (!driver_.problem().empty()) return done({What::stopped});
-  if (Remainder known = driver_.replica().purge_remainder(purge); known.what != What::nothing)
-    return done(std::move(known));
+  const Remainder known = driver_.replica().purge_remainder(purge);
+  if (known.what != What::nothing) return done(known);
   const auto open = folder->runner->open();
   if (!open) return done({What::stopped});
   const auto is_ignored_as = [&](Kind kind) {
@@ -143,15 +143,17 @@ void ErasureInspector::inspect(const ErasureQuery& purge, Done done) {
     if (!copy.empty()) found.remainder = {What::ignored_copy, copy};
     return found;
   };
-  const auto judge = [this, id = purge.folder, done](const StoreLeftovers& found) {
+  const auto judge = [this, id = purge.folder, erased = known.erased,
+                      done](const StoreLeftovers& found) {
     --running_;
     // A version that was replaced after the purge is on its way into the history, and may stay.
     const HistoryTable history(driver_.index(), id);
-    const auto may_stay = [&](const Hash128& hash) {
-      return history.keeps(hash) || driver_.index().conflict_needs(hash);
+    const auto must_go = [&](const Hash128& hash) {
+      return !history.keeps(hash) && !driver_.index().conflict_needs(hash);
     };
-    done(std::ranges::all_of(found.retired, may_stay) ? found.remainder
-                                                      : Remainder{What::undeleted});
+    const auto left = static_cast<std::uint64_t>(std::ranges::count_if(found.retired, must_go));
+    done(left == 0 ? found.remainder
+                   : Remainder{What::undeleted, "", erased - std::min(erased, left)});
   };
   ++running_;
   scheduler_.run("", Priority::ordinary, look, judge);

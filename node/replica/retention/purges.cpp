@@ -97,7 +97,7 @@ Remainder Purges::remainder(const std::string& path, Hlc ordered) const {
     return {What::unfinished, "", erased};
   const std::string unapplied = unapplied_path(path, ordered);
   if (!unapplied.empty()) return {What::unapplied, folder_.env.shown(folder_.id, unapplied)};
-  return {};
+  return {What::nothing, "", erased};
 }
 
 bool Purges::covers(const PastVersion& version) const {
