@@ -95,7 +95,10 @@ std::string Restorer::find_obstacle(const FoundVersion& version, const PathEntry
   if (folder_.policy.ignores(path, content.kind) || folder_.policy.ignores(path, entry))
     return "it is ignored by " + std::string(kIgnoreFile);
   if (!order_.as.empty() && exists(entry)) return "it already exists; choose another path";
-  if (entry.live && entry.live->hlc > began_ && live_kind(entry) != Kind::directory)
+  // An upload gives its directory a new version, so a directory counts only if it is new itself.
+  if (entry.live && entry.live->hlc > began_ &&
+      (live_kind(entry) != Kind::directory ||
+       (content.kind == Kind::deleted && version.until_ms > began_.ms())))
     return "it has changed again meanwhile";
   if (!version.is_restorable() && folder_.path_with(content.hash).empty())
     return "no server that answered has its content";
