@@ -596,6 +596,12 @@ void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
   if (const Status open = check_old_copy_is_open(context_.index, options(), slice.problems); !open)
     return stop(open.error().message, true);
   note_uncounted(slice.problems);
+  // Until this scan has ended, reads are refused, and a second scan makes up for them. The rest
+  // must not go ahead, or files would be published without their directory and its access rules.
+  if (!in_service() && !slice.reads.empty()) {
+    agenda_.has_missed_reads |= slice.state == State::more;
+    if (agenda_.has_missed_reads) slice.reads.clear();
+  }
   const bool has_scanned_all = slice.state == State::done && is_full_scan;
   // A stopped or paused folder goes back into service once a full scan has found nothing wrong.
   const bool resumes = RULE(full_scan_resumes_folder, has_scanned_all && !in_service());
