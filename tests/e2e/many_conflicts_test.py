@@ -61,6 +61,8 @@ class Selection(ConflictsTest):
             (["uploads/d/*.jpg", "nothing"], ["d/1.jpg"]),
         ):
             self.assertEqual(expected, self.paths(self.one, *words), words)
+        here = self.one.cli("conflicts", "list", ".", "--json", cwd=self.one.folder / "dd")
+        self.assertEqual(["dd/3.jpg"], [each["path"] for each in json.loads(here.stdout)])
         self.assertEqual(
             "no open conflict matches *.png in the folder uploads\n",
             self.one.command("conflicts", "list", "*.png"),

@@ -35,7 +35,7 @@ class ConflictCommands::Drop {
   void plan();
   Pause close();
   Pause await_peers();
-  std::vector<ServerState> down_servers() const;
+  std::vector<ServerState> unconfirmed_servers() const;
   Pause end(const Result<ControlReply>& reply) {
     answer_(reply);
     return std::nullopt;
@@ -104,7 +104,7 @@ void ConflictCommands::Drop::plan() {
   }
   if (plan.warnings.size() > Plan::kMaxWarnings) plan.warnings.resize(Plan::kMaxWarnings);
   reply_.dropped = open_.size();
-  if (reply_.dry_run) reply_.verdict.servers = down_servers();
+  if (reply_.dry_run) reply_.verdict.servers = unconfirmed_servers();
 }
 
 ConflictCommands::Drop::Pause ConflictCommands::Drop::close() {
@@ -126,33 +126,35 @@ ConflictCommands::Drop::Pause ConflictCommands::Drop::close() {
   return SlicedWork::kSoon;
 }
 
-// A paused folder takes no files, but it does close conflicts.
-std::vector<ServerState> ConflictCommands::Drop::down_servers() const {
-  std::vector<ServerState> down;
+// A server whose folder is paused closes conflicts, but answers no wait. Its acknowledgement of all
+// changes counts as well, but comes later, and on a busy site perhaps never.
+std::vector<ServerState> ConflictCommands::Drop::unconfirmed_servers() const {
+  std::vector<ServerState> servers;
   const std::vector<PeerView> peers = driver_.replica().peers();
   for (const NodeId& member : commands_.members_.peers()) {
+    const std::string name = commands_.members_.name_of(member);
     const auto peer = std::ranges::find(peers, member, &PeerView::node);
+    const auto has_answered = [&](const WaitGroup::Wait& wait) {
+      return std::ranges::count(wait.view.have, member) > 0;
+    };
     if (peer == peers.end() || !peer->linked)
-      down.push_back({commands_.members_.name_of(member), "down",
-                      std::string(text_of(PathReason::server_down).text)});
+      servers.push_back({name, "down", std::string(text_of(PathReason::server_down).text)});
+    else if (waits_ && peer->behind > 0 && !std::ranges::all_of(waits_->waits(), has_answered))
+      servers.push_back({name, "behind", "has not confirmed the change yet"});
   }
-  return down;
+  return servers;
 }
 
 ConflictCommands::Drop::Pause ConflictCommands::Drop::await_peers() {
-  const bool is_over = waits_->poll(current_time());
-  if (!is_over && Clock::now() < deadline_) return kDropPoll;
+  waits_->poll(current_time());
   RecoveryVerdict& verdict = reply_.verdict;
-  verdict.servers = down_servers();
-  for (const NodeId& member : waits_->unconfirmed()) {
-    const std::string name = commands_.members_.name_of(member);
-    if (std::ranges::count(verdict.servers, name, &ServerState::name) == 0)
-      verdict.servers.push_back({name, "behind", "has not confirmed the change yet"});
-  }
-  verdict.complete = is_over && verdict.servers.empty() && waits_->refusal().empty();
+  verdict.servers = unconfirmed_servers();
+  if (std::ranges::count(verdict.servers, "behind", &ServerState::state) > 0 &&
+      Clock::now() < deadline_)
+    return kDropPoll;
+  verdict.complete = verdict.servers.empty();
   if (!verdict.complete)
     verdict.advice = {"the other servers close the conflicts by themselves once they are in sync"};
-  waits_.reset();
   return end(reply_);
 }
 
