@@ -1,5 +1,6 @@
 #include "node/replica/observer/directory_removals.h"
 
+#include "protocol/access_rule.h"
 #include "protocol/rule.h"
 #include "storage/index/codec.h"
 
@@ -10,9 +11,16 @@ namespace syncline::core {
 // that hangs cannot stop the removal.
 constexpr std::uint64_t kMaxLagForRemovals = 512, kRemovalPauseMs = 100;
 
-// True if more paths below `directory` may follow `path` in the index, which keeps only the first
-// kPathHeadBytes of a path in the order of the tree.
-static bool may_precede_entries_of(const std::string& path, const std::string& directory) {
+// Returns the position of a path in the order of deleting, which is preorder backwards. An access
+// rule such as .htaccess protects the files beside it, so it goes just before its directory.
+static std::string_view removal_position(std::string_view path) {
+  return is_access_rule(path) ? path.substr(0, path.rfind('/') + 1) : path;
+}
+
+// True if `path` or later entries of the index may have to be deleted before `waiting`. The index
+// keeps only the first kPathHeadBytes of a path in the order of the tree.
+static bool may_be_deleted_before(const std::string& path, const std::string& waiting) {
+  const std::string directory = is_access_rule(waiting) ? parent_of(waiting) : waiting;
   return path.starts_with((directory + '/').substr(0, kPathHeadBytes));
 }
 
@@ -26,16 +34,17 @@ std::size_t DirectoryRemovals::list(Removal& removal, std::size_t limit) {
     removal.ready.push_back(std::move(open.extract(std::prev(open.end())).value()));
   };
   for (const auto& [path, entry] : page) {
-    while (!open.empty() && !may_precede_entries_of(path, *open.rbegin())) close_last();
-    if (disk_kind(entry) == Kind::directory)
+    while (!open.empty() && !may_be_deleted_before(path, *open.rbegin())) close_last();
+    if (!is_on_disk(entry)) continue;
+    if (disk_kind(entry) == Kind::directory || is_access_rule(path))
       open.insert(path);
-    else if (is_on_disk(entry))
+    else
       removal.ready.push_back(path);
   }
   if (!page.empty()) removal.cursor = page.back().first;
   removal.is_listed = page.size() < limit;
   while (removal.is_listed && !open.empty()) close_last();
-  std::ranges::sort(removal.ready, preorder_less);
+  std::ranges::sort(removal.ready, preorder_less, removal_position);
   return page.size();
 }
 

@@ -40,7 +40,7 @@ class DirectoryRemovals {
     OnEmptied on_emptied{};
     std::string cursor{};  // the last entry that has been listed
     bool is_listed = false;
-    // The listed directories whose entries may not all be listed yet. Parents sort first.
+    // The directories and access rules that wait for entries which may not be listed yet.
     std::set<std::string> open{};
     std::vector<std::string> ready{};  // the paths that may be deleted, from the back
   };

@@ -91,6 +91,22 @@ TEST_F(LargeDirectoryTest, GoesChildrenFirstBelowAVeryLongPath) {
   EXPECT_FALSE(disk(1).app_stat("d"));
 }
 
+TEST_F(LargeDirectoryTest, ItsAccessRulesOutliveTheFilesThatTheyProtect) {
+  fill("d");
+  for (const char* rule : {"d/.htaccess", "d/2/web.config"})
+    farm_.upload(0, paths_.emplace_back(rule), "deny");
+  settle();
+  remove_from_disk();
+  farm_.observe(0, "d");
+  settle();
+  const auto order_of = [&](const std::string& path) {
+    EXPECT_EQ(kind_of(path), Kind::deleted) << path;
+    return farm_.machines[0].index->get(1, path)->live->dot.seq;
+  };
+  EXPECT_EQ(order_of("d/.htaccess") + 1, order_of("d"));
+  EXPECT_EQ(order_of("d/2/web.config") + 1, order_of("d/2"));
+}
+
 TEST_F(LargeDirectoryTest, AFileInItsPlaceFollowsTheLastSlice) {
   fill("d");
   remove_from_disk();
