@@ -1,4 +1,4 @@
-"""What the recovery commands cost with many files, and the conflict commands with many conflicts."""
+"""What the recovery commands cost with many files, and with many conflicts."""
 import contextlib
 import datetime
 import pathlib
