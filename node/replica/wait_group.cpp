@@ -16,7 +16,7 @@ void WaitGroup::add_versions(FolderId folder, const std::string& path,
                       .whole_folder = true,
                       .versions_only = true,
                       .declined = std::move(declined)};
-  if (!path.empty()) add(folder, path, goal);
+  add(folder, path, goal);
   // A member in its first scan answers for a file before it has noticed that the file is gone. For
   // the root directory it answers only after that scan, with all that the scan has found.
   add(folder, std::string(kRootPath), goal);
