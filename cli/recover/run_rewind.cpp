@@ -9,6 +9,7 @@
 #include "cli/progress.h"
 #include "cli/recover/losses.h"
 #include "cli/recover/rewind_report.h"
+#include "cli/system.h"
 #include "protocol/text/local_time.h"
 #include "protocol/text/plural.h"
 
@@ -33,7 +34,7 @@ const char* rewind_activity(const std::string& phase) {
 Result<RewindReply> follow_rewind(const Context& context, RewindRequest request,
                                   std::uint64_t planned) {
   constexpr std::uint64_t kProgressEveryMs = 500;
-  request.timeout_ms = kProgressEveryMs;
+  if (error_terminal_columns() > 0) request.timeout_ms = kProgressEveryMs;
   ProgressDisplay progress(context, rewind_activity(""));
   for (RewindReply earlier;;) {
     auto reply = ask(context.home, request);

@@ -147,7 +147,9 @@ bool Arrivals::add_unconfirmed(Check& check, std::vector<Missing>& missing) cons
       is_awaited |= server.state == kServerBehind && !wait.view.over;
       // An explanation is more exact than a report, and would otherwise appear beside it.
       std::erase_if(missing, [&](const Missing& other) {
-        return other.server.name == server.name && other.path == wait.path;
+        return other.server.name == server.name &&
+               (other.path == wait.path ||
+                (other.path.empty() && other.server.state == server.state));
       });
       missing.insert(missing.begin(), {wait.path, std::move(server)});
     }
@@ -186,8 +188,8 @@ std::optional<std::vector<Arrivals::Missing>> Arrivals::advance(Check& check) {
 
 void Arrivals::poll() {
   for (auto check = checks_.begin(); check != checks_.end();) {
-    auto missing = advance(*check);
-    if (missing) check->done(*std::move(missing));
+    const auto missing = advance(*check);
+    if (missing) check->done(*missing);
     check = missing ? checks_.erase(check) : std::next(check);
   }
 }

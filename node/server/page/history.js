@@ -36,7 +36,7 @@ function rewindPlan(reply) {
   return ["Planned:", rewindCounts(reply), ...first].join(" ");
 }
 
-function showVerdict(reply, success) {
+function showOutcome(reply, success) {
   const [doubt] = [reply.failures, reply.spared_paths, reply.unverified_paths].flat().filter(Boolean);
   const head = reply.complete ? success : `Incomplete.${doubt ? ` ${doubt.path}: ${doubt.what}.` : ""}`;
   toast(reply.complete ? "good" : "bad", [head, ...remarks(reply)].join(" "));
@@ -52,7 +52,7 @@ function plannedAction(kind, label, {question, consequence, run, done, planned =
     $("consequence").textContent = visible([consequence, planned(plan), ...remarks(plan)].join(" "));
     $("yes").textContent = label;
     $("yes").onclick = () => run({plan: plan.plan})
-      .then(async (reply) => (reply.dry_run ? propose(reply) : showVerdict(reply, await done(reply))))
+      .then(async (reply) => (reply.dry_run ? propose(reply) : showOutcome(reply, await done(reply))))
       .catch(fail);
     $("dialog").showModal();
   };
