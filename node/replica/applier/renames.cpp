@@ -7,6 +7,8 @@ namespace syncline::core {
 // A rename keeps about 500 bytes for each of its paths in memory.
 constexpr std::size_t kMaxRenames = 2, kMaxRenamePaths = 262'144;
 constexpr std::uint64_t kRenameSilenceMs = 500, kRenameTimeoutMs = 5'000;
+// What ReplicaOptions::rename_records_per_timeout records add to these two timeouts.
+constexpr std::uint64_t kMoreRenameSilenceMs = 1'000, kMoreRenameTimeoutMs = 50'000;
 
 Renames::Rename* Renames::find(const std::string& path) {
   for (Rename& rename : renames_) {
@@ -195,13 +197,15 @@ void Renames::end(Rename& rename) {
 // its records need. But nobody's upload or request waits longer for that.
 std::uint64_t Renames::give_up_ms(const Rename& rename) const {
   if (rename.is_hopeless) return 0;
-  const std::size_t extra = rename.records / folder_.env.options.rename_records_per_timeout;
-  const bool is_extended = RULE(large_rename_gets_more_time, extra > 0) &&
+  const bool is_extended = RULE(large_rename_gets_more_time, rename.records > 0) &&
                            !RULE(rename_yields_to_users, rename.holds_up_users);
-  const std::uint64_t periods = 1 + (is_extended ? extra : 0);
+  const auto share_of = [&](std::uint64_t ms) -> std::uint64_t {
+    return is_extended ? ms * rename.records / folder_.env.options.rename_records_per_timeout : 0;
+  };
+  const std::uint64_t silence_ms = kRenameSilenceMs + share_of(kMoreRenameSilenceMs);
   const bool awaits_records = rename.phase == Phase::waiting && durability_.is_durable(rename.sync);
-  return std::min(rename.begun_ms + periods * kRenameTimeoutMs,
-                  awaits_records ? rename.last_record_ms + periods * kRenameSilenceMs : kNever);
+  return std::min(rename.begun_ms + kRenameTimeoutMs + share_of(kMoreRenameTimeoutMs),
+                  awaits_records ? rename.last_record_ms + silence_ms : kNever);
 }
 
 void Renames::advance(Rename& rename) {
