@@ -16,7 +16,7 @@ constexpr std::size_t kMaxInboxBytes = 64 << 20, kMaxStalledBytes = 64 << 20;
 constexpr std::size_t kMaxReportedLatencies = 1024;
 constexpr std::size_t kDeliveryBatch = 8;  // small, since Replica::is_full() lags by one batch
 // A batch also ends at this size, because that may be hundreds of versions without contents.
-constexpr std::size_t kDeliveryBytes = 32 << 10;
+constexpr std::size_t kDeliveryBytes = 16 << 10;
 constexpr std::string_view kCloneRefuserKey = "refused as clone";
 
 Links::Links(const Home& home, Loop& loop, ReplicaDriver& driver, MemberDriver& members,
