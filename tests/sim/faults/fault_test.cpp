@@ -61,6 +61,14 @@ Outcome scaling(const Schedule& schedule) {
 
 Schedule keeping(std::uint64_t seed) { return with_history(fair(seed)); }
 
+// Ends with a purge, on disks that take a while to delete the contents.
+Schedule slow_purge(std::uint64_t seed) {
+  return parse_schedule("seed " + std::to_string(seed) +
+                        "\nnodes 2\nset history 1\nset rewinds 1\nset job_us_max 200000\n"
+                        "1000 n0 write a 10\n")
+      .value();
+}
+
 Schedule held(std::uint64_t seed) { return make_fair(make_held_schedule(seed)); }
 
 Schedule bad_disk(std::uint64_t seed) { return make_fair(make_bad_disk_schedule(seed)); }
@@ -315,7 +323,7 @@ constexpr Planted kPlanted[] = {
     {"repair_forgotten", Fault::repair_forgotten, "rot is repaired", 50, bad_disk},
     {"past_lost_in_crash", Fault::past_lost_in_crash, "replaced files are kept", 300, keeping},
     {"rewind_forgotten", Fault::rewind_forgotten, "rewind restores the tree", 500, keeping},
-    {"erasure_not_awaited", Fault::erasure_not_awaited, "erased is true", 200, keeping},
+    {"erasure_not_awaited", Fault::erasure_not_awaited, "erased is true", 20, slow_purge},
     {"name_gives_age", Fault::name_gives_age, "protected content is kept", 100,
      make_hostile_schedule},
     {"quota_beats_rule", Fault::quota_beats_rule, "protected content is kept", 20,
