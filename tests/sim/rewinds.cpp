@@ -109,18 +109,20 @@ class RewindDrill {
   }
 
   // The damage is an application's, or a rewind into the midst of the schedule.
-  void damage(bool by_application = false) {
+  void damage(bool is_rewound_at_once = false) {
     static const std::vector<Verb> verbs{Verb::write,  Verb::save,   Verb::patch,   Verb::remove,
                                          Verb::remove, Verb::rename, Verb::to_file, Verb::to_dir,
                                          Verb::chmod,  Verb::symlink};
     Node& node = *random_.pick(members_);
-    if (!by_application && random_.chance(400) && !world_.schedule.steps.empty()) {
+    if (!is_rewound_at_once && random_.chance(400) && !world_.schedule.steps.empty()) {
       const std::uint64_t start_ms = node.wall_ms() - world_.queue.now_us() / 1000;
       return void(rewind(node, start_ms + random_.pick(world_.schedule.steps).at_ms));
     }
     for (std::uint64_t n = random_.between(1, 8); n > 0; --n) {
-      const Step step{
-          0, node.number(), random_.pick(verbs), random_.pick(kPaths), random_.pick(kPaths), 0750};
+      Step step{0,   node.number(), random_.pick(verbs), random_.pick(kPaths), random_.pick(kPaths),
+                0750};
+      // A peer's answer does not cover a change of attributes that it has not read: see KNOWN.md.
+      if (is_rewound_at_once && step.verb == Verb::chmod) step.verb = Verb::patch;
       world_.trace("==== " + to_text(step));
       node.run_application(step);
       run_for(random_.below(kSecondUs / 10));
