@@ -87,9 +87,10 @@ void fields(Io& io, T& v) {
   io("unverified", v.unverified);
   io("unverified_paths", v.unverified_paths, limits::history_listed);
   io("writers", v.writers, limits::members);
-  fields(io, v.plan), fields(io, v.verdict);
-  io("paths", v.paths, RewindRequest::kMaxPaths),
-      io("refused", v.refused, RewindRequest::kMaxPaths);
+  fields(io, v.plan);
+  fields(io, v.verdict);
+  io("paths", v.paths, RewindRequest::kMaxPaths);
+  io("refused", v.refused, RewindRequest::kMaxPaths);
   io("surprises", v.surprises, limits::history_listed);
   io("kept_paths", v.kept_paths, limits::history_listed);
   io("later", v.later), io("later_paths", v.later_paths, limits::history_listed);
@@ -121,7 +122,9 @@ template <class Io, json::Is<ApproveReply> T>
 void fields(Io& io, T& v) {
   io("absent", v.absent, limits::members), io("archives", v.archives, limits::members);
   io("folder", v.folder), io("server", v.server), io("since", v.since), io("files", v.files);
-  io("dry_run", v.dry_run), fields(io, v.plan), fields(io, v.verdict);
+  io("dry_run", v.dry_run);
+  fields(io, v.plan);
+  fields(io, v.verdict);
 }
 
 template <class Io, json::Is<HistoryStatus> T>

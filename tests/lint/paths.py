@@ -82,7 +82,6 @@ EXCEPTIONS = {
         "ifstream",
         "rsyncd.conf or a batch file, which the administrator names",
     ),
-    "cli/recover/restore.cpp": ("canonical", "only compared"),
     "cli/setup/releases.cpp": ("canonical weakly_canonical", "only compared"),
     "cli/setup/import/rsync_jobs_posix.cpp": ("ifstream", "/proc"),
     "cli/status/doctor/web_workers_posix.cpp": ("ifstream", "/proc"),
@@ -97,7 +96,6 @@ INDIRECT_EXCEPTIONS = {
     "cli/folders/folder.cpp": ("cwd", "after check_folder_argument()"),
     "cli/process.cpp": ("cwd", "defines absolute_path()"),
     "cli/process.h": ("cwd", "declares absolute_path()"),
-    "cli/recover/restore.cpp": ("cwd", "only normalises a path that is absolute already"),
     "cli/setup/import/rsync_jobs_posix.cpp": (
         "proc device",
         "only for a warning about other processes",
