@@ -103,11 +103,14 @@ class Selection(ConflictsTest):
         self.assertEqual(1000, len(self.one.ask("conflicts", paged=True)["conflicts"]))
         ids = [conflict["id"] for conflict in self.one.conflicts()]
         self.assertEqual(paths[50:], self.paths(self.one, *ids[50:]))
+        kept = self.one.store() / "versions"
+        self.until(lambda: len(list(kept.iterdir())) == len(paths), "web1 has the losers")
         self.assertEqual("", self.one.command("conflicts", "drop", ids[-1]))
         self.assertEqual(
             "dropped 1,099 conflicts\n", self.one.command("conflicts", "drop", "--all")
         )
         self.until(lambda: not self.two.conflicts(), "web2 has closed them")
+        self.until(lambda: not any(kept.iterdir()), "the losers have moved into the history")
 
     def test_a_path_in_two_folders_is_listed_but_not_dropped(self):
         self.make_conflicts(["a.log"])
