@@ -107,6 +107,7 @@ class HistoryTest(e2e_case.ClusterTest):
         for node in self.farm.nodes[:-1]:  # so that it publishes its copy before it hears of ours
             node.kill9()
         newcomer.start()
+        self.until(lambda: newcomer.cli("bootstrap").returncode == 0, "it waits for nobody")
         self.until(
             lambda: newcomer.cli("wait", "a.jpg", "--nodes", "1").returncode == 0,
             "it has read its copy",

@@ -62,6 +62,7 @@ class OneKey(KeyTest):
             (node.folder / node.name).write_text("x")
             self.start(node, key, three)
         self.wait_together(*three)
+        three[2].command("bootstrap")
         for node in three:
             self.wait_files(node, "web1", "web2", "web3")
         (listed,) = three[0].json("key", "list")["keys"]
@@ -80,6 +81,9 @@ class OneKey(KeyTest):
         (d.folder / "right").write_text("x")
         for node, found in ((a, [a]), (b, [a]), (c, [c]), (d, [c])):
             self.start(node, key, found)
+        for group in ((a, b), (c, d)):
+            self.wait_together(*group)
+            group[0].command("bootstrap")
         self.wait_files(b, "left")
         self.wait_files(c, "right")
         self.say("one loses its home, and then sees both groups")

@@ -10,6 +10,7 @@ class AccessRuleTest : public ::testing::Test {
   AccessRuleTest() {
     for (std::size_t n = 0; n < 3; ++n) farm_.feed(n, ScanFinished{1});
     farm_.link(0, 1);
+    farm_.run();
     make_directory("d");
   }
   MemoryFileSystem& disk(std::size_t n) { return *farm_.machines[n].disk; }
@@ -129,16 +130,16 @@ TEST_F(AccessRuleTest, ARuleIsDeletedAfterItsFiles) {
   farm_.upload(0, "d/.htaccess", "deny");
   farm_.upload(0, "d/a.pdf", "secret");
   settle();
-  const auto lock = disk(1).app_lock("d/a.pdf");
+  farm_.machines[1].stalls = true;
   for (const char* path : {"d/a.pdf", "d/.htaccess"}) {
     disk(0).app_remove(path);
     farm_.observe(0, path);
   }
   settle(1);
-  ASSERT_TRUE(disk(1).app_stat("d/a.pdf"));
-  EXPECT_TRUE(disk(1).app_stat("d/.htaccess"));
-  settle(200);
-  EXPECT_FALSE(disk(1).app_stat("d/.htaccess")) << "a reported file does not keep it for ever";
+  EXPECT_EQ(farm_.machines[1].stalled_applies.size(), 1u);
+  farm_.machines[1].stalls = false;
+  settle();
+  EXPECT_FALSE(disk(1).app_stat("d/.htaccess"));
 }
 
 }  // namespace
