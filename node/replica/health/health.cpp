@@ -78,13 +78,14 @@ bool Health::judge_caught_up(DrainView::Phase drain) {
   std::optional<Verdict> verdict = find_stop();
   const auto needs_scan = [](const Tree& tree) { return tree.folder().has_unfinished_index(); };
   const bool scans = any_tree(trees_, needs_scan);
-  gossip_.announcer.role.halted = verdict || scans;
+  const bool awaits_rules =
+      any_tree(trees_, [](const Tree& t) { return !t.folder().is_syncing(); });
+  NodeRole& role = gossip_.announcer.role;
+  role.halted = verdict || scans || (awaits_rules && role.fully_synced);
   if (!verdict && is_stopping_) verdict = {State::drained, "Syncline is stopping"};
   if (!verdict && drain >= Phase::leaving)
     verdict = {State::drained, "out of service until you run `syncline resume`"};
   // The scan of a new folder waits for the other servers, so they are the better explanation.
-  const bool awaits_rules =
-      any_tree(trees_, [](const Tree& t) { return !t.folder().is_syncing(); });
   if (!verdict && scans && !awaits_rules) verdict = {State::starting, "first scan in progress"};
   if (!verdict) verdict = find_isolation();
   if (!verdict) verdict = find_lag();

@@ -58,10 +58,11 @@ class FolderScope {
   // The paths that requests or other paths wait for, once for each; see Applier::set_urgent().
   std::multiset<std::string> urgent;
 
-  // FirstContact sets these two. Only a folder that is `syncing` publishes files.
+  // FirstContact sets these three. Only a folder that is `syncing` publishes files.
   enum class Stage : std::uint8_t { awaits_logs, awaits_rules, syncing };
   Stage stage = Stage::syncing;
   bool lacks_ignore_rules = false;  // the cluster has an ignore file that is not in effect here
+  bool has_unread_files = false;    // it was bootstrapped, and the reads that had waited go on
 
   bool recovering = false;        // the folder is recovering from a power loss; set by PowerLoss
   std::uint64_t progress_ms = 0;  // when a peer's bytes last arrived, or a version was applied
@@ -72,7 +73,9 @@ class FolderScope {
   bool was_never_scanned() const { return env.load(scanned_key(id)).empty(); }
   // True in a new folder, or one whose index may be outdated, as after a power loss. After an
   // ordinary restart, the index already says what is on the disk.
-  bool has_unfinished_index() const { return recovering || (!scanned && was_never_scanned()); }
+  bool has_unfinished_index() const {
+    return recovering || has_unread_files || (!scanned && was_never_scanned());
+  }
   std::uint64_t now_ms() const { return env.now.mono_ms; }
 
   // These call the methods of the same names in Ledger and Index, for this folder.

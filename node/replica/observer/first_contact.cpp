@@ -7,7 +7,7 @@ namespace syncline::core {
 using Stage = FolderScope::Stage;
 
 FirstContact::FirstContact(FolderScope& folder, const Gossip& gossip)
-    : folder_(folder), gossip_(gossip) {
+    : folder_(folder), gossip_(gossip), is_new_member_(!gossip.announcer.role.fully_synced) {
   if (RULE(new_folder_awaits_ignore_rules,
            !gossip.announcer.role.fully_synced || folder.was_never_scanned()))
     folder.stage = Stage::awaits_logs;
@@ -45,7 +45,14 @@ bool FirstContact::lacks_rules() {
 }
 
 void FirstContact::tick() {
-  if (folder_.stage == Stage::syncing) return;
+  if (folder_.is_syncing()) {
+    if (folder_.has_unread_files)
+      folder_.has_unread_files = !folder_.table.has_read_everything(waited_upto_, "");
+    return;
+  }
+  // Other new members take a bootstrapped one's copy for complete, so it must publish that first.
+  folder_.has_unread_files = is_new_member_ && gossip_.announcer.role.fully_synced;
+  waited_upto_ = folder_.env.last_change;
   folder_.lacks_ignore_rules = lacks_rules();
   if (!has_logs())
     folder_.stage = Stage::awaits_logs;

@@ -120,8 +120,14 @@ TEST_F(JoiningTest, AFirstServerIsToldToBootstrapAndThenPublishes) {
   settle(70);
   EXPECT_THAT(joiner().readiness().reason, ::testing::HasSubstr("syncline bootstrap"));
   EXPECT_THAT(named(), IsEmpty());
+  farm_.feed(1, ScanFinished{1});
+  farm_.machines[1].blind = true;
   joiner().bootstrap(farm_.now());
   settle();
+  EXPECT_FALSE(joiner().role().is_source()) << "it has not read its file yet";
+  farm_.machines[1].blind = false;
+  settle();
+  EXPECT_TRUE(joiner().role().is_source());
   EXPECT_TRUE(farm_.machines[1].index->get(1, "first"));
 }
 
