@@ -63,8 +63,8 @@ struct ReplicaOptions {
   // A peer's rename of a directory with at least this many paths is applied by one rename, instead
   // of path by path.
   std::size_t directory_rename_min_paths = 128;
-  // The timeouts of such a rename are granted once more each time that this many of its records
-  // have arrived. Lower only in tests.
+  // The timeouts of such a rename grow in proportion to its records, by a fixed time for this many
+  // of them. Lower only in tests.
   std::size_t rename_records_per_timeout = 10'000;
 };
 
