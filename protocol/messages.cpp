@@ -12,10 +12,11 @@ namespace {
 
 constexpr unsigned kIsReady = 1, kIsFullySynced = 2, kIsHalted = 4, kIsLeaving = 8;
 constexpr unsigned kIsArchive = 16, kIsEphemeral = 32, kTakesVisitors = 64;
-constexpr std::uint64_t kLastSeenTag = 1;  // in the extensions of a PositionReply
-constexpr std::uint64_t kSubtreeTag = 1;   // in those of a Settle
-constexpr std::uint64_t kUntilTag = 1;     // in those of a TreeQuery
-constexpr std::uint64_t kWhatTag = 1;      // in those of a Settled
+constexpr std::uint64_t kLastSeenTag = 1;    // in the extensions of a PositionReply
+constexpr std::uint64_t kSubtreeTag = 1;     // in those of a Settle
+constexpr std::uint64_t kUntilTag = 1;       // in those of a TreeQuery
+constexpr std::uint64_t kAttributesTag = 1;  // in those of a ChangesQuery
+constexpr std::uint64_t kWhatTag = 1;        // in those of a Settled
 
 void put_state(Writer& w, bool ready, const NodeRole& s) {
   w.u8(static_cast<std::uint8_t>((ready ? kIsReady : 0) | (s.fully_synced ? kIsFullySynced : 0) |
@@ -432,12 +433,17 @@ void put(Writer& w, const ChangesQuery& m) {
   w.varint(m.id);
   w.varint(m.folder);
   w.bytes(m.path);
+  if (!m.with_attributes) return;
+  Writer field;
+  field.u8(1);
+  put_extension(w, kAttributesTag, field);
 }
 void get(Reader& r, ChangesQuery& m) {
   m.id = r.varint();
   m.folder = static_cast<FolderId>(r.count(UINT32_MAX));
   m.path = r.bytes(limits::path_bytes);
   if (!m.path.empty() && !is_canonical_path(m.path)) r.fail();
+  m.with_attributes = get_extension(r, kAttributesTag).u8() != 0;
 }
 
 void put(Writer& w, const TreeQuery& m) {

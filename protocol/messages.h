@@ -309,9 +309,10 @@ struct Withdrawal {
 
 // Asks for a PositionReply that covers all finished changes at and below a path. Used by `wait`.
 struct ChangesQuery {
-  std::uint64_t id = 0;  // chosen by the sender
-  FolderId folder = 0;   // 0: all folders
-  std::string path{};    // empty: the whole folder
+  std::uint64_t id = 0;          // chosen by the sender
+  FolderId folder = 0;           // 0: all folders
+  std::string path{};            // empty: the whole folder
+  bool with_attributes = false;  // also covers changes of attributes, which are read last
   bool operator==(const ChangesQuery&) const = default;
 };
 

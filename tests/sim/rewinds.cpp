@@ -121,8 +121,6 @@ class RewindDrill {
     for (std::uint64_t n = random_.between(1, 8); n > 0; --n) {
       Step step{0,   node.number(), random_.pick(verbs), random_.pick(kPaths), random_.pick(kPaths),
                 0750};
-      // A peer's answer does not cover a change of attributes that it has not read: see KNOWN.md.
-      if (is_rewound_at_once && step.verb == Verb::chmod) step.verb = Verb::patch;
       world_.trace("==== " + to_text(step));
       node.run_application(step);
       run_for(random_.below(kSecondUs / 10));

@@ -30,7 +30,9 @@ void Positions::on_query(const Peer& peer, const PositionQuery& query) {
 void Positions::on_query(const Peer& peer, const ChangesQuery& query) {
   const bool needs_scan =
       query.path.empty() || live_kind(ledger_.get(query.folder, query.path)) == Kind::directory;
-  enqueue({ClientRole::uploader, needs_scan, query.folder, query.path}, {peer.node, query.id});
+  enqueue(
+      {ClientRole::uploader, needs_scan, query.folder, query.path, false, query.with_attributes},
+      {peer.node, query.id});
 }
 
 Request Positions::flush_own(const Scope& scope, Requests::Handler<PositionReply> done) {
@@ -100,10 +102,13 @@ bool Positions::is_published(Tree& tree, Round& round) {
       round.upto = env_.last_change;  // the scan with the new rules finds further files
       return false;
     }
+  }
+  if (scope.everything || scope.with_attributes) {
     if (round.expedited.insert(folder.id).second) folder.table.expedite_below(scope.path);
     if (!folder.table.has_read_everything(*round.upto, scope.path)) return false;
-    if (folder.table.is_scanning() && (scope.folder == 0 || round.needs_scans)) return false;
   }
+  if (scope.everything && folder.table.is_scanning() && (scope.folder == 0 || round.needs_scans))
+    return false;
   if (obstacle == Obstacle::Kind::awaited || (scope.needs_scan && !folder.scanned)) return false;
   if (obstacle == Obstacle::Kind::overdue)
     round.coverage = std::max(round.coverage, Coverage::partial);

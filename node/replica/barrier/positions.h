@@ -55,6 +55,7 @@ class Positions {
     FolderId folder = 0;  // 0 means all folders
     std::string path{};
     bool everything = false;
+    bool with_attributes = false;  // `everything` includes this, but has no timeout
     bool has(FolderId id) const { return folder == 0 || folder == id; }
     auto operator<=>(const Scope&) const = default;
   };

@@ -6,8 +6,12 @@ namespace syncline::core {
 // reply immediately, so asking without a pause would be a busy loop.
 constexpr std::chrono::milliseconds kAskAfterPartial{100};
 
-CatchUp::CatchUp(Env& env, Gossip& gossip, Trees& trees, PathKey scope)
-    : env_(env), gossip_(gossip), trees_(trees), scope_(std::move(scope)) {}
+CatchUp::CatchUp(Env& env, Gossip& gossip, Trees& trees, PathKey scope, bool with_attributes)
+    : env_(env),
+      gossip_(gossip),
+      trees_(trees),
+      scope_(std::move(scope)),
+      with_attributes_(with_attributes) {}
 
 CatchUp::~CatchUp() {
   if (Tree* tree = find_tree(trees_, scope_.folder); tree && is_urgent_)
@@ -22,8 +26,8 @@ void CatchUp::ask(const NodeId& node, Asked& asked) {
     asked.position = is_refused ? Dot{} : reply->position;
     asked.covers_its_writes = reply->coverage == Coverage::complete && !is_refused;
   };
-  asked.request =
-      gossip_.requests.ask(node, ChangesQuery{0, scope_.folder, scope_.path}, kNever, on_reply);
+  asked.request = gossip_.requests.ask(
+      node, ChangesQuery{0, scope_.folder, scope_.path, with_attributes_}, kNever, on_reply);
 }
 
 void CatchUp::skip_silent_peers(const std::set<NodeId>& alive) {

@@ -16,8 +16,8 @@ namespace syncline::core {
 class CatchUp {
  public:
   // `scope` selects the files to wait for. Folder 0 means all folders, and an empty path means the
-  // whole folder.
-  CatchUp(Env& env, Gossip& gossip, Trees& trees, PathKey scope);
+  // whole folder. See ChangesQuery for `with_attributes`.
+  CatchUp(Env& env, Gossip& gossip, Trees& trees, PathKey scope, bool with_attributes);
   ~CatchUp();
   CatchUp(const CatchUp&) = delete;
   CatchUp& operator=(const CatchUp&) = delete;
@@ -49,6 +49,7 @@ class CatchUp {
   Gossip& gossip_;
   Trees& trees_;
   const PathKey scope_;
+  const bool with_attributes_;
   std::map<NodeId, Asked> peers_;
   // The last change that must reach the disk. It is set once the peers' logs have arrived.
   std::optional<ChangeTicket> upto_;

@@ -58,7 +58,8 @@ Result<std::uint64_t> Waits::start(const PathKey& key, const WaitGoal& goal) {
   Wait& wait = waits_[id];
   wait = {id, Probe{0, key.folder, key.path, {}, {}, goal.durable, goal.passive}, goal};
   wait.started_ms = env_.now.mono_ms;
-  if (goal.catches_up) wait.catch_up = std::make_unique<CatchUp>(env_, gossip_, trees_, key);
+  if (goal.catches_up)
+    wait.catch_up = std::make_unique<CatchUp>(env_, gossip_, trees_, key, goal.versions_only);
   advance(wait);
   return id;
 }

@@ -233,9 +233,9 @@ Message example() {
       PositionQuery{9, UINT64_MAX, Visit::Kind::upload, ClientRole::writer, true},
       PositionReply{9, r.dot, Coverage::none, {{NodeId{}, 5}}, 0}, PositionReply{9},
       PositionReply{.last_seen = {LastSeen::Kind::seen, ClientRole::writer, 9}},
-      UploadNotice{UINT64_MAX}, Withdrawal{9, r.dot}, ChangesQuery{9, 1, "a/b"}, ChangesQuery{9},
-      RollCall{9, 1, {{"a/b", r.dot}}}, RollAnswer{9, true, {0, 7}},
-      HistoryQuery{8, 1, "a", true, {3, 4}, "b"},
+      UploadNotice{UINT64_MAX}, Withdrawal{9, r.dot}, ChangesQuery{9, 1, "a/b"},
+      ChangesQuery{9, 1, "a", true}, ChangesQuery{9}, RollCall{9, 1, {{"a/b", r.dot}}},
+      RollAnswer{9, true, {0, 7}}, HistoryQuery{8, 1, "a", true, {3, 4}, "b"},
       HistoryPage{8, 2, {{r, 3, 5, r.dot.actor, Kind::file, true}}, "c", 6, 7});
 }
 
