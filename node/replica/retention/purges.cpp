@@ -173,6 +173,18 @@ std::size_t Purges::drop_losers(const std::string& path, Bytes& cursor,
   return page.size();
 }
 
+void Purges::release_losers() {
+  if (!any_) return;
+  sweep_after_.emplace();
+  sweep_losers();
+}
+
+void Purges::sweep_losers() {
+  drop_losers("", *sweep_after_, [this](const PastVersion& loser) { return covers(loser); });
+  if (sweep_after_->empty()) sweep_after_.reset();
+  erased_.save();
+}
+
 void Purges::tick(const Peers& peers) {
   erased_.tick();
   if (!repeats_ && !has_work()) return;
@@ -180,11 +192,7 @@ void Purges::tick(const Peers& peers) {
       [&](const Peer& peer) { return !peer.greeted || !peers.has_caught_up_with(peer); });
   if (caught_up && queue_.empty() && std::exchange(repeats_, false)) search_after_.emplace();
   if (!has_work()) return;
-  if (sweep_after_) {
-    drop_losers("", *sweep_after_, [this](const PastVersion& loser) { return covers(loser); });
-    if (sweep_after_->empty()) sweep_after_.reset();
-    return erased_.save();
-  }
+  if (sweep_after_) return sweep_losers();
   if (queue_.empty()) return find_unfinished();
   // The many small purges of a pattern share a step, and so one flush of the history.
   constexpr std::size_t kRowsPerOrder = 8;

@@ -29,7 +29,7 @@ class Purges {
   // Drops the contents of the losing versions of conflicts that a purge covers. Call this when
   // leftover files were found in the directory that stores those contents (see KeptVersions),
   // because the node may have stopped in the middle of a purge.
-  void release_losers() { sweep_after_ = any_ ? std::optional(Bytes()) : std::nullopt; }
+  void release_losers();
 
   void tick(const Peers& peers);
   std::uint64_t next_tick_ms() const;
@@ -53,6 +53,7 @@ class Purges {
   std::string unapplied_path(const std::string& path, Hlc ordered) const;
   bool has_work() const;
   void find_unfinished();
+  void sweep_losers();
   bool erase_page(Purge purge, std::size_t& examined);
   std::size_t drop_losers(const std::string& path, Bytes& cursor,
                           const std::function<bool(const PastVersion&)>& is_purged);
