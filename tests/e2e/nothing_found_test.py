@@ -55,6 +55,19 @@ class NothingFound(e2e_case.ClusterTest):
         self.assertNotIn("did you mean", self.said("deleted", "2026/another.jpg"))
         self.assertNotIn("did you mean", self.said("deleted", PHOTO, "--since", "0 seconds ago"))
 
+    def test_a_pattern_is_restored_in_every_folder_that_has_a_history(self):
+        media, sessions = (self.node.folder.with_name(name) for name in ("media", "sessions"))
+        for folder in (media, sessions):
+            self.node.command("folder", "add", folder)
+        self.node.command("config", "set", "disposable", "true", "--folder", "sessions", "--yes")
+        self.upload_and_delete(media, "offer.pdf", "a.txt")
+        self.upload_and_delete(self.node.folder, "b.txt")
+        self.node.command("restore", "*.pdf")
+        self.assertTrue((media / "offer.pdf").exists())
+        self.node.command("restore", "*.txt")
+        self.assertTrue((media / "a.txt").exists() and (self.node.folder / "b.txt").exists())
+        self.assert_refused(self.node.cli("restore", "*.png"), 1, "folder uploads", "folder media")
+
     def test_a_pattern_is_looked_up_in_every_folder(self):
         media = self.node.folder.with_name("media")
         self.node.command("folder", "add", media)

@@ -126,7 +126,10 @@ void Recovery::take_result(Part& part, const HistoryView& view) {
   if (phase_ != Phase::checking) take_targets(part, view);
   if (phase_ == Phase::measuring) return;
   add_result(reply_, view, context_.driver.replica(), context_.members, context_.folders);
-  if (phase_ == Phase::planning)
+  // The confirmation leaves out the arguments that have selected nothing.
+  const auto is_miss = [](const HistoryView::TargetResult& each) { return !each.miss.empty(); };
+  if (phase_ == Phase::planning &&
+      (view.targets.empty() || !std::ranges::all_of(view.targets, is_miss)))
     facts_ += fmt::format("{} {} {} {};", view.order.folder, view.order.at_ms,
                           to_hex(view.order.writer), to_hex(view.digest));
   if (phase_ == Phase::writing) verify(view);
@@ -138,7 +141,7 @@ void Recovery::refuse(const Part& part, const PinnedRecovery::Argument& argument
   Error error{
       Error::Code::not_found,
       fmt::format("in the folder {}: {}", context_.folders.name_of(part.order.folder), miss)};
-  if (reply_.refused.size() < Plan::kFewLines)
+  if (reply_.refused.size() < Plan::kFewLines && parts_.size() == 1)
     error = CommandPaths(context_.driver, context_.folders)
                 .with_hint(std::move(error), request_.folder, argument.typed);
   reply_.refused.push_back({argument.typed, std::move(error.message)});
@@ -156,7 +159,8 @@ void Recovery::take_targets(Part& part, const HistoryView& view) {
           reply_.plan, argument,
           "these files were deleted at different times; to restore fewer of them, add --at TIME");
     if (phase_ != Phase::measuring && result.miss.empty()) {
-      reply_.paths.push_back({argument.pinned});
+      found_.insert(argument.typed);
+      if (listed_.insert(argument.pinned).second) reply_.paths.push_back({argument.pinned});
     } else if (phase_ != Phase::measuring) {
       refuse(part, argument, result.miss);
     } else if (result.omitted > 0) {
@@ -228,6 +232,10 @@ void Recovery::give_verdict() {
 }
 
 void Recovery::end_phase() {
+  // A pattern is refused only if it has selected nothing in any folder.
+  std::erase_if(reply_.refused, [this](const auto& each) { return found_.contains(each.path); });
+  found_.clear();
+  listed_.clear();
   part_ = 0;
   run_ = 0;
   if (error_ && open_checks_ == 0) {
@@ -251,13 +259,21 @@ void Recovery::poll() {
   }
 }
 
+// Joins what each folder has said about the first argument.
+static std::string misses_of_first(const std::vector<RewindReply::Line>& refused) {
+  std::vector<std::string> misses;
+  for (const auto& [typed, miss] : refused)
+    if (typed == refused.front().path) misses.push_back(miss);
+  return fmt::format("{}", fmt::join(misses, "; "));
+}
+
 Result<RewindReply> Recovery::take_reply() {
   reply_.dry_run = request_.dry_run;
   reply_.done = is_over();
   if (is_over()) {
     if (error_) return tl::unexpected(*error_);
     if (reply_.paths.empty() && !reply_.refused.empty())
-      return fail(Error::Code::not_found, reply_.refused.front().what);
+      return fail(Error::Code::not_found, misses_of_first(reply_.refused));
     return reply_;
   }
   RewindReply progress{.dry_run = reply_.dry_run, .folder = pinned_.reply.folder};

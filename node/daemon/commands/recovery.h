@@ -65,7 +65,9 @@ class Recovery {
   std::optional<Hlc> began_;
   std::size_t part_ = 0, open_checks_ = 0;
   std::uint64_t run_ = 0;  // of the replica, for `part_`
-  Bytes facts_;            // for plan_token()
+  // The arguments that have selected something in this phase: as typed, and as pinned.
+  std::set<std::string> found_, listed_;
+  Bytes facts_;  // for plan_token()
 };
 
 }  // namespace syncline

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <ranges>
+
 #include "protocol/subtree.h"
 
 namespace syncline {
@@ -117,27 +119,43 @@ static PinnedRecovery::Argument argument_for(const std::string& typed, const Tar
           (target.path.empty() ? "the whole folder " : target.path + " in the folder ") + name};
 }
 
+// A pattern applies to every folder that could restore something, unless the request names one.
 Status RecoveryPlanner::add_argument(const RewindRequest& request, const std::string& typed,
                                      const HistoryOrder& common, PinnedRecovery& pinned) const {
   using Action = RewindRequest::Action;
   using Takes = CommandPaths::Takes;
-  const bool undeletes = request.action == Action::undelete;
-  const bool is_rewind = request.action == Action::rewind;
-  auto target = paths_.pin(request.folder, typed,
-                           undeletes   ? Takes::pattern
-                           : is_rewind ? Takes::path
-                                       : Takes::path_or_wildcards);
-  if (!target) return tl::unexpected(target.error());
-  const bool is_literal = target->path.empty() ? target->pattern == "*" && typed != "*"
-                                               : target->pattern == literal_pattern(target->path);
-  if (is_literal) target->pattern.clear();
-  if (!target->pattern.empty() && !undeletes && !(request.version.empty() && request.as.empty()))
+  const Takes takes = request.action == Action::undelete ? Takes::pattern
+                      : request.action == Action::rewind ? Takes::path
+                                                         : Takes::path_or_wildcards;
+  auto targets = paths_.pin_everywhere(request.folder, typed, takes);
+  if (!targets) return tl::unexpected(targets.error());
+  const auto is_searched = [&](const Target& target) {
+    const FolderId id = target.folder->id();
+    return typed.find_first_of("*?[") != typed.npos && !target.pattern.empty() &&
+           driver_.replica().history_summary(id).since_ms &&
+           driver_.replica().folder_stopped(id).empty();
+  };
+  Status added = add_target(request, typed, targets->front(), common, pinned);
+  for (const Target& other : *targets | std::views::drop(1))
+    if (added && is_searched(other)) added = add_target(request, typed, other, common, pinned);
+  return added;
+}
+
+Status RecoveryPlanner::add_target(const RewindRequest& request, const std::string& typed,
+                                   Target target, const HistoryOrder& common,
+                                   PinnedRecovery& pinned) const {
+  const bool undeletes = request.action == RewindRequest::Action::undelete;
+  const bool is_rewind = request.action == RewindRequest::Action::rewind;
+  const bool is_literal = target.path.empty() ? target.pattern == "*" && typed != "*"
+                                              : target.pattern == literal_pattern(target.path);
+  if (is_literal) target.pattern.clear();
+  if (!target.pattern.empty() && !undeletes && !(request.version.empty() && request.as.empty()))
     return fail(Error::Code::invalid, "--version and --as take a path, not a pattern");
   HistoryOrder first = common;
-  first.folder = target->folder->id();
-  first.path = target->path;
+  first.folder = target.folder->id();
+  first.path = target.path;
   if (!request.as.empty() && !undeletes) {
-    const auto copy = paths_.locate_copy(target->folder->home.name, target->path, request.as);
+    const auto copy = paths_.locate_copy(target.folder->home.name, target.path, request.as);
     if (!copy) return tl::unexpected(copy.error());
     first.as = copy->path;
   }
@@ -145,17 +163,17 @@ Status RecoveryPlanner::add_argument(const RewindRequest& request, const std::st
                                 [](const auto& each) { return each.order.folder; });
   if (part == pinned.parts.end()) part = pinned.parts.insert(part, {std::move(first)});
   HistoryOrder& order = part->order;
-  while (!is_at_or_below(target->path, order.path))
+  while (!is_at_or_below(target.path, order.path))
     order.path.resize(parent_path(order.path).size());
-  const auto& argument = part->arguments.emplace_back(argument_for(typed, *target));
+  const auto& argument = part->arguments.emplace_back(argument_for(typed, target));
   if (is_rewind) return {};
-  if (request.version.empty()) order.targets.push_back({target->path, target->pattern});
+  if (request.version.empty()) order.targets.push_back({target.path, target.pattern});
   part->needs_measuring |= undeletes && !request.paths.empty() && request.to.ms == 0 &&
-                           target->pattern.empty() && !target->path.empty();
-  if (request.to.ms != 0 && undeletes && target->reach == Target::Reach::implied) return {};
-  if (target->reach == Target::Reach::symlink)
+                           target.pattern.empty() && !target.path.empty();
+  if (request.to.ms != 0 && undeletes && target.reach == Target::Reach::implied) return {};
+  if (target.reach == Target::Reach::symlink)
     warn_of_wider_selection(pinned.reply.plan, argument, "a symlink has led to the whole folder");
-  if (target->reach == Target::Reach::implied)
+  if (target.reach == Target::Reach::implied)
     warn_of_wider_selection(
         pinned.reply.plan, argument,
         "the current directory is outside the folder, so this selects files anywhere in it");

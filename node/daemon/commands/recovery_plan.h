@@ -45,6 +45,8 @@ class RecoveryPlanner {
   Result<PinnedRecovery> pin_alarm(const RewindRequest& request, HistoryOrder order) const;
   Status add_argument(const RewindRequest& request, const std::string& typed,
                       const HistoryOrder& common, PinnedRecovery& pinned) const;
+  Status add_target(const RewindRequest& request, const std::string& typed, Target target,
+                    const HistoryOrder& common, PinnedRecovery& pinned) const;
 
   ReplicaDriver& driver_;
   const Members& members_;
