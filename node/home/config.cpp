@@ -110,6 +110,7 @@ Status take_variables(std::string_view section, Settings settings, const Environ
     std::string text = variable(name.c_str());
     // The Helm chart passes the name of a Kubernetes node, which may have 253 characters.
     if (name == "SYNCLINE_NAME") text = shortened_node_name(text);
+    if (name == "SYNCLINE_HOOK_EVENTS") text = migrate_event_list(text);
     if (const Problem problem = text.empty() ? Problem{} : set_typed_text(setting.field, text))
       return fail(Error::Code::invalid, fmt::format("{}: {}", name, *problem));
   }

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "protocol/old_names.h"
 
 namespace syncline {
@@ -33,6 +35,17 @@ void rename_events(toml::array& events) {
 }
 
 }  // namespace
+
+std::string migrate_event_list(std::string_view list) {
+  std::string migrated;
+  while (!list.empty()) {
+    const std::size_t size =
+        std::max<std::size_t>(1, std::min(list.find_first_of(", "), list.size()));
+    migrated += current_name(kRenamedEvents, list.substr(0, size));
+    list.remove_prefix(size);
+  }
+  return migrated;
+}
 
 Status migrate_config(toml::table& config, const std::string& file) {
   if (auto* balancer = config["balancer"].as_table()) balancer->erase("agent");

@@ -10,5 +10,7 @@ namespace syncline {
 // their line numbers. Fails with Error::invalid, naming `file` and the line, if a setting appears
 // under two names. Private to node/home/. Thread-safe.
 Status migrate_config(toml::table& config, const std::string& file);
+// The same for the text of SYNCLINE_HOOK_EVENTS, which takes the place of a line of that file.
+std::string migrate_event_list(std::string_view list);
 
 }  // namespace syncline

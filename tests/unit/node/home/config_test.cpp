@@ -111,6 +111,11 @@ TEST(Config, AnExistingFileMayHaveOldNames) {
   EXPECT_THAT(file("begin = true\nbootstrap = false\n", "").error().message, HasSubstr("old name"));
 }
 
+TEST(Config, AVariableMayHaveTheFormerNamesOfEvents) {
+  EXPECT_THAT(with_variables({{"SYNCLINE_HOOK_EVENTS", "unwell,well,joined"}}).value().hook.events,
+              ElementsAre("unhealthy", "healthy", "joined"));
+}
+
 TEST(Config, AStoredAgentIsLeftOut) {
   for (const std::string agent : {"", "0.0.0.0:7442"})
     EXPECT_EQ(parse(kLeast + ("[balancer]\nagent = \"" + agent + "\"\n")).value(),

@@ -159,7 +159,7 @@ TEST_F(WrongClockTest, OfTwoConnectedNodesNeitherStopsAndBothReportBothClocks) {
   for (std::size_t n = 0; n < 2; ++n) {
     const auto problems = farm_.machines[n].replica->problems();
     ASSERT_EQ(problems.size(), 1u) << n;
-    for (const char* part : {"differ by 300 s", n == 0 ? "n1 is ahead of n0" : "n0 is behind n1"})
+    for (const char* part : {"differ by 300 s", n == 0 ? "n1 is behind n0" : "n0 is ahead of n1"})
       EXPECT_NE(problems[0].text.find(part), std::string::npos) << problems[0].text;
   }
   farm_.machines[1].ahead_ms = 0;
