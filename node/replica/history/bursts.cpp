@@ -22,18 +22,21 @@ std::vector<Bursts::Burst> Bursts::split(std::uint64_t pause_ms) const {
   return bursts;
 }
 
-// An attack may come in waves, while users and administrators delete a few files at a time. What
+// An attack may come in waves, while users and administrators delete far fewer files. What
 // counts as a pause depends on the pace that has raised the alarm, because an attack may be slow.
 std::uint64_t Bursts::end_of_mass_change(const Period& alarm) const {
-  constexpr std::uint64_t kSmallestWave = 10, kGapsInPause = 10;
+  constexpr std::uint64_t kSmallestWave = 10, kSmallestShare = 10, kGapsInPause = 10;
   std::uint64_t noticed = 1, end_ms = alarm.last_ms;
   for (const auto& [key, second] : seconds_)
     noticed += second.period.first_ms <= alarm.last_ms ? second.files : 0;
   const std::uint64_t length_ms = alarm.last_ms - std::min(alarm.last_ms, alarm.first_ms);
   const std::uint64_t pause_ms = std::max(kPauseMs, length_ms / noticed * kGapsInPause);
+  std::uint64_t damaged = 0;
   for (const auto& [period, files] : split(pause_ms)) {
-    if (files >= kSmallestWave || period.first_ms < alarm.last_ms + pause_ms)
-      end_ms = std::max(end_ms, period.last_ms);
+    const bool is_wave = files >= std::max(kSmallestWave, damaged / kSmallestShare);
+    if (!is_wave && period.first_ms >= alarm.last_ms + pause_ms) continue;
+    end_ms = std::max(end_ms, period.last_ms);
+    damaged += files;
   }
   return end_ms + pause_ms - 1;
 }
