@@ -69,6 +69,8 @@ std::string render_purge_plan(const PurgeReply& plan, const std::string& root, b
   if (!related.empty())
     out += "check those files, and purge them too, for example: syncline history purge " +
            shell_word(root + '/' + plan.related.front().path) + '\n';
+  if (!plan.pattern.empty())
+    out += "a pattern does not find files that .synclineignore leaves out\n";
   if (plan.untraced) out += "there are too many files to search for all of their earlier names\n";
   return out;
 }
@@ -110,6 +112,8 @@ Result<std::string> resolve_for_purge(const Context& context, PurgeRequest& requ
   const std::filesystem::path last = (typed / "").lexically_normal().parent_path().filename();
   if (place->path.empty() && typed.is_relative() && (last.empty() || last == ".."))
     request.path = typed == request.path ? "." : request.path + "/.";
+  if (place->path.starts_with('*') && typed.is_relative() && typed != request.path)
+    request.path = place->root + "/./" + place->path;
   return place->root;
 }
 

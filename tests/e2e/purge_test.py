@@ -48,6 +48,31 @@ class Purge(e2e_case.ClusterTest):
         self.assertTrue(done.stdout.startswith(ERASED), done.stdout)
         return done.stdout
 
+    def test_only_a_star_is_a_wildcard(self):
+        self.write({"a/scan1.jpg": SECRET, "[a]/scan1.jpg": b"another one"})
+        self.delete("a/scan1.jpg", "[a]/scan1.jpg")
+        self.assert_refused(self.purge(self.folder / "a/scan[1].jpg"), 1, "knows no")
+        self.assert_erased(self.folder / "[a]/scan*")
+        self.assertFalse(self.copies(b"another one"))
+        self.one.command("restore", self.folder / "a/scan1.jpg")
+
+    def test_a_pattern_for_all_files_needs_the_folders_own_path(self):
+        self.write({"a/passport.jpg": SECRET})
+        self.delete("a/passport.jpg")
+        link = self.folder.with_name("7")
+        link.symlink_to(self.folder)
+        for path, cwd in (("*", link), ("./*", link), (link / "*.*", "/"), (link / "**/*", "/")):
+            done = self.one.cli("history", "purge", path, "--yes", cwd=cwd)
+            self.assert_refused(done, 1, "whole folder")
+        self.assertTrue(self.copies())
+        self.assert_erased(self.folder / "**")
+
+    def test_an_ignored_thumbnail_in_a_deleted_directory_is_named(self):
+        self.write({".synclineignore": b"*.webp\n", "u/face.jpg": SECRET})
+        (self.two.folder / "u/face.webp").write_bytes(SECRET)
+        shutil.rmtree(self.folder / "u")
+        self.assert_refused(self.purge(self.folder / "u"), 1, "web2", "u/face.webp")
+
     def copies(self, contents=SECRET):
         found = set()
         for node in self.farm.nodes:

@@ -129,7 +129,12 @@ void ErasureInspector::inspect(const ErasureQuery& purge, Done done) {
   };
   // Nobody expects a purge of the whole folder to remove its caches and other ignored files.
   const bool is_part = !purge.path.empty();
-  const bool is_ignored = is_part && (is_ignored_as(Kind::file) || is_ignored_as(Kind::directory));
+  // A deleted directory stays on a disk on which it has ignored files.
+  const PathEntry top =
+      is_part ? driver_.index().get(purge.folder, purge.path).value_or(PathEntry{}) : PathEntry{};
+  const bool is_left_over = !core::exists(top) && core::disk_kind(top) == Kind::directory;
+  const bool is_ignored =
+      is_part && (is_left_over || is_ignored_as(Kind::file) || is_ignored_as(Kind::directory));
   const auto look = [open, root = folder->path(), purge, is_part, is_ignored,
                      index = IndexReader(driver_.kv()),
                      former = LostStore::former_places(driver_.index(), purge.folder),

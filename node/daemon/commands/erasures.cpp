@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include "node/daemon/monitoring/folder_copies.h"
+#include "protocol/text/native_path.h"
 
 namespace syncline {
 namespace {
@@ -94,6 +95,33 @@ void add_purge_plan(const PurgeSelection& found, PurgeReply& reply) {
   reply.untraced = found.is_untraced();
 }
 
+// Makes `*` the only wildcard. Uploads are often named like "scan[1].jpg", and a purge of such a
+// name must not erase scan1.jpg.
+std::string with_only_stars(const std::string& pattern) {
+  std::string escaped;
+  for (const char c : pattern) {
+    if (c == '?' || c == '[' || c == '\\') escaped += '\\';
+    escaped += c;
+  }
+  return escaped;
+}
+
+// A hacked site may have chosen where a symlink or the current directory leads. A pattern that
+// begins with `*` at the top may select as much as the folder's root does.
+Status check_way_to_root(const CommandPaths& paths, const PurgeRequest& request,
+                         const Target& target) {
+  const auto is_trusted = [](const Target& each) {
+    return each.reach == Target::Reach::below || each.reach == Target::Reach::named;
+  };
+  const std::size_t stars = request.path.find("/*");
+  const bool is_at_top =
+      target.pattern.starts_with("/*") && stars != 0 && stars != std::string::npos;
+  const std::string way = is_at_top ? request.path.substr(0, stars) : request.path;
+  const auto reached = is_at_top && is_absolute_path(way) ? paths.pin(request.folder, way) : target;
+  if (reached && is_trusted(*reached)) return {};
+  return tl::unexpected(whole_folder_refusal(way, *target.folder));
+}
+
 }  // namespace
 
 Erasures::Erasures(Loop& loop, WorkScheduler& scheduler, ReplicaDriver& driver,
@@ -108,14 +136,15 @@ Erasures::Erasures(Loop& loop, WorkScheduler& scheduler, ReplicaDriver& driver,
 }
 
 Result<PurgeTarget> Erasures::target_of(const PurgeRequest& request) const {
-  const auto all =
-      paths_.pin_everywhere(request.folder, request.path, CommandPaths::Takes::path_or_wildcards);
+  using Takes = CommandPaths::Takes;
+  const bool has_stars = request.path.find('*') != std::string::npos;
+  const auto all = paths_.pin_everywhere(request.folder, request.path,
+                                         has_stars ? Takes::path_or_wildcards : Takes::path);
   if (!all) return tl::unexpected(all.error());
   const Target& target = all->front();
   const LocalFolder& folder = *target.folder;
-  // A hacked site may have chosen where a symlink or the current directory leads.
-  if (target.reach != Target::Reach::below && target.reach != Target::Reach::named)
-    return tl::unexpected(whole_folder_refusal(request.path, folder));
+  if (const Status trusted = check_way_to_root(paths_, request, target); !trusted)
+    return tl::unexpected(trusted.error());
   if (!target.pattern.empty() && all->size() > 1)
     return fail(
         Error::Code::invalid,
@@ -124,7 +153,7 @@ Result<PurgeTarget> Erasures::target_of(const PurgeRequest& request) const {
   // that a purge of its files would erase the originals.
   const bool trusts_renames = !traits_of(members_.all().front()).archive &&
                               driver_.replica().history_summary(folder.id()).alarms.empty();
-  return PurgeTarget{folder.id(), target.path, target.pattern, trusts_renames};
+  return PurgeTarget{folder.id(), target.path, with_only_stars(target.pattern), trusts_renames};
 }
 
 Result<std::uint64_t> Erasures::start(const PurgeRequest& request) {
@@ -239,8 +268,10 @@ void Erasures::add_result(const PurgeRun& run, PurgeReply& reply) const {
             : "fix that"));
   if (!reply.archives.empty()) {
     const std::string& pattern = reply.pattern;
+    std::string typed;  // without what with_only_stars() has added
+    for (std::size_t at = 0; at < pattern.size(); ++at) typed += pattern[at += pattern[at] == '\\'];
     const std::string place =
-        !pattern.empty() ? "--folder " + shell_word(reply.folder) + ' ' + shell_word(pattern)
+        !pattern.empty() ? "--folder " + shell_word(reply.folder) + ' ' + shell_word(typed)
                          : shell_word(reply.folder + (reply.path.empty() ? "" : '/' + reply.path));
     parts.push_back(
         fmt::format("the purge was sent, but the archive {} still has these versions; run this "
