@@ -146,6 +146,23 @@ class Alarms(PlanTest):
         self.two.command(*re.search(r"run: syncline (.*)\n\Z", done)[1].split(), "--yes")
         self.assert_disks({**PHOTOS, "z.css": "edit", "upload": "honest"})
 
+    def test_what_the_paused_writer_publishes_later_is_undone_too(self):
+        self.one.command("config", "set", "mass_change_files", "10")
+        self.write(self.one, PHOTOS)
+        time.sleep(PAUSE_S + 1)
+        first, rest = list(PHOTOS)[:18], list(PHOTOS)[18:]
+        self.remove(self.one, *first)
+        self.until(lambda: self.two.status()["folders"][0]["alarms"], "the alarm is raised")
+        self.one.command("folder", "pause", "uploads")
+        for path in rest:
+            (self.one.folder / path).unlink()
+        (self.one.folder / "shell.php").write_text("shell")
+        self.assertIn("INCOMPLETE", self.two.cli("reject", "--yes").stdout)
+        self.one.command("folder", "resume", "uploads", "--accept-deletions", "--yes")
+        self.assertIn("shell.php", self.two.command("reject", "--yes"))
+        self.two.command("reject", "--remove-new", "--yes")
+        self.assert_disks(PHOTOS)
+
     def test_a_literal_rewind_lists_the_returning_shells_first(self):
         self.attack()
         (alarm,) = self.two.status()["folders"][0]["alarms"]

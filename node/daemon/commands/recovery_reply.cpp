@@ -74,7 +74,9 @@ static void add_guidance(RewindReply& reply, const HistoryView& view, const std:
         shell_word(folder + '/' + std::string(kIgnoreFile)), iso8601({view.order.at_ms}), refill));
   if (view.order.what == HistoryOrder::What::reject && view.kept > 0 && !view.order.remove_new)
     advice.push_back(
-        fmt::format("to remove the files that {} has added, run: syncline reject --folder {} "
+        fmt::format("a web shell may be older than the mass change, so check the earlier uploads "
+                    "yourself; to remove what {} has added since, which --dry-run lists in full, "
+                    "run: syncline reject --folder {} "
                     "--server {} --remove-new",
                     reply.server, shell_word(folder), shell_word(reply.server)));
 }

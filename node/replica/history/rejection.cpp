@@ -97,6 +97,8 @@ void Rejection::end_path(std::optional<FoundVersion>& choice) {
   Trail trail = std::exchange(trail_, {});
   if (!trail.may_be_addition || trail.created_ms == kNever) return;
   if (trail.created_ms > order_.closed_ms) {
+    if (choice && exists(folder_.peek(choice->record.path)))
+      HistoryView::add(view_.later, view_.later_paths, {choice->record.path, "stays; it is new"});
     choice.reset();
   } else if (trail.restored) {
     choice = std::move(trail.restored);

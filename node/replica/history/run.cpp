@@ -121,8 +121,10 @@ void Run::take_slice() {
   has_more_ = !surveyed_;
   if (!surveyed_ || view_.over || restorer_.poll_unapplied() > 0) return;
   // Ending the alarm makes this node apply the changes that it has blocked because of the alarm, so
-  // end it only if everything was restored.
-  if (order.what == Action::reject && order.writes() && view_.failed == 0)
+  // end it only if everything was restored. A later reject leaves alone what comes after that end,
+  // so the writer must also have published all of its damage.
+  if (order.what == Action::reject && order.writes() && view_.failed == 0 &&
+      !survey.may_have_more(order.writer))
     history_.book.decide(order.writer, false);
   end();
 }

@@ -196,4 +196,9 @@ std::optional<FoundVersion> Survey::next() {
   return found;
 }
 
+bool Survey::may_have_more(const NodeId& member) const {
+  const Peer* peer = peers_.greeted(member);
+  return peer ? peer->role.halted : std::ranges::count(absent_, member) > 0;
+}
+
 }  // namespace syncline::core

@@ -40,6 +40,9 @@ class Survey {
   // The earliest start of the history of a member that still answers.
   std::optional<std::uint64_t> since_ms() const;
   const std::vector<NodeId>& absent() const { return absent_; }
+  // True for a member that may have changes which it does not publish, because it is down or
+  // paused.
+  bool may_have_more(const NodeId& member) const;
   // For each member, its free disk space, and the space that it needs for the files that it has yet
   // to receive.
   const std::map<NodeId, HistoryView::SpaceEstimate>& estimates() const { return estimates_; }
