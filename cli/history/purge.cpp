@@ -5,6 +5,7 @@
 
 #include <filesystem>
 
+#include "cli/ask.h"
 #include "cli/output.h"
 #include "cli/progress.h"
 #include "cli/recover/losses.h"
@@ -103,10 +104,7 @@ Result<std::string> resolve_for_purge(const Context& context, PurgeRequest& requ
         return ask(context.home, LocateRequest{request.folder, request.path});
       });
   // An older node would take a dry run for the purge itself.
-  if (place ? place->reach.empty() : place.error().code == Error::Code::unsupported)
-    return fail(Error::Code::refused,
-                "the running Syncline is older than this command; run `syncline restart`, and try "
-                "again");
+  if (place && place->reach.empty()) return node_is_older();
   if (!place) return tl::unexpected(place.error());
   // The node must learn that the current directory, and not a name, has led to the whole folder.
   const std::filesystem::path last = (typed / "").lexically_normal().parent_path().filename();
@@ -133,7 +131,7 @@ int run_purge(const Context& context, PurgeRequest request, const PurgeOptions& 
   if (options.dry_run)
     return tell(context, *first,
                 "would erase the history of " + what + '\n' + current_files_line(*first) + plan);
-  announce(context, plan);
+  announce(context, current_files_line(*first) + plan);
   const auto reply =
       confirm(fmt::format("Permanently erase the history of {} on all servers?", what))
           .and_then([&] {

@@ -11,6 +11,8 @@ namespace syncline {
 
 // The two halves of a rename are published separately, and are dated this far apart at most.
 constexpr std::uint64_t kRenameSpreadMs = 2'000;
+// A file that has stayed unchanged for longer is no upload under its temporary name.
+constexpr std::uint64_t kLongestTemporaryMs = 600'000;
 // These bound the memory and the time. Each pass follows a file back by at least one name.
 constexpr std::size_t kMaxTracedArrivals = 250'000, kMaxTracingPasses = 8;
 // What an order needs beside its path.
@@ -44,7 +46,9 @@ void PurgeSelection::add_arrival(const Arrival& arrival) {
   if (!needs_bytes(arrival.content)) return;
   is_untraced_ |= arrivals_.size() >= kMaxTracedArrivals;
   if (arrivals_.size() >= kMaxTracedArrivals) return;
-  has_new_arrivals_ |= arrivals_.emplace(arrival.content.hash, arrival.writer, arrival.ms).second;
+  has_new_arrivals_ |=
+      arrivals_.emplace(arrival.content.hash, arrival.content.mtime_ns, arrival.writer, arrival.ms)
+          .second;
   std::uint64_t& size = sizes_[{arrival.writer, arrival.ms}];
   size = std::max(size, arrival.content.size);
 }
@@ -94,6 +98,7 @@ void PurgeSelection::take_own(const FoundVersion& version) {
   add_arrival({record.content, record.dot.actor, version.from_ms});
   if (!needs_bytes(record.content) || is_untraced_) return;
   past_contents_.insert(record.content.hash);
+  if (version.replaced_by == Kind::file) overwritten_contents_.insert(record.content.hash);
   for (std::string& path :
        index_.paths_with(target_.folder, record.content.hash, kCopiesSearched)) {
     if (!is_selected(path) && current_copies_.size() < limits::history_listed)
@@ -103,7 +108,8 @@ void PurgeSelection::take_own(const FoundVersion& version) {
 
 bool PurgeSelection::was_renamed(const PastVersion& version) const {
   const auto key = [&](std::uint64_t ms) {
-    return std::tuple(version.record.content.hash, version.replaced_on, ms);
+    return std::tuple(version.record.content.hash, version.record.content.mtime_ns,
+                      version.replaced_on, ms);
   };
   const auto first =
       arrivals_.lower_bound(key(version.until_ms - std::min(version.until_ms, kRenameSpreadMs)));
@@ -126,16 +132,20 @@ void PurgeSelection::take_other(const FoundVersion& version) {
   const Record& record = version.record;
   if (record.path != candidate_.path) close_candidate();
   candidate_.path = record.path;
+  candidate_.is_shared |= record.content.kind == Kind::directory;  // an order covers its files
   if (record.content.kind != Kind::file || is_selected(record.path)) return;
   Candidate& found = candidate_;
   const bool has_bytes = !version.holders.empty();
   if (version.replaced_by == Kind::deleted) {
-    if (needs_bytes(record.content) && was_renamed(version))
+    if (needs_bytes(record.content) && was_renamed(version)) {
       found.renamed = found.renamed.value_or(record.hlc);
-    else if (found.renamed)
+      found.may_be_victim |= version.until_ms > version.from_ms + kLongestTemporaryMs &&
+                             overwritten_contents_.contains(record.content.hash);
+    } else if (found.renamed) {
       found.is_shared = true;
-    else
+    } else {
       found.was_deleted_beside |= was_deleted_beside(version);
+    }
   }
   if (found.renamed && !found.is_shared && found.arrivals.size() < kMaxTracedArrivals)
     found.arrivals.push_back({record.content, record.dot.actor, version.from_ms});
@@ -152,10 +162,13 @@ void PurgeSelection::close_candidate() {
     for (const Arrival& arrival : found.arrivals) add_arrival(arrival);
     const bool fits = found.path.size() + kPurgeOrderBytes <= limits::value_bytes &&
                       (earlier_names_.size() < kMaxPaths || earlier_names_.contains(found.path));
+    // An editor renames a file to make its backup, and writes it anew. That is still one file.
+    const bool is_in_use =
+        core::exists(index_.get(target_.folder, found.path).value_or(PathEntry{}));
     // An order has no beginning, so it would erase the files that had the name before, too.
     if (found.is_shared)
       found.relation = Relation::shared_name;
-    else if (!fits || !target_.trusts_renames)
+    else if (!fits || !target_.trusts_renames || found.may_be_victim || is_in_use)
       found.relation = Relation::renamed;
     else
       earlier_names_[found.path] = std::max(earlier_names_[found.path], found.renamed->next());

@@ -21,8 +21,8 @@ struct PurgeTarget {
 // works a page at a time, and does no I/O. `index` must outlive it.
 //
 // No version records a rename. So a file counts as *renamed* into a purged one if one server has
-// deleted the first and written the second at the same moment, with the same contents. Whatever is
-// less certain is only *related*, because erasing another file's past cannot be undone.
+// deleted the first and written the second at the same moment, with the same contents and mtime.
+// Whatever is less certain is only *related*, because erasing another file's past cannot be undone.
 class PurgeSelection {
  public:
   // The most matches of a pattern, and the most earlier names. Each is recorded for ever.
@@ -75,6 +75,7 @@ class PurgeSelection {
     std::vector<Arrival> arrivals{};
     std::optional<Relation> relation{};
     bool is_shared = false, was_deleted_beside = false;
+    bool may_be_victim = false;  // an old file that was renamed, and then overwritten
   };
   bool is_selected(const std::string& path) const;
   void select(const std::string& path);
@@ -98,9 +99,9 @@ class PurgeSelection {
   std::set<std::pair<Relation, std::string>> related_;
   std::set<std::string> current_copies_;  // at most limits::history_listed
   // The arrivals by their contents, and the size of the largest one at each moment.
-  std::set<std::tuple<Hash128, ActorId, std::uint64_t>> arrivals_;
+  std::set<std::tuple<Hash128, std::int64_t, ActorId, std::uint64_t>> arrivals_;
   std::map<std::pair<ActorId, std::uint64_t>, std::uint64_t> sizes_;
-  std::set<Hash128> past_contents_;
+  std::set<Hash128> past_contents_, overwritten_contents_;
   Candidate candidate_;
   std::uint64_t related_count_ = 0, current_ = 0, examined_ = 0, passes_ = 0;
   bool has_new_arrivals_ = false, is_untraced_ = false, is_known_ = false;

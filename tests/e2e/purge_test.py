@@ -48,6 +48,14 @@ class Purge(e2e_case.ClusterTest):
         self.assertTrue(done.stdout.startswith(ERASED), done.stdout)
         return done.stdout
 
+    def test_a_file_that_is_restored_during_the_question_is_not_called_erased(self):
+        self.write({"passport.jpg": SECRET})
+        self.delete("passport.jpg")
+        terminal = Terminal(self, self.one, "history", "purge", "passport.jpg")
+        terminal.await_question()
+        self.two.command("restore", "passport.jpg")
+        self.assertIn("NOT erased: 1 current file", terminal.answer("y").stdout)
+
     def test_only_a_star_is_a_wildcard(self):
         self.write({"a/scan1.jpg": SECRET, "[a]/scan1.jpg": b"another one"})
         self.delete("a/scan1.jpg", "[a]/scan1.jpg")
@@ -124,6 +132,20 @@ class Purge(e2e_case.ClusterTest):
         self.one.command("restore", "scan.jpg")
         self.assertIn(b"another scan", (self.folder / "scan.jpg").read_bytes())
 
+    def test_the_past_of_other_files_stays(self):
+        self.write({"prices": b"the first prices", "bob.png": b"his photo", "tmp/x": b"a draft"})
+        self.write({"prices": SECRET, "bob.png": b"a default picture"})
+        shutil.rmtree(self.folder / "tmp")
+        self.write({"tmp": b"an upload", "purged/x": b""})
+        self.rename("tmp", "purged/upload")
+        self.rename("prices", "purged/prices.bak")
+        self.write({"prices": b"new prices", "purged/alice.png": b"a default picture"})
+        self.delete("bob.png")
+        shutil.rmtree(self.folder / "purged")
+        self.assertIn("prices: was renamed", self.assert_erased("purged"))
+        for contents in (b"the first prices", b"his photo", b"a draft"):
+            self.assertTrue(self.copies(contents), contents)
+
     def test_what_may_belong_to_another_file_is_named_and_stays(self):
         self.write({"upload.tmp": b"somebody else's file, which is rather long"})
         self.delete("upload.tmp")
@@ -169,7 +191,7 @@ class Purge(e2e_case.ClusterTest):
     def test_what_selects_nothing_is_refused_by_its_name(self):
         self.assert_refused(self.purge("O'Brien.jpg"), 1, "knows no O'Brien.jpg in the folder")
         self.assert_refused(self.purge("*.png"), 1, "knows no *.png")
-        self.assert_refused(self.purge("[a"), 1, "bad pattern")
+        self.assert_refused(self.purge("[a*"), 1, "bad pattern")
         self.one.command("folder", "add", self.folder.with_name("media"))
         self.assert_refused(self.purge("*.png"), 1, "--folder")
 

@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include "node/daemon/monitoring/folder_copies.h"
+#include "node/replica/base/entries.h"
 #include "protocol/text/native_path.h"
 
 namespace syncline {
@@ -251,6 +252,15 @@ void Erasures::poll() {
 }
 
 void Erasures::add_result(const PurgeRun& run, PurgeReply& reply) const {
+  // Somebody may have restored a file since the plan was made.
+  const auto is_current = [&](const std::string& path) {
+    const auto entry =
+        path.empty() ? std::nullopt : driver_.index().get(run.selection().target().folder, path);
+    return entry && core::exists(*entry) && entry->held != Held::ignored &&
+           (entry->live->content.kind != Kind::directory || entry->live->cause == Cause::restore);
+  };
+  const auto current = std::ranges::count_if(run.selection().paths(), is_current);
+  reply.current = std::max(reply.current, static_cast<std::uint64_t>(current));
   const std::vector<PurgeRun::Gap> gaps = run.gaps();
   std::vector<std::string> places, parts;
   for (const PurgeRun::Gap& gap : gaps) {
