@@ -67,16 +67,17 @@ static std::size_t zone_position(std::string_view text) {
   return std::min(text.find_first_of("+-", text.find(':')), text.size());
 }
 
-// "10:00-11:00" could be a time in Samoa. It counts as one only with seconds, or in the form of
-// ISO 8601, which is how programs write it.
+// "10:00-11:00" could be a time in Samoa. It counts as one only with seconds, in the form of
+// ISO 8601, which is how programs write it, or if it has a date and would run backwards.
 bool is_period(std::string_view text) {
   const std::size_t colon = text.find(':'), dash = text.find('-', colon);
   if (dash == std::string_view::npos) return false;
   const std::string_view start = text.substr(0, dash), end = text.substr(dash + 1);
   if (end.size() == 4 && end.find(':') == std::string_view::npos) return false;  // "-0500"
   const std::size_t date_size = kEpochDate.size();
-  const bool is_iso =
-      colon > date_size && (text[date_size] == 'T' || text[date_size] == 't') && text[4] == '-';
+  const bool has_date = colon > date_size && text[4] == '-';
+  const bool is_iso = has_date && (text[date_size] == 'T' || text[date_size] == 't');
+  if (has_date && end.size() == 5 && end < text.substr(colon - 2, 5)) return false;
   const bool has_seconds = start.rfind(':') != colon;
   return !(is_iso || has_seconds) || std::ranges::count(end, ':') > 1;
 }

@@ -55,6 +55,16 @@ class NothingFound(e2e_case.ClusterTest):
         self.assertNotIn("did you mean", self.said("deleted", "2026/another.jpg"))
         self.assertNotIn("did you mean", self.said("deleted", PHOTO, "--since", "0 seconds ago"))
 
+    def test_one_miss_does_not_stop_a_list_and_a_known_path_gets_no_suggestion(self):
+        self.upload_and_delete(self.node.folder, PHOTO)
+        self.assertEqual(1, self.node.cli("restore", PHOTO, "2026/nope", cwd="/").returncode)
+        self.assertTrue((self.node.folder / PHOTO).exists())
+        (self.node.folder / "s.css").write_text("current")
+        self.node.command("wait", self.node.folder)
+        self.assertNotIn("did you mean", self.said("restore", "s.css"))
+        backwards = ("--deleted-from", "1m", "--deleted-until", "2m")
+        self.assertIn("ends before it begins", self.said("restore", "uploads", *backwards))
+
     def test_a_pattern_is_restored_in_every_folder_that_has_a_history(self):
         media, sessions = (self.node.folder.with_name(name) for name in ("media", "sessions"))
         for folder in (media, sessions):
@@ -62,7 +72,7 @@ class NothingFound(e2e_case.ClusterTest):
         self.node.command("config", "set", "disposable", "true", "--folder", "sessions", "--yes")
         self.upload_and_delete(media, "offer.pdf", "a.txt")
         self.upload_and_delete(self.node.folder, "b.txt")
-        self.node.command("restore", "*.pdf")
+        self.assertIn("media/offer.pdf: back", self.node.command("restore", "*.pdf"))
         self.assertTrue((media / "offer.pdf").exists())
         self.node.command("restore", "*.txt")
         self.assertTrue((media / "a.txt").exists() and (self.node.folder / "b.txt").exists())

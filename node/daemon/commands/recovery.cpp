@@ -114,8 +114,16 @@ bool Recovery::has_lines() const {
          reply_.changes.size() + reply_.failures.size() + reply_.spared_paths.size() > 0;
 }
 
+// Puts the folder's name in front of the lines from `first` on, if the request has several folders.
+void Recovery::name_folder(const HistoryView& view, std::size_t first) {
+  for (std::size_t at = first; parts_.size() > 1 && at < reply_.changes.size(); ++at)
+    reply_.changes[at].path.insert(0, context_.folders.name_of(view.order.folder) + '/');
+}
+
 void Recovery::take_lines(const HistoryView& view) {
+  const std::size_t listed = reply_.changes.size();
   add_main_lines(reply_, view, context_.driver.replica());
+  name_folder(view, listed);
   context_.driver.replica().take_history_lines(run_);
   context_.driver.post(Tick{});
 }
@@ -125,7 +133,12 @@ void Recovery::take_result(Part& part, const HistoryView& view) {
     part.order.until_ms = view.mass_change_end_ms;
   if (phase_ != Phase::checking) take_targets(part, view);
   if (phase_ == Phase::measuring) return;
+  const std::size_t listed = reply_.changes.size();
   add_result(reply_, view, context_.driver.replica(), context_.members, context_.folders);
+  name_folder(view, listed);
+  // Their names come with advice for a break-in, which the return of a few files does not suggest.
+  if (!view.order.targets.empty() || view.order.what == HistoryOrder::What::version)
+    reply_.writers.clear();
   // The confirmation leaves out the arguments that have selected nothing.
   const auto is_miss = [](const HistoryView::TargetResult& each) { return !each.miss.empty(); };
   if (phase_ == Phase::planning &&
@@ -141,7 +154,7 @@ void Recovery::refuse(const Part& part, const PinnedRecovery::Argument& argument
   Error error{
       Error::Code::not_found,
       fmt::format("in the folder {}: {}", context_.folders.name_of(part.order.folder), miss)};
-  if (reply_.refused.size() < Plan::kFewLines && parts_.size() == 1)
+  if (reply_.refused.size() < Plan::kFewLines && parts_.size() == 1 && !argument.is_known)
     error = CommandPaths(context_.driver, context_.folders)
                 .with_hint(std::move(error), request_.folder, argument.typed);
   reply_.refused.push_back({argument.typed, std::move(error.message)});
@@ -158,6 +171,10 @@ void Recovery::take_targets(Part& part, const HistoryView& view) {
       warn_of_wider_selection(
           reply_.plan, argument,
           "these files were deleted at different times; to restore fewer of them, add --at TIME");
+    if (phase_ == Phase::planning && argument.is_implied && result.miss.empty())
+      warn_of_wider_selection(
+          reply_.plan, argument,
+          "the current directory is outside the folder, so this selects files anywhere in it");
     if (phase_ != Phase::measuring && result.miss.empty()) {
       found_.insert(argument.typed);
       if (listed_.insert(argument.pinned).second) reply_.paths.push_back({argument.pinned});

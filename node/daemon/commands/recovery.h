@@ -43,6 +43,7 @@ class Recovery {
   bool has_versions();
   std::optional<HistoryOrder> order_for(const Part& part) const;
   bool advance_runs();
+  void name_folder(const HistoryView& view, std::size_t first);
   void take_lines(const HistoryView& view);
   void take_result(Part& part, const HistoryView& view);
   void refuse(const Part& part, const PinnedRecovery::Argument& argument, const std::string& miss);

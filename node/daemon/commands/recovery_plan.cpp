@@ -91,6 +91,8 @@ Result<HistoryOrder> RecoveryPlanner::common_order(const RewindRequest& request)
     if (!request.server.empty() && order.writer.is_zero())
       return fail(Error::Code::not_found, "no single server has the name " + request.server +
                                               "; see: syncline cluster members");
+    if (request.until.ms != 0 && request.until <= request.to)
+      return fail(Error::Code::invalid, "the period ends before it begins; give the dates too");
     order.what = What::undelete;
     if (request.until.ms != 0) order.until_ms = request.until.ms;
     return order;
@@ -165,7 +167,8 @@ Status RecoveryPlanner::add_target(const RewindRequest& request, const std::stri
   HistoryOrder& order = part->order;
   while (!is_at_or_below(target.path, order.path))
     order.path.resize(parent_path(order.path).size());
-  const auto& argument = part->arguments.emplace_back(argument_for(typed, target));
+  auto& argument = part->arguments.emplace_back(argument_for(typed, target));
+  argument.is_known = target.pattern.empty() && paths_.is_known({target.folder, target.path});
   if (is_rewind) return {};
   if (request.version.empty()) order.targets.push_back({target.path, target.pattern});
   part->needs_measuring |= undeletes && !request.paths.empty() && request.to.ms == 0 &&
@@ -173,10 +176,7 @@ Status RecoveryPlanner::add_target(const RewindRequest& request, const std::stri
   if (request.to.ms != 0 && undeletes && target.reach == Target::Reach::implied) return {};
   if (target.reach == Target::Reach::symlink)
     warn_of_wider_selection(pinned.reply.plan, argument, "a symlink has led to the whole folder");
-  if (target.reach == Target::Reach::implied)
-    warn_of_wider_selection(
-        pinned.reply.plan, argument,
-        "the current directory is outside the folder, so this selects files anywhere in it");
+  argument.is_implied = target.reach == Target::Reach::implied;
   return {};
 }
 

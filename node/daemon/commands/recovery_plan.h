@@ -9,8 +9,10 @@ struct PinnedRecovery {
   // One of HistoryOrder::targets, or the order's only path.
   struct Argument {
     std::string typed;
-    std::string pinned;  // the same for a later request
-    std::string shown;   // in words
+    std::string pinned;       // the same for a later request
+    std::string shown;        // in words
+    bool is_known = false;    // it names a path of the folder, so a miss is no misspelling
+    bool is_implied = false;  // see Target::Reach; asks only if it selects something
   };
   struct Part {
     HistoryOrder order;
