@@ -44,6 +44,7 @@ void Replica::read_path(FolderId folder, const std::string& path, std::function<
   if (!tree) return;
   core::PathTable& table = tree->folder().table;
   if (!done) return table.mark(path);
+  if (!tree->folder().is_syncing()) return done(false);  // it reads nothing, perhaps for long
   const auto answer = [done = std::move(done)](const Observation& seen) {
     done(seen.state != Observation::State::busy && seen.state != Observation::State::failed);
   };

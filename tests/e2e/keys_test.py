@@ -62,6 +62,8 @@ class OneKey(KeyTest):
             (node.folder / node.name).write_text("x")
             self.start(node, key, three)
         self.wait_together(*three)
+        early = three[0].cli("wait", three[0].folder / "web1", "--timeout", "1s", timeout=20)
+        self.assertEqual(3, early.returncode, early.stderr)
         three[2].command("bootstrap")
         for node in three:
             self.wait_files(node, "web1", "web2", "web3")

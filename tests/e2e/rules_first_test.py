@@ -105,6 +105,24 @@ class RulesFirst(e2e_case.ClusterTest):
         second.command("folder", "add", there, "--yes")
         self.assert_only_the_shared_file_left(first, here)
 
+    def test_an_added_folder_waits_for_the_server_that_has_the_rules(self):
+        first, second = self.farm.nodes
+        here, there = (node.folder.with_name("media") for node in self.farm.nodes)
+        first.command("folder", "add", here)
+        (here / ".synclineignore").write_text("/local.config\n/private/\n")
+        first.command("wait", here / ".synclineignore", "--nodes", "1")
+        (first.folder / "later").write_text("its log has the rules before this file")
+        self.wait_equal()
+        first.stop()
+        self.bring_files(there)
+        second.command("folder", "add", there, "--yes")
+        self.assertEqual(
+            3, second.cli("wait", there / "local.config", "--timeout", "12s").returncode
+        )
+        first.start()
+        first.wait_answering(self.deadline(30))
+        self.assert_only_the_shared_file_left(first, here)
+
 
 if __name__ == "__main__":
     e2e_case.main()

@@ -186,7 +186,7 @@ void Handover::give_up() {
   result_ = fail(Error::Code::timed_out,
                  fmt::format("not handed over: no other server has confirmed this server's {}; "
                              "files that exist only here are lost with its disk",
-                             counted(files, "file")));
+                             files == 0 ? "files" : counted(files, "file")));
   const DrainView view = driver_.replica().drain_view();
   if (view.phase == DrainView::Phase::drained && view.keeps_history)
     result_ = fail(Error::Code::timed_out,

@@ -55,8 +55,14 @@ bool RuleWaits::is_still_needed(const PathEntry& entry) const {
   return std::ranges::any_of(folder_.index.pending(folder_.id, directory, kPathsToCheck), is_going);
 }
 
-std::vector<std::string> RuleWaits::take_ended() {
+// No timer is needed, because the Backlog keeps polling the paths that wait.
+bool RuleWaits::tick() {
+  constexpr std::size_t kLogsPerRule = 4;  // a rule costs about as much as that many logs
   free_directory_.reset();
+  return visits_.allows(folder_.env, awaited_.size() * kLogsPerRule);
+}
+
+std::vector<std::string> RuleWaits::take_ended() {
   if (folder_.lacks_ignore_rules) await(std::string(kIgnoreFile));  // the reads wait for it, too
   std::vector<std::string> ended;
   std::erase_if(awaited_, [&](const std::string& rule) {

@@ -2,6 +2,7 @@
 #include <set>
 
 #include "node/replica/applier/applier.h"
+#include "node/replica/base/throttle.h"
 
 namespace syncline::core {
 
@@ -24,8 +25,10 @@ class RuleWaits {
   }
 
   const std::set<std::string>& awaited() const { return awaited_; }
-  // Removes the rules that hold nothing back any more from awaited(), and returns them. Call it in
-  // each tick.
+  // Call in each tick. Returns true if it is time to go through awaited(). That is in every tick
+  // unless there are many, as when a server joins.
+  bool tick();
+  // Removes the rules that hold nothing back any more from awaited(), and returns them.
   std::vector<std::string> take_ended();
 
  private:
@@ -36,6 +39,7 @@ class RuleWaits {
   FolderScope& folder_;
   Applier& applier_;
   std::set<std::string> awaited_;
+  Throttle visits_;
   // The last directory above which no rule was coming. Files mostly arrive directory by directory.
   std::optional<std::string> free_directory_;
 };

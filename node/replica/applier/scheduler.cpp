@@ -342,7 +342,7 @@ void Scheduler::tick() {
   transfers_.tick([this](const std::string& path) {
     if (!applier_.retries.is_backing_off(path)) try_again(path);
   });
-  follow_rules();
+  if (rules_.tick()) follow_rules();
 }
 
 // Begins the paths that have waited with their bytes for a rule, and the rules that are awaited.

@@ -34,9 +34,8 @@ bool FirstContact::lacks_rules() {
       replacement_ = file.hash;
       replaced_rules_ = rules;
     }
-    // A new member is not ready either while a peer may still send the file.
-    return !problems.is_stuck(path) || (!gossip_.announcer.role.fully_synced &&
-                                        problems.is_unavailable(path) && !problems.is_denied(path));
+    // A server that is down may still send the file.
+    return !problems.is_stuck(path) || (problems.is_unavailable(path) && !problems.is_denied(path));
   }
   if (!rules || file.size > limits::ignore_file_bytes || problems.has_problem(path)) return false;
   // The core never sees the file's text. The same size proves nothing if the file was replaced.

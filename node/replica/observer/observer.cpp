@@ -22,7 +22,11 @@ Observer::Observer(FolderScope& folder, const Peers& peers, const LogSender& sen
 void Observer::observe(const Observation& seen) {
   const std::string& path = seen.path;
   PathObservation observation{seen, folder_.get(path), !folder_.scanned};
-  observation.in_old_copy = observation.offline && first_scan.reads_old_copy();
+  // Nobody has confirmed the rules that a server with a key brings, so the cluster's stay.
+  const bool are_own_rules = folder_.env.options.joins_by_key &&
+                             observation.path() == kIgnoreFile &&
+                             folder_.stage == FolderScope::Stage::awaits_rules;
+  observation.in_old_copy = observation.offline && (are_own_rules || first_scan.reads_old_copy());
   if (power_loss.covers(path)) observation.offline = observation.may_be_torn = true;
   PathEntry& entry = observation.entry;
   // A path that vanished while it was ignored is not published as a deletion. Changes of ignored

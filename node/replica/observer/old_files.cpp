@@ -1,5 +1,6 @@
 #include "node/replica/observer/old_files.h"
 
+#include "protocol/access_rule.h"
 #include "protocol/rule.h"
 
 namespace syncline::core {
@@ -59,6 +60,8 @@ bool OldFiles::withholds(const Observation& seen) {
   if (seen.state != Observation::State::present || path == kRootPath || entry.live ||
       folder_.policy.receive_only() || folder_.policy.ignores(path, found.kind))
     return false;
+  // Files that are uploaded beside it later must not reach the other servers without their rule.
+  if (is_access_rule(path)) return false;
   if (found.kind == Kind::directory) return !entry.disk && withholds_directory(seen);
   if (entry.disk) {
     // A `chown -R` at every boot must not publish the file.

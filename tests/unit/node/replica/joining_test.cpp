@@ -113,6 +113,20 @@ TEST_F(JoiningTest, ItsOwnRulesOfTheSameSizeDoNotPassForTheClusters) {
   EXPECT_TRUE(disk().app_stat("known"));
 }
 
+TEST_F(JoiningTest, TheNewerRulesOfAServerWithAKeyDoNotReplaceTheClusters) {
+  farm_.upload(0, ".synclineignore", "/local\n");
+  settle();
+  replace_member(true);
+  const auto now_ns = static_cast<std::int64_t>(farm_.now().wall_ms) * 1'000'000;
+  disk().app_write(".synclineignore", "/cache/\n");
+  disk().app_set_mtime(".synclineignore", now_ns);
+  set_rules("/cache/\n");
+  scan({".synclineignore"});
+  farm_.link_all();
+  settle();
+  for (std::size_t n = 0; n < 2; ++n) EXPECT_EQ(farm_.shown(n, ".synclineignore"), "/local\n");
+}
+
 TEST_F(JoiningTest, AFirstServerIsToldToBootstrapAndThenPublishes) {
   replace_member(true);
   disk().app_write("first", "first");
@@ -144,6 +158,13 @@ TEST_F(JoiningTest, OldFilesStayOnAServerWithAKey) {
   EXPECT_FALSE(is_published("d/old"));
   EXPECT_EQ(farm_.shown(1, "d/old"), "d/old");
   EXPECT_THAT(named(), ElementsAre("d/old"));
+}
+
+TEST_F(JoiningTest, AnOldAccessRuleIsPublished) {
+  forget_deletions();
+  join_with({"d", "d/.htaccess", "d/old"});
+  EXPECT_TRUE(is_published("d/.htaccess"));
+  EXPECT_FALSE(is_published("d/old"));
 }
 
 TEST_F(JoiningTest, AYoungClusterTakesOldFiles) {
