@@ -12,7 +12,7 @@ namespace {
 constexpr std::string_view kWhereDetailsAre = "for details, send the token or run: syncline status";
 
 void withhold(std::string& message) {
-  if (!message.empty()) message = kWhereDetailsAre;
+  if (!message.empty() && message != kNoSpaceForIndex) message = kWhereDetailsAre;
 }
 
 // The reasons for these states name only servers and numbers. Those for `stopped` and `paused`

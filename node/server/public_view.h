@@ -3,6 +3,9 @@
 
 namespace syncline {
 
+// A reason for being unhealthy that names no path, so that a balancer's log may show it.
+inline constexpr const char* kNoSpaceForIndex = "no space left for the index";
+
 // Returns what a caller without the HTTP token may see of the node's answer. Every local user can
 // be that caller, and must not learn the names of files in directories that they cannot list.
 //

@@ -6,6 +6,7 @@
 #include "node/daemon/drivers/read_clocks.h"
 #include "node/loop/clock.h"
 #include "node/replica/event_batch.h"
+#include "node/server/public_view.h"
 #include "protocol/log_head.h"
 
 namespace syncline {
@@ -105,7 +106,7 @@ Result<std::vector<Effect>> ReplicaDriver::commit() {
   if (why.code == Error::Code::busy) return tl::unexpected(why);
   if (problem_.empty() && why.code != Error::Code::invalid)
     spdlog::error("{}; syncing pauses until the index can be written", why.message);
-  problem_ = why.code == Error::Code::full ? "no space left for the index" : why.message;
+  problem_ = why.code == Error::Code::full ? kNoSpaceForIndex : why.message;
   return tl::unexpected(why);
 }
 
