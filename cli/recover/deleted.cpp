@@ -37,10 +37,7 @@ Result<DeletedReply> find_deleted(const Context& context, DeletedRequest request
   for (std::size_t folder = 0, examined = 0;;) {
     const auto page = ask(context.home, request, kPageMs);
     if (!page) return page;
-    if (page->folders.empty())
-      return fail(Error::Code::refused,
-                  "the running Syncline is older than this command; run `syncline restart`, and "
-                  "try again");
+    if (page->folders.empty()) return node_is_older();
     if (all.folders.empty()) all.folders = page->folders;
     all.files.insert(all.files.end(), page->files.begin(), page->files.end());
     all.since.ms = std::max(all.since.ms, page->since.ms);

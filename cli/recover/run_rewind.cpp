@@ -110,10 +110,7 @@ int run_rewind(const Context& context, RewindOptions options) {
   RewindRequest trial = request;
   trial.dry_run = true;
   auto reply = follow_rewind(context, trial, 0);
-  if (reply && reply->plan.token.empty())
-    return failed(
-        {Error::Code::refused,
-         "the running Syncline is older than this command; run `syncline restart`, and try again"});
+  if (reply && reply->plan.token.empty()) reply = node_is_older();
   int status = reply ? report_refused(*reply) : kFailed;
   while (reply && reply->dry_run && !request.dry_run) {
     reply = confirm_plan(context, options, *reply).and_then([&](const RewindRequest& confirmed) {

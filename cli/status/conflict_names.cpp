@@ -69,10 +69,4 @@ Result<ConflictChoice> read_conflict_names(const Context& context, const std::st
                   human_count(limits::conflict_names), human_size(limits::control_line_bytes)));
 }
 
-tl::unexpected<Error> node_is_older() {
-  return fail(
-      Error::Code::refused,
-      "the running Syncline is older than this command; run `syncline restart`, and try again");
-}
-
 }  // namespace syncline

@@ -10,15 +10,12 @@ namespace syncline {
 Result<ConflictChoice> read_conflict_names(const Context& context, const std::string& folder,
                                            const std::vector<std::string>& words);
 
-tl::unexpected<Error> node_is_older();
-
 // Sends a request with a `choice`. Leave its `id` empty: an older node then refuses the request,
 // where it would otherwise ignore `dry_run`, and act.
 template <class Request>
 Result<typename Request::Reply> ask_about_conflicts(const Context& context, const Request& request,
                                                     std::uint64_t timeout_ms = kAnswerMs) {
   auto reply = ask(context.home, request, timeout_ms);
-  if (!reply && reply.error().message == "bad request: \"id\" is missing") return node_is_older();
   return reply;
 }
 
