@@ -197,6 +197,11 @@ void MassChangeGuard::end_if_undone(const MassChange& alarm, const Peers& peers)
   if (!census_->is_undone(alarm.writer) || alarm.over_quota ||
       alarm.writer == folder_.env.options.self)
     return;
+  // A writer that is down, paused, or still scanning after that may have more damage to publish.
+  const Peer* writer = peers.greeted(alarm.writer);
+  if (writer ? !writer->ready
+             : std::ranges::binary_search(folder_.ledger.members.ids(), alarm.writer))
+    return;
   const auto is_ahead = [&](const auto& link) {
     return !folder_.index.vector().covers(link.second.vector);
   };
