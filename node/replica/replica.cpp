@@ -44,7 +44,10 @@ void Replica::read_path(FolderId folder, const std::string& path, std::function<
   if (!tree) return;
   core::PathTable& table = tree->folder().table;
   if (!done) return table.mark(path);
-  if (!tree->folder().is_syncing()) return done(false);  // it reads nothing, perhaps for long
+  if (!tree->folder().is_syncing()) {  // the read may have to wait for longer than its caller can
+    table.mark({.request = {.path = path, .force = true}, .cause = core::ReadCause::visitor});
+    return done(false);
+  }
   const auto answer = [done = std::move(done)](const Observation& seen) {
     done(seen.state != Observation::State::busy && seen.state != Observation::State::failed);
   };
