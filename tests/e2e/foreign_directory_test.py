@@ -256,6 +256,7 @@ class SetUp(SiteTest):
         )
         self.two.variables["SYNCLINE_OWNER"] = "root,backup"
         self.restart()
+        self.two.command("bootstrap")
         self.until(
             lambda: [each["files"] for each in self.two.status()["folders"]] == [1, 1],
             self.two.status,

@@ -8,9 +8,7 @@ COMPOSED = "2026/Café Việt.jpg"
 DECOMPOSED = unicodedata.normalize("NFD", "2026/Müller ガ.jpg")
 
 
-class NothingFound(e2e_case.ClusterTest):
-    nodes = 1
-
+class SearchTest(e2e_case.ClusterTest):
     def setUp(self):
         super().setUp()
         self.node = self.farm.nodes[0]
@@ -27,6 +25,10 @@ class NothingFound(e2e_case.ClusterTest):
     def said(self, *command, **options):
         done = self.node.cli(*command, **options)
         return done.stdout + done.stderr
+
+
+class NothingFound(SearchTest):
+    nodes = 1
 
     def test_a_pasted_path_gets_a_suggestion(self):
         self.upload_and_delete(self.node.folder, PHOTO, COMPOSED, DECOMPOSED)
@@ -54,29 +56,6 @@ class NothingFound(e2e_case.ClusterTest):
         self.assertEqual(3, len(self.node.json("deleted")))
         self.assertNotIn("did you mean", self.said("deleted", "2026/another.jpg"))
         self.assertNotIn("did you mean", self.said("deleted", PHOTO, "--since", "0 seconds ago"))
-
-    def test_one_miss_does_not_stop_a_list_and_a_known_path_gets_no_suggestion(self):
-        self.upload_and_delete(self.node.folder, PHOTO)
-        self.assertEqual(1, self.node.cli("restore", PHOTO, "2026/nope", cwd="/").returncode)
-        self.assertTrue((self.node.folder / PHOTO).exists())
-        (self.node.folder / "s.css").write_text("current")
-        self.node.command("wait", self.node.folder)
-        self.assertNotIn("did you mean", self.said("restore", "s.css"))
-        backwards = ("--deleted-from", "1m", "--deleted-until", "2m")
-        self.assertIn("ends before it begins", self.said("restore", "uploads", *backwards))
-
-    def test_a_pattern_is_restored_in_every_folder_that_has_a_history(self):
-        media, sessions = (self.node.folder.with_name(name) for name in ("media", "sessions"))
-        for folder in (media, sessions):
-            self.node.command("folder", "add", folder)
-        self.node.command("config", "set", "disposable", "true", "--folder", "sessions", "--yes")
-        self.upload_and_delete(media, "offer.pdf", "a.txt")
-        self.upload_and_delete(self.node.folder, "b.txt")
-        self.assertIn("media/offer.pdf: back", self.node.command("restore", "*.pdf"))
-        self.assertTrue((media / "offer.pdf").exists())
-        self.node.command("restore", "*.txt")
-        self.assertTrue((media / "a.txt").exists() and (self.node.folder / "b.txt").exists())
-        self.assert_refused(self.node.cli("restore", "*.png"), 1, "folder uploads", "folder media")
 
     def test_a_pattern_is_looked_up_in_every_folder(self):
         media = self.node.folder.with_name("media")
@@ -117,6 +96,35 @@ class NothingFound(e2e_case.ClusterTest):
 
     def test_a_period_in_the_future_is_refused(self):
         self.assert_refused(self.node.cli("deleted", "--since", "2099-01-01 10:00"), 1, "future")
+
+
+class Restoring(SearchTest):
+    nodes = 2  # only another server keeps the contents of a deleted file
+
+    def test_one_miss_does_not_stop_a_list_and_a_known_path_gets_no_suggestion(self):
+        self.upload_and_delete(self.node.folder, PHOTO)
+        self.assertEqual(1, self.node.cli("restore", PHOTO, "2026/nope", cwd="/").returncode)
+        self.assertTrue((self.node.folder / PHOTO).exists())
+        (self.node.folder / "s.css").write_text("current")
+        self.node.command("wait", self.node.folder)
+        self.assertNotIn("did you mean", self.said("restore", "s.css"))
+        backwards = ("--deleted-from", "1m", "--deleted-until", "2m")
+        self.assertIn("ends before it begins", self.said("restore", "uploads", *backwards))
+
+    def test_a_pattern_is_restored_in_every_folder_that_has_a_history(self):
+        media, sessions = (self.node.folder.with_name(name) for name in ("media", "sessions"))
+        for node in self.farm.nodes:
+            for folder in (media, sessions):
+                node.command("folder", "add", node.folder.with_name(folder.name))
+            node.wait_ready(self.deadline(30))
+        self.node.command("config", "set", "disposable", "true", "--folder", "sessions", "--yes")
+        self.upload_and_delete(media, "offer.pdf", "a.txt")
+        self.upload_and_delete(self.node.folder, "b.txt")
+        self.assertIn("media/offer.pdf: back", self.node.command("restore", "*.pdf"))
+        self.assertTrue((media / "offer.pdf").exists())
+        self.node.command("restore", "*.txt")
+        self.assertTrue((media / "a.txt").exists() and (self.node.folder / "b.txt").exists())
+        self.assert_refused(self.node.cli("restore", "*.png"), 1, "folder uploads", "folder media")
 
 
 if __name__ == "__main__":

@@ -277,6 +277,7 @@ Message without_extension(Message message) {
   if (auto* query = std::get_if<TreeQuery>(&message)) query->until.reset();
   if (auto* settle = std::get_if<Settle>(&message)) settle->subtree.reset();
   if (auto* settled = std::get_if<Settled>(&message)) settled->what = {};
+  if (auto* query = std::get_if<ChangesQuery>(&message)) query->with_attributes = false;
   return message;
 }
 

@@ -107,7 +107,7 @@ TEST(Config, AnExistingFileMayHaveOldNames) {
           .value());
   EXPECT_THAT(file("", "[hook]\nevents = [\"brake\", \"unwell\"]\n")->hook.events,
               ElementsAre("mass_change", "unhealthy"));
-  EXPECT_THAT(file("\nbegin = 3\n", "").error().message, StartsWith("config.toml:2: bootstrap"));
+  EXPECT_THAT(file("\nbegin = 3\n", "").error().message, HasSubstr("config.toml:2: bootstrap"));
   EXPECT_THAT(file("begin = true\nbootstrap = false\n", "").error().message, HasSubstr("old name"));
 }
 

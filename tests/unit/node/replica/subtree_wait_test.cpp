@@ -109,7 +109,7 @@ TEST_F(SubtreeWaitTest, ADurableWaitNeedsThePeersSync) {
   EXPECT_TRUE(view(id).done);
 }
 
-TEST_F(SubtreeWaitTest, AnAnswerWithoutDurabilityFailsADurableWait) {
+TEST_F(SubtreeWaitTest, AnAnswerWithoutDurabilityIsNoCopyForADurableWait) {
   farm_.held = [](const Farm::Packet& p) { return p.from == 1 && p.is<Settled>(); };
   const std::uint64_t id = start("d", true);
   for (Farm::Packet& packet : farm_.packets) {
@@ -120,8 +120,8 @@ TEST_F(SubtreeWaitTest, AnAnswerWithoutDurabilityFailsADurableWait) {
   }
   farm_.held = nullptr;
   pass(1000);
-  EXPECT_FALSE(view(id).done);
-  EXPECT_EQ(view(id).never, std::vector{Farm::node(1)});
+  EXPECT_FALSE(has(id, 1));
+  EXPECT_EQ(view(id).absent, std::vector{Farm::node(1)});
 }
 
 TEST_F(SubtreeWaitTest, APausedPeerIsNoCopy) {
