@@ -1,6 +1,9 @@
 #include "node/folder/file_jobs.h"
 
+#include <set>
+
 #include "storage/folder/history_files.h"
+#include "storage/folder/names.h"
 #include "storage/folder/staging.h"
 #include "storage/folder/version_files.h"
 
@@ -106,10 +109,26 @@ struct Runner {
     });
   }
 
+  // Returns the contents of the replaced files that are still in staging. Even if one has been
+  // dropped from the history, the start after a crash would move it there.
+  std::set<Hash128> retired_contents() {
+    std::set<Hash128> contents;
+    if (folder.retired_count() == 0) return contents;
+    const auto items = folder.file_system().list(folder_names::kStaging);
+    for (const DirectoryItem& item : items.value_or(std::vector<DirectoryItem>{})) {
+      const auto name = folder_names::parse(item.name);
+      if (name && name->what == folder_names::Found::What::swap && name->swap.to_history)
+        contents.insert(name->swap.old_hash);
+    }
+    return contents;
+  }
+
   FileOutcome operator()(const FindKeptJob& job) {
+    const std::set<Hash128> retired = retired_contents();
     std::vector<Hash128> found;
     for (const auto& [content, size] : job.sizes) {
-      if (folder.history().has(content, size)) found.push_back(content);
+      if (retired.contains(content) || folder.history().has(content, size))
+        found.push_back(content);
     }
     return found;
   }
