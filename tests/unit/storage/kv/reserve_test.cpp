@@ -1,5 +1,6 @@
 #include "storage/kv/reserve.h"
 
+#include "storage/kv/file.h"
 #include "tests/unit/storage/kv/kv_support.h"
 
 namespace syncline::kv_test {
