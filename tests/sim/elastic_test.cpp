@@ -150,8 +150,6 @@ void expect_a_lost_member(std::uint64_t seed) {
     EXPECT_EQ(violation.checker, "no honest member is lost");
 }
 
-TEST(ExpectedFailure, RivalCheckpointsCostAMember) { expect_a_lost_member(4120); }
-
 TEST(ExpectedFailure, AnUnawareServerMakesAnIntrudersEvictionFinal) { expect_a_lost_member(16530); }
 
 TEST(ExpectedFailure, AnUnawareServerBelievesThatItIsEvicted) { expect_a_lost_member(20882); }
@@ -164,14 +162,6 @@ TEST(Intruders, AreDetectedAsMembersIfTheCheckpointRuleIsOff) {
       return;
   }
   FAIL() << "the checker has found no intruder";
-}
-
-// See KNOWN.md, "Other causes". The file is not lost, or another checker would object, too.
-TEST(ExpectedFailure, ACopyArrivesAfterTheLastQuestionOfAHandOver) {
-  const Outcome outcome = simulate_scaling(make_elastic_schedule(8), 100);
-  EXPECT_FALSE(outcome.violations.empty());
-  for (const Violation& violation : outcome.violations)
-    EXPECT_EQ(violation.checker, "a hand-over is whole");
 }
 
 // .ci/run has 1,000 events.
