@@ -15,7 +15,7 @@ from farm.cluster import wait_until
 from podman import PATIENCE
 from visitors import Visitors
 
-PAGE = "cli/manual/compose.md"
+PAGE = "cli/manual/containers.md"
 UPLOADS = wordpress.Editors.PREFIX
 
 

@@ -155,7 +155,7 @@ END
         old = LOGS / "old-uploads"
         (old / "2026").mkdir(parents=True, exist_ok=True)
         (old / "2026/old.jpg").write_bytes(photo(-1)[:50_000])
-        page = (project.ROOT / "cli/manual/kubernetes.md").read_text()
+        page = (project.ROOT / "cli/manual/containers.md").read_text()
         (command,) = (block for block in page.split("```")[1::2] if "kubectl run move-in" in block)
         command = command.replace("/srv/uploads", str(old))
         command = command.replace("kubectl ", f"kubectl -n {self.chart} ")

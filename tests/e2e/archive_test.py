@@ -1,11 +1,11 @@
-"""Root on every web server does its worst. The files come back by cli/manual/archive.md."""
+"""Root on every web server does its worst. The files come back by cli/manual/backups.md."""
 import e2e_case
 import recovery_test
 from farm import manual, tree
 
 
 def steps(heading):
-    return manual.steps("cli/manual/archive.md", heading)
+    return manual.steps("cli/manual/backups.md", heading)
 
 
 class Archive(recovery_test.BadDay):

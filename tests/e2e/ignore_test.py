@@ -50,7 +50,7 @@ class Ignore(e2e_case.ClusterTest):
     def test_the_wordpress_page_leaves_out_backups_logs_and_page_caches(self):
         a, b, _ = self.farm.nodes
         (rules,) = manual.blocks(
-            "cli/manual/wordpress.md", "Leave out backups, logs and page caches"
+            "cli/manual/applications.md", "Leave out backups, logs and page caches"
         )
         self.write(a, ".synclineignore", rules.encode())
         self.wait_rules(sum(line[:1] not in ("", "#") for line in rules.splitlines()))

@@ -1,4 +1,4 @@
-"""Types the recipe of the manual's page on PHP sessions, and lets the real PHP use the folder."""
+"""Types the recipe of the manual's section on PHP sessions, and lets the real PHP use the folder."""
 import os
 import pwd
 import shlex
@@ -7,8 +7,9 @@ import time
 
 import e2e_case
 import needs
+from farm import manual
 
-PAGE = e2e_case.ROOT / "cli/manual/sessions.md"
+RECIPE = manual.section("cli/manual/barrier.md", "Replicate PHP sessions")
 USER = "www-data"
 EXPIRED = 1000  # well above the 200 files of a mass change, and the 100 that stop a folder
 
@@ -33,7 +34,7 @@ class Sessions(e2e_case.ClusterTest):
                 subprocess.run(words, check=True)
 
     def follow_the_page(self):
-        on_each, once, self.ini = PAGE.read_text().split("```")[1::2]
+        on_each, once, self.ini = RECIPE.split("```")[1::2]
         self.farm.directory.chmod(0o755)
         for node in self.farm.nodes:
             self.type(node, on_each)

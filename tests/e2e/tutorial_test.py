@@ -2,7 +2,8 @@
 
 Everything comes from the page. A code block with a language is a file, and its first line says
 where it goes. In the other blocks, "web1# COMMAND" runs on that server, and the lines below it must
-be its whole output. The old rsync job runs after every command, for as long as it is installed.
+be its whole output, except where a line "..." marks an omission. The old rsync job runs after every
+command, for as long as it is installed.
 """
 import re
 
@@ -16,6 +17,9 @@ HOSTS = "10.0.0.1 web1\n10.0.0.2 web2\n10.0.0.3 web3\n10.0.0.10 balancer www.exa
 WEB_SERVERS = ("web1", "web2", "web3")
 OLD_UPLOADS = """mkdir /srv/uploads; cd /srv/uploads
 for i in $(seq 50); do yes $i | head -c 100000 > photo-$i.jpg; done
+chown -R www-data: .
+install -d -m 750 /srv/invoices; cd /srv/invoices
+for i in $(seq 12); do yes $i | head -c 30000 > invoice-$i.pdf; done
 chown -R www-data: ."""
 # Each server has a cache of its own, which the old job leaves out.
 OLD_CACHE = "cd /srv/uploads; runuser -u www-data -- sh -c 'mkdir cache; hostname > cache/page'"
@@ -47,6 +51,13 @@ def comparable(output):
     return [VARYING.sub("N", " ".join(line.split())) for line in lines]
 
 
+def is_shown(expected, output):
+    pattern = "".join(
+        r"(?:.*\n)+" if line == "..." else re.escape(line + "\n") for line in comparable(expected)
+    )
+    return re.fullmatch(pattern, "".join(line + "\n" for line in comparable(output)))
+
+
 class Tutorial(e2e_case.ClusterTest):
     nodes = 0
 
@@ -71,14 +82,14 @@ class Tutorial(e2e_case.ClusterTest):
         self.say(f"{name}# {command}")
         if REPEATABLE.match(command):
             e2e_case.wait_until(
-                lambda: comparable(server.attempt(command).stdout) == comparable(expected),
+                lambda: is_shown(expected, server.attempt(command).stdout),
                 lambda: f"{command} prints\n{expected}and not\n{server.attempt(command).stdout}",
                 self.deadline(30),
                 interval=0.2,
             )
             return
         output = server.run(command.replace(manual.TOKEN, self.token))
-        self.assertEqual(comparable(expected), comparable(output), f"{name}# {command}\n{output}")
+        self.assertTrue(is_shown(expected, output), f"{command}:\n{expected}and not\n{output}")
         if token := manual.REAL_TOKEN.search(output):
             self.token = token[0]
 
@@ -101,40 +112,29 @@ class Tutorial(e2e_case.ClusterTest):
             self.servers[name].run("systemctl start php-fpm; systemctl start nginx")
         self.servers["balancer"].run("systemctl start haproxy")
 
-    def assert_the_page_shows_the_generated_lines(self, uri):
+    def assert_the_page_shows_the_generated_lines(self):
         installed = self.servers["balancer"].run("cat /etc/haproxy/haproxy.cfg")
-        changes = self.servers["web1"].run(f"syncline lb haproxy --backend all --uri {uri}")
+        command = re.search(r"web1# (syncline lb haproxy .*) --output-dir", PAGE.read_text())[1]
+        changes = self.servers["web1"].run(command)
         without_hints = re.sub(r"(?<=\S)  +#.*", "", lb_changes.result(changes, "backend"))
         self.assertIn(without_hints, installed.replace("\n\n", "\n"))
 
     def test_from_rsync_to_a_running_farm(self):
         starting_point, steps = PAGE.read_text().split("\n## 1. ")
-        steps, behind_a_login = steps.split("\n## If your application sends")
         try:
             self.follow(starting_point)
             self.start_the_old_farm()
-            self.follow(steps)
-            self.assert_the_page_shows_the_generated_lines("/uploads/")
-            self.follow(behind_a_login)
+            self.follow(steps.split("\n## Translate your rsync jobs")[0])
         finally:  # e2e_case knows only the nodes that it has started itself
             logs = "".join(server.logs() for server in self.servers.values())
             self.farm.report = lambda: logs
         self.assertNotRegex(logs, "Sanitizer|runtime error")
-        self.assert_the_page_shows_the_generated_lines("/download.php")
-        listings = {
-            self.servers[name].run("cd /srv/uploads; sha256sum *.*; stat -c '%U %a' *")
-            for name in WEB_SERVERS
-        }
+        self.assert_the_page_shows_the_generated_lines()
+        listing = "cd /srv; sha256sum {uploads,invoices}/*.*; stat -c '%U %a' {uploads,invoices}/*"
+        listings = {self.servers[name].run(listing) for name in WEB_SERVERS}
         self.assertEqual(1, len(listings), listings)
         for name in WEB_SERVERS:
             self.assertEqual(f"{name}\n", self.servers[name].run("cat /srv/uploads/cache/*"))
-
-    def test_the_plugin_is_the_one_that_is_tested_with_wordpress(self):
-        def functions(page):
-            plugin = re.search(r"(?s)function syncline_unique_name.*?```", page.read_text())
-            return plugin[0].split()
-
-        self.assertEqual(functions(PAGE.with_name("wordpress.md")), functions(PAGE))
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""The recipe for Celery in cli/manual/workers.md, with a view of Django that queues the job."""
+"""The recipe for Celery in cli/manual/barrier.md, with a view of Django that queues the job."""
 import subprocess
 
 import e2e_case
@@ -43,7 +43,7 @@ class Workers(e2e_case.ClusterTest):
         )
         needs.that(has_modules, "python3-celery and python3-django")
         web, worker = self.farm.nodes
-        recipe = "".join(manual.blocks("cli/manual/workers.md", "Celery")).replace(
+        recipe = "".join(manual.blocks("cli/manual/barrier.md", "Celery")).replace(
             ":7441", f":{worker.http_port}"
         )
         done = subprocess.run(

@@ -191,7 +191,7 @@ class Confinement(containers.ServerTest):
     def test_the_tarball_restarts_the_node_and_keeps_the_history(self):
         self.try_an_upgrade(
             lambda server: pages.Reader([server]).follow(
-                pages.steps("cli/manual/upgrade.md", "With the tarball")
+                pages.steps("cli/manual/install.md", "With the tarball")
             )
         )
 

@@ -119,7 +119,7 @@ class Install(containers.ServerTest):
         self.assertIn("1 upgraded", web1.install())  # without a drain
         self.assertNotEqual(before[0], web1.run(NODE_PID))
         self.assertEqual(before[1], web2.run(NODE_PID))
-        pages.Reader(servers).follow(pages.steps("cli/manual/upgrade.md", "On each server"))
+        pages.Reader(servers).follow(pages.steps("cli/manual/install.md", "On each server"))
         self.assertNotEqual(before[1], web2.run(NODE_PID))
         for writer, reader in (servers, servers[::-1]):
             writer.wait_for("touch stop; test -s count")

@@ -14,7 +14,7 @@ define('WP_HOME', '{SITE}');
 define('WP_HTTP_BLOCK_EXTERNAL', true);
 define('DISABLE_WP_CRON', true);
 """
-WORDPRESS = "cli/manual/wordpress.md"
+PAGE = "cli/manual/applications.md"
 UPDATE = r"""<?php
 $_SERVER['HTTP_HOST'] = 'default';
 define('FS_METHOD', 'direct');
@@ -60,18 +60,18 @@ def log_in_to_wordpress(browser):
 
 
 class RecipeTest(web_farm.WebFarmTest):
-    def follow_recipe(self, page, *earlier_sections):
+    def follow_recipe(self, application, *earlier_sections):
         for server in self.web:
             server.install()
-            pages.write_files(page, "Prepare each server", server)
+            pages.write_files(PAGE, f"{application} > Prepare each server", server)
         for section in (*earlier_sections, "Sync the uploads"):
-            self.reader.follow(pages.steps(page, section))
+            self.reader.follow(pages.steps(PAGE, f"{application} > {section}"))
 
     def install_wordpress(self):
         self.start_database()
         for server in self.web:
             server.write("/etc/wordpress/config-default.php", WORDPRESS_CONFIG)
-        self.follow_recipe(WORDPRESS, "Move the uploads out of the site")
+        self.follow_recipe("WordPress", "Move the uploads out of the site")
         self.install_balancer()
         self.check_balancer("/wp-content/uploads/")
         self.browser.text(
@@ -110,7 +110,7 @@ class Recipes(RecipeTest):
             edited = media(f"/{item['id']}/edit", src=item["source_url"], rotation=90)
             self.assert_served_by_all(edited["source_url"])
         media(f"/{items[-1]['id']}&_method=DELETE", force="true")
-        self.reader.follow(pages.steps(WORDPRESS, "Plugins and themes"))
+        self.reader.follow(pages.steps(PAGE, "Plugins and themes"))
         self.web[1].write("/var/lib/wordpress/wp-content/plugins/new/new.php", "<?php")
         for server in self.web:
             server.wait_for("test -s /var/lib/wordpress/wp-content/plugins/new/new.php")
@@ -179,8 +179,8 @@ class Recipes(RecipeTest):
                 "/etc/mediawiki/LocalSettings.php",
                 settings + "require '/etc/mediawiki/farm.php';\n",
             )
-        self.follow_recipe("cli/manual/mediawiki.md")
-        self.reader.follow(pages.steps("cli/manual/mediawiki.md", "Add the barrier"))
+        self.follow_recipe("MediaWiki")
+        self.reader.follow(pages.steps(PAGE, "Add the barrier"))
         self.install_balancer()
         self.check_balancer("/images/", "--barrier")
         self.spread_each_browser()

@@ -1,4 +1,4 @@
-"""Upgrades the model site's servers under load, as cli/manual/upgrade.md says."""
+"""Upgrades the model site's servers under load, as cli/manual/install.md says."""
 import pathlib
 
 from farm import manual, model_site
@@ -60,7 +60,7 @@ class Upgrade(Month):
 
     def upgrade(self, server):
         """Types the manual's commands. The web server runs on meanwhile."""
-        for _, command, _ in manual.steps("cli/manual/upgrade.md", "On each server"):
+        for _, command, _ in manual.steps("cli/manual/install.md", "On each server"):
             program, *arguments = command.split()
             if command.startswith("apt install"):
                 self._install(server)

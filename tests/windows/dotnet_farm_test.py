@@ -1,4 +1,4 @@
-"""Follows the README and cli/manual/aspnet-core.md with the real framework: scripts/test dotnet."""
+"""Follows the README and cli/manual/applications.md with the real framework: scripts/test dotnet."""
 import pathlib
 import shutil
 import subprocess
@@ -9,7 +9,7 @@ import machines
 import needs
 from farm import manual
 
-PAGE = "cli/manual/aspnet-core.md"
+PAGE = "cli/manual/applications.md"
 HOSTS = "10.0.0.1 web1\n10.0.0.2 web2\n10.0.0.10 balancer www.example.com\n"
 SERVICES = 'builder.Services.AddAuthentication("Cookies").AddCookie();'
 PAGES = """
@@ -66,7 +66,7 @@ class TwoFoldersBehindCaddy(e2e_case.ClusterTest):
                 self.token = token[0]
 
     def deploy_the_application(self):
-        (program,) = manual.blocks(PAGE, "2. Prepare the application")
+        (program,) = manual.blocks(PAGE, "Prepare the application")
         source = self.farm.directory / "site"
         source.mkdir()
         (source / "site.csproj").write_text(PROJECT)
@@ -113,8 +113,8 @@ class TwoFoldersBehindCaddy(e2e_case.ClusterTest):
         self.start_the_old_balancer()
         self.follow(manual.steps("README.md", "The first five minutes"))
         self.deploy_the_application()
-        self.follow(manual.steps(PAGE, "3. Replicate the key ring"))
-        switch = manual.steps(PAGE, "4. Switch the load balancer")
+        self.follow(manual.steps(PAGE, "Replicate the key ring"))
+        switch = manual.steps(PAGE, "Switch the load balancer")
         self.follow(switch[:2])
         for name in ("syncline-balancer.caddy", "syncline-route.caddy"):
             self.balancer.write(

@@ -17,9 +17,21 @@ _VARYING = re.compile(
 )
 
 
+def section(page, heading):
+    """Returns the text below a heading of any level, with its subsections.
+
+    "MediaWiki > Sync the uploads" selects one of several headings with the same words.
+    """
+    text = (ROOT / page).read_text()
+    for title in heading.split(" > "):
+        found = list(re.finditer(rf"(?m)^(##+) {re.escape(title)}\n", text))
+        assert len(found) == 1, f"{page} has the heading {title} {len(found)} times"
+        text = re.split(rf"(?m)^#{{2,{len(found[0][1])}}} ", text[found[0].end() :])[0]
+    return text
+
+
 def blocks(page, heading):
-    section = (ROOT / page).read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
-    found = re.findall(r"^```(\w*)\n(.*?)^```", section, re.M | re.S)
+    found = re.findall(r"^```(\w*)\n(.*?)^```", section(page, heading), re.M | re.S)
     return [text for language, text in found if language not in ("powershell", "haproxy", "diff")]
 
 
