@@ -12,7 +12,8 @@ inline constexpr std::size_t events_listed = 1000;  // in one reply
 inline constexpr std::uint64_t events_timeout_ms = 60'000;
 }  // namespace limits
 
-// Something that has happened on this node. cli/manual/events.md lists the types and their fields.
+// Something that has happened on this node. cli/manual/monitoring.md lists the types and their
+// fields.
 struct NodeEvent {
   std::uint64_t cursor = 0;  // rises from event to event, with gaps; valid on this node only
   WallTime time{};

@@ -7,7 +7,7 @@
 
 namespace syncline {
 
-// The start of an encoded delta (DELTA.md). A delta turns the base into the target.
+// The start of an encoded delta (PROTOCOL.md). A delta turns the base into the target.
 struct DeltaHeader {
   Hash128 base_hash;
   std::uint64_t base_bytes = 0;

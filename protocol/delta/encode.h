@@ -14,8 +14,8 @@ inline constexpr int kDeltaWindowLogMax = 24, kDeltaWindowLogMin = 21;
 // By how many bytes a compressed literal may exceed its raw size. This happens because compression
 // is chosen for a whole frame.
 inline constexpr std::size_t kPackedExcess = 32;
-// The low two bits of the number that begins every operation (DELTA.md); the rest is its length in
-// target bytes.
+// The low two bits of the number that begins every operation (PROTOCOL.md); the rest is its length
+// in target bytes.
 enum class DeltaCode : std::uint8_t { end = 0, copy = 1, literal = 2, literal_zstd = 3 };
 
 // Turns operations into the bytes of a delta. Not thread-safe.

@@ -76,7 +76,7 @@ class SignatureBuilder {
   SignatureFor use_ = SignatureFor::overwrite;
 };
 
-// Returns the stored form (DELTA.md, "Signature"), of at most limits::signature_bytes.
+// Returns the stored form (PROTOCOL.md, "Signature"), of at most limits::signature_bytes.
 Bytes encode_signature(const Signature& signature);
 // Parses the stored form. Fails with Error::invalid. Allocates at most encoded.size() bytes.
 Result<Signature> decode_signature(BytesView encoded);

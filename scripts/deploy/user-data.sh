@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# User data for the servers of an autoscaling group, on Debian 12. See cli/manual/ephemeral.md.
+# User data for the servers of an autoscaling group, on Debian 12. See cli/manual/containers.md.
 set -euo pipefail
 
 # Change these for your farm.

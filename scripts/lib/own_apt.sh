@@ -97,7 +97,7 @@ fetch_enet() {
   [[ $(os_release ID) != ubuntu ]] || release=resolute
   has_our_enet "$work/sources/enet" || rm -rf "$work/sources/enet"
   fetch_source enet "$release"
-  has_our_enet "$work/sources/enet" || die "$release has no ENet 1.3.18; see cli/manual/build.md"
+  has_our_enet "$work/sources/enet" || die "$release has no ENet 1.3.18; see cli/manual/install.md"
 }
 
 # fetch_compiled PACKAGE: does nothing if the package is unpacked already.

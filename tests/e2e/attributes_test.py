@@ -224,7 +224,7 @@ class Attributes(e2e_case.ClusterTest):
         )
         for number in reversed(numbers):
             (self.b.folder / f"d/{number}").rename(self.b.folder / f"d/{number}.jpg")
-        # A rename that the node takes for a new file spreads the stand-in: see attributes.md.
+        # A rename that the node takes for a new file spreads the stand-in: see folders.md.
         allowed = {("mail", "mail", 0o640), ("root", "root", 0o600)}
         self.wait_for(
             set(),

@@ -1,6 +1,6 @@
 """A healthy farm with uploads and sessions, whose clocks can leap by hours or months.
 
-Nothing in these tests is restored, cloned or damaged, so no safeguard (SAFEGUARDS.md) may act.
+Nothing in these tests is restored, cloned or damaged, so no safeguard (INVARIANTS.md) may act.
 """
 import json
 import os

@@ -22,7 +22,7 @@ const char* name_of(Safeguard safeguard) {
 
 bool Safeguards::has_had_event(Safeguard safeguard, std::size_t node,
                                const std::string& path) const {
-  constexpr std::size_t kMissingFilesMin = 100;          // as stops.md promises
+  constexpr std::size_t kMissingFilesMin = 100;          // as recovery.md promises
   constexpr std::uint64_t kSlowLinkBytesMs = 1'000;      // a few files take it a minute
   constexpr std::uint64_t kSlowDiskUs = 10 * kSecondUs;  // for one of each file's several jobs
   const Conditions& conditions = world_.conditions;

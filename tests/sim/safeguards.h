@@ -14,7 +14,7 @@ namespace syncline::sim {
 struct World;
 class Node;
 
-// The entries of node/SAFEGUARDS.md whose action a simulated node can show.
+// The entries of node/INVARIANTS.md whose action a simulated node can show.
 enum class Safeguard : std::uint8_t {
   fork_restart,
   fork_rewrite,

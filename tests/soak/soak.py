@@ -49,7 +49,6 @@ NAMESPACES = ["unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", 
 PHOTOS_A_MINUTE, LEAST_PHOTOS = 50, 30
 # Three nodes that share two slow cores keep up with the cache flush of a site with
 # DEFAULT_PHOTOS_MAX photos. With OVERLOAD_PHOTOS, they fall behind even on two fast cores.
-# tests/bench/RECORD.md has the figures.
 DEFAULT_PHOTOS_MAX, OVERLOAD_PHOTOS = 150, 1000
 MONTH_MINUTES, UPGRADE_MINUTES = 20, 2
 # What the visitors' documents and their index entries add to a disk, however few photos there are.

@@ -165,7 +165,7 @@ class Month:
             self._set_up_shop()
 
     def _set_up_shop(self):
-        """Follows cli/manual/sessions.md."""
+        """Follows cli/manual/barrier.md."""
         for server in self.farm.nodes:
             _add_shop(server)
         for setting in (("days", "0", "--yes"), ("mass_change", "off"), ("disposable", "true")):

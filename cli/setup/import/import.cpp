@@ -243,7 +243,7 @@ ImportResult import_rsync(std::string_view text, const std::string& file,
   if (std::ranges::any_of(result.folders, [](const ImportFolder& f) { return has_drive(f.path); }))
     result.notes.push_back(
         "if a folder is a whole ASP.NET site, its logs, App_Data and web.config will be copied in "
-        "both directions; read cli/manual/windows-site.md before you run the commands");
+        "both directions; read cli/manual/windows.md before you run the commands");
   return result;
 }
 

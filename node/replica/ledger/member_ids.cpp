@@ -44,7 +44,7 @@ const MemberIds::MemberList& MemberIds::member_list() const {
             : "this server was evicted from the cluster; to rejoin, stop Syncline, delete its "
               "state directory, and join again with an empty folder";
     if (env_.options.archive)
-      departure = "this archive is out of the cluster, and keeps its history; see archive.md";
+      departure = "this archive is out of the cluster, and keeps its history; see backups.md";
   }
   return cache_.emplace(
       MemberList{{ids.begin(), ids.end()}, voters_among(ids), std::move(departure)});

@@ -1,4 +1,4 @@
-# Makes the hosts of the group "syncline" one cluster. See cli/manual/ansible.md.
+# Makes the hosts of the group "syncline" one cluster. See cli/manual/install.md.
 - name: Keep the upload folder equal on all servers
   hosts: syncline
   become: true

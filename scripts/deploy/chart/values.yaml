@@ -1,4 +1,4 @@
-# See cli/manual/kubernetes.md.
+# See cli/manual/containers.md.
 
 # Where the copies are. sidecar: in each pod of your site. daemonSet: on each machine, so that a new
 # pod copies nothing. Take daemonSet for a large folder.

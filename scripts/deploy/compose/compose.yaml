@@ -1,4 +1,4 @@
-# A web farm that scales: docker compose up -d --scale web=8. See cli/manual/compose.md.
+# A web farm that scales: docker compose up -d --scale web=8. See cli/manual/containers.md.
 x-confined: &confined
   restart: unless-stopped
   read_only: true

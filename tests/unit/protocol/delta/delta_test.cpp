@@ -503,7 +503,7 @@ TEST(DeltaPatch, BoundsTheDecompressedSizeOfALiteral) {
   EXPECT_EQ(short_of.error(), "malformed delta: packed literal");
 }
 
-// The example of DELTA.md, byte for byte.
+// The example of PROTOCOL.md, byte for byte.
 TEST(DeltaPatch, MatchesTheDocumentedExample) {
   const Bytes base = "abc", target = "abcabc!";
   const DeltaHeader header{key().hash(base), 3, key().hash(target), 7};

@@ -37,9 +37,9 @@ Verdict verdict(const ImportResult& result, const std::string& option) {
 
 TEST(Import, OnlyAWindowsFolderPointsToTheGuideForWholeSites) {
   EXPECT_THAT(render(import_rsync("[bbs]\npath = /cygdrive/d/sites/bbs\n", "rsyncd.conf", {})),
-              HasSubstr("windows-site.md"));
+              HasSubstr("windows.md"));
   EXPECT_THAT(render(import_rsync("[bbs]\npath = /srv/bbs\n", "rsyncd.conf", {})),
-              Not(HasSubstr("windows-site.md")));
+              Not(HasSubstr("windows.md")));
 }
 
 TEST(Import, NetmasksBecomePrefixLengths) {
