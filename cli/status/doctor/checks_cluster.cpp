@@ -6,6 +6,7 @@
 #include "cli/status/doctor/checks.h"
 #include "cli/table.h"
 #include "protocol/address.h"
+#include "protocol/ignore_mistake.h"
 #include "protocol/limits.h"
 
 namespace syncline {
@@ -13,7 +14,7 @@ namespace {
 
 constexpr std::size_t kProblemsShown = 10;
 constexpr std::uint64_t kClockNoiseMs = 3000;  // a busy node reads a report that late
-constexpr const char* kLookItUp = "search for this message in messages.md in the manual";
+constexpr const char* kLookItUp = "see messages.md and recovery.md in the manual";
 
 Diagnostic state_diagnostic(const StatusReply& s) {
   using enum Diagnostic::Grade;
@@ -25,7 +26,7 @@ Diagnostic state_diagnostic(const StatusReply& s) {
     case NodeState::drained:
       return {note, "service", text, {"when the maintenance is over: syncline resume"}};
     case NodeState::paused:
-      return {note, "service", text, {"syncline folder list", "syncline folder resume NAME"}};
+      return {note, "service", text, {"syncline folder list"}};
     case NodeState::starting:
     case NodeState::catching_up:
       return {note, "service", text, {"syncline status --watch"}};
@@ -36,12 +37,20 @@ Diagnostic state_diagnostic(const StatusReply& s) {
   return {bad, "service", text, {kLookItUp}};
 }
 
-Diagnostic problem_diagnostic(const ProblemStatus& p) {
+Diagnostic problem_diagnostic(const ProblemStatus& p, bool names_folder) {
   const ProblemTraits& traits = traits_of(p.kind);
+  std::vector<std::string> cures{with_folder_in_advice(std::string(traits.advice), p.folder)};
+  const bool may_be_ignored = p.kind == ProblemKind::private_directory ||
+                              p.kind == ProblemKind::unread_file ||
+                              p.kind == ProblemKind::unsupported_file;
+  // A name with wildcards would match other files, too.
+  if (may_be_ignored && !p.path.empty() && p.path.find_first_of("*?[") == p.path.npos)
+    cures.push_back("to leave it out: " + ignore_add_command(p.folder, '/' + p.path));
   return {traits.severity == Severity::bad ? Diagnostic::Grade::bad : Diagnostic::Grade::note,
           "problem",
-          p.path.empty() ? p.problem : p.path + ": " + p.problem,
-          {std::string(traits.advice)}};
+          (names_folder && !p.folder.empty() ? p.folder + ": " : "") +
+              (p.path.empty() ? p.problem : p.path + ": " + p.problem),
+          std::move(cures)};
 }
 
 // Names only our own port: behind NAT the peer's address may have another one than it listens on.
@@ -113,7 +122,8 @@ Diagnostics check_node(const StatusReply& s) {
   using enum Diagnostic::Grade;
   Diagnostics found{state_diagnostic(s)};
   const std::size_t shown = std::min(s.problems.size(), kProblemsShown);
-  for (std::size_t i = 0; i < shown; ++i) found.push_back(problem_diagnostic(s.problems[i]));
+  for (std::size_t i = 0; i < shown; ++i)
+    found.push_back(problem_diagnostic(s.problems[i], s.folders.size() > 1));
   if (shown > 0) found.back().cures.emplace_back(kLookItUp);
   if (s.totals.problems > shown) {
     found.push_back(
