@@ -111,7 +111,11 @@ Option Command::repeated(const char* name, std::vector<std::string>& values, con
 }
 
 Option Command::arguments(const char* name, std::vector<std::string>& values, const char* help) {
-  return {*parser_, *app_->add_option(name, values, help)};
+  // If CLI11 allows "extra" words, it splits one like [a,b] as a list, and drops the brackets of
+  // the pattern [Tt]emp[0-9]. So the option is told to expect more words than it can ever get.
+  constexpr int kEndless = 1 << 24;
+  CLI::Option* option = app_->add_option(name, values, help)->take_all();
+  return {*parser_, *option->expected(kEndless, 2 * kEndless)->allow_extra_args(false)};
 }
 
 Option Command::time(const char* name, WallTime& value) {
