@@ -4,9 +4,11 @@
 
 #include <algorithm>
 
+#include "protocol/ignore_mistake.h"
 #include "protocol/limits.h"
 #include "protocol/record.h"
 #include "protocol/text/ascii.h"
+#include "protocol/text/decode.h"
 
 namespace syncline {
 
@@ -24,35 +26,45 @@ bool is_own_path(std::string_view path) {
   return false;
 }
 
-IgnoreRules IgnoreRules::parse(std::string_view text) {
+std::string_view take_ignore_line(std::string_view& text) {
+  const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
+  text.remove_prefix(line.size());
+  text.remove_prefix(text.starts_with("\r\n") ? 2 : std::min<std::size_t>(text.size(), 1));
+  return line;
+}
+
+IgnoreRules IgnoreRules::parse(std::string_view bytes, std::string_view folder_path) {
   IgnoreRules out;
-  if (text.size() > limits::ignore_file_bytes) {
-    text = text.substr(0, limits::ignore_file_bytes);
-    text = text.substr(0, text.rfind('\n') + 1);
+  // One byte of the excess stays, so that parsing text() after a restart reports it again.
+  out.text_ = bytes.substr(0, limits::ignore_file_bytes + 1);
+  out.file_bytes_ = out.text_.size();
+  std::string text = decode_text(bytes.substr(0, limits::ignore_file_bytes));
+  if (bytes.size() > limits::ignore_file_bytes) {
+    text.resize(text.find_last_of("\r\n") + 1);
     out.problems_.push_back(
         {0, fmt::format("longer than {} bytes: the rest is left out", limits::ignore_file_bytes)});
+  } else if (bytes.starts_with("\xff\xfe") && bytes.ends_with('\n')) {
+    // What `echo >>` has appended would pass for a Chinese name.
+    out.problems_.push_back(
+        {0, "it is in UTF-16, but its last lines are not; save the whole file as UTF-8"});
   }
-  out.text_ = text;
-  out.file_bytes_ = text.size();
-  constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";  // Windows programs write one
-  if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
-  std::size_t number = 0;
-  while (!text.empty()) {
-    const std::size_t end = text.find('\n');
-    std::string_view line = text.substr(0, end);
-    text.remove_prefix(end == text.npos ? text.size() : end + 1);
-    if (line.ends_with('\r')) line.remove_suffix(1);
-    ++number;
-    if (out.size() + out.problems_.size() >= limits::ignore_rules) {
-      out.problems_.push_back(
+  out.take_lines(text, folder_path);
+  out.find_useless_rules(folder_path);
+  return out;
+}
+
+void IgnoreRules::take_lines(std::string_view text, std::string_view folder_path) {
+  for (std::size_t number = 1; !text.empty(); ++number) {
+    const std::string_view line = take_ignore_line(text);
+    if (line.empty() || line.front() == '#' || line.front() == ';') continue;
+    if (size() + problems_.size() >= limits::ignore_rules) {
+      problems_.push_back(
           {number, fmt::format("line {} and all below are left out: more than {} rules", number,
                                limits::ignore_rules)});
-      break;
+      return;
     }
-    if (line.empty() || line.front() == '#' || line.front() == ';') continue;
-    if (!out.take_line(number, line)) break;
+    if (!take_line({number, std::string(line)}, folder_path)) return;
   }
-  return out;
 }
 
 IgnoreRules IgnoreRules::without(std::span<const std::string> paths) const {
@@ -64,55 +76,93 @@ IgnoreRules IgnoreRules::without(std::span<const std::string> paths) const {
   return out;
 }
 
-// Returns why a valid line will hardly do what its author meant, or "".
-static std::string_view pitfall_of(std::string_view line) {
-  if (line.starts_with('!'))
-    return "\"!\" is part of the name here; to include a path, put \"+ PATTERN\" above the rule "
-           "that excludes it";
-  if (line.find_first_not_of(" \t") == line.npos) return "";
-  if (line.ends_with(' ') || line.ends_with('\t') || line.starts_with(' ') ||
-      line.starts_with('\t'))
-    return "the space at its start or end is part of the name; remove it";
-  if (line.find(" # ") != line.npos) return "a comment needs a line of its own";
-  if (line.starts_with("+ ") || line.starts_with("- ")) line.remove_prefix(2);
-  return line.starts_with("./") ? "write \"/\" for \"./\"" : "";
+// Returns a few paths that the pattern matches, or none if it has a set or an escape. Their
+// wildcards become a character that no other rule names, so that only as wide a wildcard matches.
+static std::vector<std::string> typical_paths(std::string_view pattern) {
+  const bool is_wild = pattern.find_first_of("*?[") != pattern.npos;
+  if (is_wild && pattern.find_first_of("[\\") != pattern.npos) return {};
+  if (pattern.ends_with('/')) pattern.remove_suffix(1);
+  const bool is_name = pattern.find('/') == pattern.npos;
+  if (pattern.starts_with('/')) pattern.remove_prefix(1);
+  std::vector<std::string> paths(is_wild ? 2 : 1);
+  for (std::size_t at = 0; at < pattern.size(); ++at) {
+    if (pattern[at] != '*') {
+      for (std::string& path : paths) path += pattern[at] == '?' ? '\1' : pattern[at];
+      continue;
+    }
+    const std::size_t end = std::min(pattern.find_first_not_of('*', at), pattern.size());
+    paths.front() += end - at > 1 ? "\1/\1" : "\1\1\1\1\1\1\1\1";
+    paths.back() += ".\1";
+    at = end - 1;
+  }
+  if (is_name) paths.push_back("\1/" + paths.front());
+  std::erase_if(paths, [](const std::string& path) { return !is_canonical_path(path); });
+  return paths;
 }
 
-void IgnoreRules::warn_if_useless(std::size_t number, std::string_view line) {
-  std::string_view why = pitfall_of(line);
-  if (why.empty() && line.starts_with("+ ") && line.find_first_of("*?[") == line.npos) {
-    std::string_view path = line.substr(2);
-    if (path.starts_with('/')) path.remove_prefix(1);
-    const bool is_directory = path.ends_with('/');
-    if (is_directory) path.remove_suffix(1);
-    if (!path.empty() && ignores(path, is_directory))
-      why = "a rule above excludes that path, and the first match decides";
+IgnoreRules::Overruling IgnoreRules::overruling(const IgnoreRule& rule) const {
+  Overruling first;
+  for (const std::string& path : typical_paths(rule.pattern())) {
+    for (const bool is_directory : {true, false}) {
+      if (!is_directory && rule.text.ends_with('/')) continue;
+      // An invented directory may be excluded although some real ones are not.
+      Decision decision;
+      for (PatternSet::Walk walk(patterns_, path, is_directory); !walk.ended();) {
+        decision = decide_next(walk);
+        if (decision.ignored && decision.matched.find('\1') == path.npos) break;
+      }
+      if (!decision.rule || decision.rule->includes() == rule.includes()) return {};
+      if (first.line == 0 || decision.rule->line < first.line) first.line = decision.rule->line;
+      first.excludes_parent |= decision.matched != path;
+    }
   }
-  if (!why.empty() && warnings_.size() < limits::ignore_rules)
-    warnings_.push_back({number, fmt::format("line {} may have no effect: {}", number, why)});
+  return first;
+}
+
+void IgnoreRules::find_useless_rules(std::string_view folder_path) {
+  const bool has_includes = std::ranges::any_of(rules_, &IgnoreRule::includes);
+  for (const IgnoreRule& rule : rules_) {
+    std::string why = rule_mistake(rule.text, folder_path);
+    const Overruling other = why.empty() && has_includes ? overruling(rule) : Overruling{};
+    if (other.excludes_parent)
+      why = fmt::format(
+          "line {} excludes a directory above that path; exclude DIRECTORY/* instead, below this "
+          "rule",
+          other.line);
+    else if (other.line != 0)
+      why = rule.includes() ? "a rule above excludes that path, and the first match decides"
+                            : "a rule above includes that path, and the first match decides";
+    else if (!rule.includes() && rule.pattern() == '/' + std::string(kIgnoreFile))
+      why = "this file is always replicated";
+    if (!why.empty())
+      warnings_.push_back(
+          {rule.line, fmt::format("line {} may have no effect: {}", rule.line, why)});
+  }
 }
 
 // Returns false if there is no room for further rules.
-bool IgnoreRules::take_line(std::size_t number, std::string_view line) {
+bool IgnoreRules::take_line(IgnoreRule rule, std::string_view folder_path) {
   // Only a lone "!" clears the rules. "- !" names a file, as in rsync 3.5.
-  if (line == "!") {
+  if (rule.text == "!") {
     patterns_ = {};
-    includes_.clear();
+    rules_.clear();
     return true;
   }
-  warn_if_useless(number, line);
-  const bool include = line.starts_with("+ ");
-  if (include || line.starts_with("- ")) line.remove_prefix(2);
-  const auto wrong = [&](std::string_view why) {
-    problems_.push_back({number, fmt::format("line {} is left out: the pattern {}", number, why)});
+  const std::size_t number = rule.line;
+  const auto wrong = [&](const std::string& flaw) {
+    const std::string mistake = rule_mistake(rule.text, folder_path);
+    problems_.push_back({number, fmt::format("line {} is left out: {}", number,
+                                             mistake.empty() ? "the pattern " + flaw : mistake)});
     return true;
   };
-  if (line.size() > limits::ignore_pattern_bytes)
+  if (rule.pattern().size() > limits::ignore_pattern_bytes)
     return wrong(fmt::format("is longer than {} bytes", limits::ignore_pattern_bytes));
-  const auto pattern = IgnorePattern::parse(line);
+  if (rule.text.find('\0') != rule.text.npos)
+    return wrong("has a zero byte, as UTF-16 has; save the whole file as UTF-8");
+  const auto pattern = IgnorePattern::parse(rule.pattern());
   if (!pattern) return wrong(pattern.error().message);
   if (patterns_.add(*pattern)) {
-    includes_.push_back(include);
+    rules_.push_back(std::move(rule));
     return true;
   }
   problems_.push_back({number, fmt::format("line {} and all below are left out: the rules with "
@@ -122,10 +172,12 @@ bool IgnoreRules::take_line(std::size_t number, std::string_view line) {
 }
 
 // Reads the walk's next name, and decides the path up to there.
-bool IgnoreRules::excludes_next(PatternSet::Walk& walk) const {
-  const std::size_t rule = walk.next();
-  if (walk.prefix() == kIgnoreFile) return false;
-  return left_out_.contains(walk.prefix()) || (rule != PatternSet::kNone && !includes_[rule]);
+IgnoreRules::Decision IgnoreRules::decide_next(PatternSet::Walk& walk) const {
+  const std::size_t number = walk.next();
+  if (walk.prefix() == kIgnoreFile) return {};
+  if (left_out_.contains(walk.prefix())) return {true, nullptr, walk.prefix()};
+  if (number == PatternSet::kNone) return {};
+  return {!rules_[number].includes(), &rules_[number], walk.prefix()};
 }
 
 bool IgnoreRules::excludes(std::string_view path, bool is_directory) const {
@@ -133,16 +185,21 @@ bool IgnoreRules::excludes(std::string_view path, bool is_directory) const {
   if (empty() || path.empty() || path == kRootPath) return false;
   bool excluded = false;
   for (PatternSet::Walk walk(patterns_, path, is_directory); !walk.ended();)
-    excluded = excludes_next(walk);
+    excluded = decide_next(walk).ignored;
   return excluded;
 }
 
+IgnoreRules::Decision IgnoreRules::decide(std::string_view path, bool is_directory) const {
+  if (is_own_path(path)) return {true, nullptr, path};
+  if (empty() || path.empty() || path == kRootPath) return {};
+  Decision decision;
+  for (PatternSet::Walk walk(patterns_, path, is_directory); !walk.ended() && !decision.ignored;)
+    decision = decide_next(walk);
+  return decision;
+}
+
 bool IgnoreRules::ignores(std::string_view path, bool is_directory) const {
-  if (is_own_path(path)) return true;
-  if (empty() || path.empty() || path == kRootPath) return false;
-  for (PatternSet::Walk walk(patterns_, path, is_directory); !walk.ended();)
-    if (excludes_next(walk)) return true;
-  return false;
+  return decide(path, is_directory).ignored;
 }
 
 }  // namespace syncline

@@ -27,6 +27,19 @@ struct IgnoreProblem {
   std::string text;      // "line 3: what is wrong"
 };
 
+// A line of the ignore file that is in force.
+struct IgnoreRule {
+  std::size_t line = 0;  // from 1
+  std::string text;      // as it is written
+  bool includes() const { return text.starts_with("+ "); }
+  std::string_view pattern() const {
+    return std::string_view(text).substr(includes() || text.starts_with("- ") ? 2 : 0);
+  }
+};
+
+// Removes the first line from `text`, and returns it without its end: LF, CRLF or CR.
+std::string_view take_ignore_line(std::string_view& text);
+
 // The ignore rules of one folder, in the format of rsync --exclude-from. "- PATTERN" or a bare
 // PATTERN excludes, "+ PATTERN" includes, and "!" clears the rules above it. Lines that begin with
 // '#' or ';' are comments.
@@ -35,8 +48,9 @@ struct IgnoreProblem {
 class IgnoreRules {
  public:
   IgnoreRules() = default;
-  // Parses the file. Rules that are malformed or beyond the limits are listed in problems().
-  static IgnoreRules parse(std::string_view text);
+  // Parses the file's bytes, which decode_text() decodes. Rules that are malformed or beyond the
+  // limits are listed in problems(). `folder_path` only serves warnings(); see rule_mistake().
+  static IgnoreRules parse(std::string_view bytes, std::string_view folder_path = "");
   // Returns rules that also exclude these paths and their subtrees. Their text() differs too.
   IgnoreRules without(std::span<const std::string> paths) const;
 
@@ -52,26 +66,45 @@ class IgnoreRules {
     return ignores(path, false) && ignores(path, true);
   }
 
+  // Why ignores() answers as it does. It refers to these rules and to the path that was asked.
+  struct Decision {
+    bool ignored = false;
+    const IgnoreRule* rule = nullptr;  // null if none matches, or if the path needs no rule
+    std::string_view matched{};        // the path, or the excluded directory above it
+  };
+  Decision decide(std::string_view path, bool is_directory) const;
+
+  // Names the first rule of the opposite sense that keeps another from ever having its effect.
+  struct Overruling {
+    std::size_t line = 0;  // 0 if there is none
+    bool excludes_parent = false;
+  };
+  // `rule` is one of rules(), or would be appended to them. Judges by typical paths that it
+  // matches.
+  Overruling overruling(const IgnoreRule& rule) const;
+
+  const std::vector<IgnoreRule>& rules() const { return rules_; }
   bool empty() const { return size() == 0; }
   std::size_t size() const { return patterns_.size() + left_out_.size(); }
   const std::vector<IgnoreProblem>& problems() const { return problems_; }
   // The lines that are in force, but look like mistakes.
   const std::vector<IgnoreProblem>& warnings() const { return warnings_; }
-  // Returns the text that was parsed.
+  // Returns the bytes that were parsed.
   const std::string& text() const { return text_; }
   // Return the size of the parsed text and the paths of without(), which text() has both.
   std::size_t file_bytes() const { return file_bytes_; }
   const std::set<std::string, std::less<>>& left_out() const { return left_out_; }
 
  private:
-  void warn_if_useless(std::size_t number, std::string_view line);
-  bool take_line(std::size_t number, std::string_view line);
-  bool excludes_next(PatternSet::Walk& walk) const;
+  void take_lines(std::string_view text, std::string_view folder_path);
+  bool take_line(IgnoreRule rule, std::string_view folder_path);
+  void find_useless_rules(std::string_view folder_path);
+  Decision decide_next(PatternSet::Walk& walk) const;
 
   std::string text_;
   std::size_t file_bytes_ = 0;
   PatternSet patterns_;
-  std::vector<bool> includes_;                   // by the number of the pattern
+  std::vector<IgnoreRule> rules_;                // by the number of the pattern
   std::set<std::string, std::less<>> left_out_;  // see without()
   std::vector<IgnoreProblem> problems_, warnings_;
 };

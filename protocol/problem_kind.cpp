@@ -31,6 +31,8 @@ constexpr ProblemTraits kProblemKinds[] = {
      "Run chrony or ntpd on all servers."},
     {ProblemKind::disk_error, "disk_error", Severity::warning, true,
      "Check dmesg for disk errors, and test the disk."},
+    {ProblemKind::disk_quota, "disk_quota", Severity::warning, true,
+     "Raise the quota of the file's owner or group, or delete some of that user's files."},
     {ProblemKind::stalled, "stalled", Severity::warning, true,
      "Check dmesg and any virus scanner, then restart Syncline."},
     {ProblemKind::backlog, "backlog", Severity::warning, false,
@@ -66,28 +68,28 @@ constexpr ProblemTraits kProblemKinds[] = {
     {ProblemKind::hook, "hook", Severity::warning, false,
      "Fix the hook's program. Its error output is in Syncline's log."},
     {ProblemKind::ignore_rules, "ignore_rules", Severity::warning, true,
-     "Correct .synclineignore as the site's user."},
+     "To see the rules that are in force, run: syncline ignore list"},
     {ProblemKind::unknown_owner, "unknown_owner", Severity::warning, true,
      "Create that user or group, and run Syncline as root."},
     {ProblemKind::private_directory, "private_directory", Severity::warning, false,
-     "Give the directory to the site's user, or add it to .synclineignore as that user."},
+     "Give the directory to the site's user, or leave it out with `syncline ignore add`."},
     {ProblemKind::folder_paused, "folder_paused", Severity::warning, true,
      "To continue syncing, run: syncline folder resume"},
     {ProblemKind::one_way, "one_way", Severity::warning, true, "See: syncline folder list"},
     {ProblemKind::old_release, "old_release", Severity::warning, false,
      "Upgrade the older server, one release at a time."},
     {ProblemKind::useless_rule, "useless_rule", Severity::note, false,
-     "Correct that line of .synclineignore as the site's user."},
+     "Replace that rule, with `syncline ignore remove --line` and `syncline ignore add`."},
     {ProblemKind::old_file, "old_file", Severity::note, false,
      "Remove the file from the server and its image, or replicate it, as the message says."},
     {ProblemKind::repeated_conflicts, "repeated_conflicts", Severity::note, false,
-     "Add the file to .synclineignore as the site's user, or let only one server write to it."},
+     "Leave the file out with `syncline ignore add`, or let only one server write to it."},
     {ProblemKind::other_mount, "other_mount", Severity::note, true,
      "Mount it elsewhere, and add it as a folder."},
     {ProblemKind::unread_file, "unread_file", Severity::note, true,
-     "Wait until the program closes the file, or add it to .synclineignore as the site's user."},
+     "Wait until the program closes the file, or leave it out with `syncline ignore add`."},
     {ProblemKind::unsupported_file, "unsupported_file", Severity::note, true,
-     "As the site's user, rename or remove the file, or add it to .synclineignore."},
+     "As the site's user, rename or remove the file. Or leave it out with `syncline ignore add`."},
     {ProblemKind::stuck_path, "stuck_path", Severity::note, true, "See: syncline explain PATH"},
     {ProblemKind::unknown, "unknown", Severity::note, true,
      "That server runs another release. Run on that server: syncline doctor"},
@@ -122,6 +124,8 @@ ProblemKind problem_kind_of(const Error& error) {
       return ProblemKind::disk_error;
     case Error::Cause::private_directory:
       return ProblemKind::private_directory;
+    case Error::Cause::quota:
+      return ProblemKind::disk_quota;
     case Error::Cause::other:
       break;
   }

@@ -107,6 +107,9 @@ class ChangeDetector {
   std::uint64_t missed_changes() const { return reads_.missed.total(); }
   // Returns the number of rules in the ignore file.
   std::size_t rules() const { return exclusions_.file_rules().size(); }
+  const Exclusions& exclusions() const { return exclusions_; }
+  // See IgnoreFollower::adopt().
+  void adopt_ignore_rules(IgnoreRules rules) { ignore_file_.adopt(std::move(rules)); }
   // True while the ignore file has lost rules, and is to be read again before that takes effect.
   bool awaits_ignore_file() const { return ignore_file_.is_waiting(); }
   // Returns the directories on which other file systems are mounted.

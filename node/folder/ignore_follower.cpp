@@ -10,8 +10,12 @@ namespace syncline {
 namespace {
 constexpr std::chrono::seconds kShortenedRulesWait{10};
 
-Result<IgnoreRules> read_rules(FileSystem& fs) {
-  return read_ignore_file(fs).map([](const auto& text) { return IgnoreRules::parse(text); });
+Result<IgnoreRules> read_rules(FileSystem& fs, const std::string& folder_path) {
+  return read_ignore_file(fs).map([&](const std::string& text) {
+    IgnoreRules rules = IgnoreRules::parse(text, folder_path);
+    if (rules.warnings().empty()) return rules;
+    return IgnoreRules::parse(text, folder_path_for_rules(fs, folder_path));
+  });
 }
 }  // namespace
 
@@ -28,13 +32,14 @@ std::string IgnoreFollower::stored_name() const {
 
 Status IgnoreFollower::open(FileSystem& fs) {
   const std::optional<std::string> last = context_.index.meta(stored_name());
-  auto found = read_rules(fs);
+  auto found = read_rules(fs, context_.options.path);
   const bool is_unreadable = !found && found.error().code != Error::Code::busy &&
                              found.error().code != Error::Code::unsupported;
   if (is_unreadable && !last)
     return fail(found.error().code, fmt::format("{}: {}", kIgnoreFile, found.error().message));
-  const bool is_new = accepts(found, last.value_or(""), false);
-  set_rules(is_new ? *std::move(found) : IgnoreRules::parse(last.value_or("")));
+  const bool is_current =
+      accepts(found, last.value_or(""), false) || (found && found->text() == last);
+  set_rules(is_current ? *std::move(found) : IgnoreRules::parse(last.value_or("")));
   return {};
 }
 
@@ -42,12 +47,21 @@ void IgnoreFollower::read(bool has_waited) {
   const auto folder = context_.options.slot->get();
   if (!folder) return shortened_.reset();
   context_.scheduler.run(
-      std::string(kIgnoreFile), Priority::ordinary, [folder] { return read_rules(*folder->fs); },
+      std::string(kIgnoreFile), Priority::ordinary,
+      [folder, path = context_.options.path] { return read_rules(*folder->fs, path); },
       [this, has_waited](Result<IgnoreRules> found) {
         if (!accepts(found, exclusions_.file_rules().text(), has_waited)) return;
         set_rules(*std::move(found));
         changed_();
       });
+}
+
+void IgnoreFollower::adopt(IgnoreRules rules) {
+  shortened_.reset();
+  problem_.clear();
+  if (rules.text() == exclusions_.file_rules().text()) return;
+  set_rules(std::move(rules));
+  changed_();
 }
 
 bool IgnoreFollower::accepts(Result<IgnoreRules>& found, const std::string& last, bool has_waited) {

@@ -21,6 +21,9 @@ class IgnoreFollower {
   Status open(FileSystem& fs);
   // Reads the file on a worker.
   void reread() { read(false); }
+  // Sets the rules that a command has just written, without the wait for a shortened file. The
+  // write must have run on the strand kIgnoreFile, so that no older read can follow.
+  void adopt(IgnoreRules rules);
   // True while the file is missing or shortened, and that has not taken effect yet.
   bool is_waiting() const { return shortened_.has_value(); }
   // Returns why the rules are not those of the file, for `status`; empty if they are.

@@ -187,19 +187,19 @@ class Conflicts(e2e_case.ClusterTest):
         self.edit_apart("page.html", "first", "third")
         self.wait_conflicts(1)
         for count in range(1, 5):
-            self.assertNotIn(".synclineignore", second.cli("status").stdout)
+            self.assertNotIn("syncline ignore", second.cli("status").stdout)
             self.edit_apart(log, f"first {count}", f"third {count}")
             self.wait_conflicts(1 + min(count, 3))
         advice = e2e_case.wait_until(
             lambda: re.search(
-                r"on [^:]*web2[^:]*: .*add the line `(.*?)` .* as the site's user, "
-                r"and run `syncline (.*?)`",
+                r"on [^:]*web2[^:]*: .*run `syncline (ignore add .*?)`, "
+                r"and then `syncline (.*?)`",
                 second.cli("status").stdout,
             ),
             lambda: "status names the log: " + second.cli("status").stdout,
             self.deadline(20),
         )
-        (second.folder / ".synclineignore").write_text(advice[1] + "\n")
+        second.command(*shlex.split(advice[1]))
         self.assertEqual("dropped 3 conflicts\n", second.command(*shlex.split(advice[2])))
         self.assertEqual(["page.html"], [conflict["path"] for conflict in self.wait_conflicts(1)])
         e2e_case.wait_until(

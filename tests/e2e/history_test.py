@@ -3,6 +3,7 @@
 import datetime
 import os
 import re
+import shlex
 import shutil
 import sys
 
@@ -399,8 +400,8 @@ class HistoryTest(e2e_case.ClusterTest):
             self.until(
                 lambda: f"are from {backups}/. If" in node.cli("status").stdout, "status names it"
             )
-        line = re.search("add the line `(.*?)`", " ".join(two.cli("doctor").stdout.split()))[1]
-        (one.folder / ".synclineignore").write_text(line + "\n")
+        doctor = " ".join(two.cli("doctor").stdout.split())
+        two.command(*shlex.split(re.search("`syncline (ignore add .*?)`", doctor)[1]))
         self.until(
             lambda: all(node.status()["folders"][0]["rules"] == 1 for node in self.farm.nodes),
             "the rule counts",

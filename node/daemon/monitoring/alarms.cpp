@@ -4,7 +4,7 @@
 #include <spdlog/spdlog.h>
 
 #include "node/daemon/folders/command_paths.h"
-#include "node/daemon/monitoring/ignore_advice.h"
+#include "protocol/ignore_mistake.h"
 #include "protocol/text/plural.h"
 #include "protocol/text/text.h"
 
@@ -41,13 +41,15 @@ std::string alarm_text(const AlarmStatus& alarm, const std::string& folder,
                       shell_word(folder), shell_word(alarm.node));
   if (!alarm.over_quota && alarm.held_on.empty())
     return text + ". If it was intended, you need not do anything, because the alarm ends in a day";
-  text += "; to accept it, run `syncline approve`";
+  text += fmt::format("; to accept it, run `syncline approve --folder {} --server {}`",
+                      shell_word(folder), shell_word(alarm.node));
   constexpr std::size_t kLongestName = 200;  // an application chooses it, and status has a limit
   if (directory.empty() || directory.size() > kLongestName) return text;
   return text + fmt::format(
                     ". Most old versions are from {}/. If that directory contains only backups, "
-                    "logs or caches, {} before you approve",
-                    printable(directory), ignore_advice(literal_pattern(directory) + '/'));
+                    "logs or caches, run `{}` before you approve",
+                    printable(directory),
+                    ignore_add_command(folder, literal_pattern(directory) + '/'));
 }
 
 // All servers that have a folder list the same alarms.

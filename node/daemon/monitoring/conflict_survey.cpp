@@ -3,50 +3,55 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <map>
+#include <utility>
 
-#include "node/daemon/monitoring/ignore_advice.h"
 #include "node/daemon/monitoring/log_pattern.h"
-#include "protocol/limits.h"
+#include "protocol/ignore_mistake.h"
 #include "protocol/text/text.h"
 
 namespace syncline {
 
+void ConflictSurvey::end_path(const Index& index, FolderId folder, std::size_t limit) {
+  constexpr std::size_t kMaxNamed = 8;
+  const std::size_t open = std::exchange(pass_.open, 0);
+  const std::size_t old = std::exchange(pass_.old, 0);
+  pass_.found.old += old;
+  if (open < limit || old == open || pass_.found.repeated.size() == kMaxNamed) return;
+  if (open > limit || !index.resolved_conflicts_of(folder, pass_.path, {}, 1).empty())
+    pass_.found.repeated.push_back(pass_.path);
+}
+
 const ConflictSurvey::Findings& ConflictSurvey::findings(const Index& index, FolderId folder,
                                                          std::size_t limit, Now now) {
   constexpr std::uint64_t kWarnMs = 7 * 24 * 3'600'000ULL, kReuseMsPerConflict = 2;
-  constexpr std::size_t kMaxNamed = 8;
+  constexpr std::size_t kPage = 4096;
   const std::uint64_t count = index.counts(folder).open_conflicts;
   findings_.old = std::min(findings_.old, count);
   if (count < limit) findings_.repeated.clear();
+  if (count == 0) pass_ = {};
   if (count == 0 || now.mono_ms < next_survey_ms_) return findings_;
-  const std::vector<Conflict> open = index.conflicts(folder, false, limits::conflicts_listed);
-  next_survey_ms_ = now.mono_ms + open.size() * kReuseMsPerConflict;
-  findings_ = {};
-  struct Counts {
-    std::size_t open = 0, old = 0;
-  };
-  std::map<std::string_view, Counts> paths;
-  for (const Conflict& conflict : open) {
-    Counts& counts = paths[conflict.loser.path];
-    ++counts.open;
-    if (conflict.detected.ms() + kWarnMs <= now.wall_ms) ++counts.old;
+  const auto page = index.open_conflicts_after(folder, pass_.path, pass_.loser, kPage);
+  for (const Conflict& conflict : page) {
+    if (conflict.loser.path != pass_.path) end_path(index, folder, limit);
+    pass_.path = conflict.loser.path;
+    pass_.loser = conflict.loser.dot;
+    ++pass_.open;
+    if (conflict.detected.ms() + kWarnMs <= now.wall_ms) ++pass_.old;
   }
-  for (const auto& [path, counts] : paths) {
-    findings_.old += counts.old;
-    if (counts.open < limit || counts.old == counts.open || findings_.repeated.size() == kMaxNamed)
-      continue;
-    if (counts.open > limit || !index.resolved_conflicts_of(folder, path, {}, 1).empty())
-      findings_.repeated.emplace_back(path);
-  }
+  if (page.size() == kPage) return findings_;
+  end_path(index, folder, limit);
+  findings_ = std::exchange(pass_, {}).found;
+  findings_.old = std::min(findings_.old, count);
+  next_survey_ms_ = now.mono_ms + count * kReuseMsPerConflict;
   return findings_;
 }
 
-std::string repeated_conflicts_text(const std::string& root, const std::string& path) {
+std::string repeated_conflicts_text(const std::string& folder, const std::string& root,
+                                    const std::string& path) {
   return fmt::format(
       "several servers write to this file, and only its newest conflicts stay open; if it is a "
-      "log or a cache, {}, and run `syncline conflicts drop {}`",
-      ignore_advice(log_pattern(path)), shell_word(root + '/' + path));
+      "log or a cache, run `{}`, and then `syncline conflicts drop {}`",
+      ignore_add_command(folder, log_pattern(path)), shell_word(root + '/' + path));
 }
 
 }  // namespace syncline

@@ -67,6 +67,11 @@ std::string Problems::first_below(const std::string& directory) const {
 
 void Problems::append_to(std::vector<ProblemView>& views) const {
   for (const auto& [path, view] : listed_) views.push_back(view);
+  if (listed_.size() < kMaxProblems) return;
+  views.push_back({folder_, "",
+                   "only the first " + std::to_string(kMaxProblems) +
+                       " problems are listed and counted; there may be more",
+                   env_.now.wall_ms, ProblemKind::stuck_path});
 }
 
 void Problems::clear_ignored(const IgnoreRules& rules) {
@@ -151,6 +156,8 @@ void Problems::report_stuck(const std::string& path, std::string why, ProblemKin
   // first one, because each measurement visits all stuck paths.
   if (stuck_.empty()) env_.post(folder_, {}, LagChanged{});
   if (stuck_.size() < kMaxStuck || is_stuck(path)) stuck_[path] = lacks_space;
+  over_quota_.erase(path);
+  if (kind == ProblemKind::disk_quota && is_stuck(path)) over_quota_.insert(path);
   // The Backlog, which retries pending versions, skips unsupported paths, but must retry this one
   // when there is free space again.
   if (lacks_space) unsupported_.erase(path);
@@ -188,7 +195,7 @@ void Problems::report_unavailable(const std::string& path, Search search) {
   if (search == Search::postponed) {
     report_stuck(path,
                  "no reachable server can send this file now, because it keeps changing or cannot "
-                 "be read there; if it is a log, add it to .synclineignore as the site's user",
+                 "be read there; if it is a log, leave it out with `syncline ignore add`",
                  ProblemKind::unread_file);
   } else {
     report_stuck(path, "no reachable server has this file's content; waiting for one that does",
@@ -227,6 +234,7 @@ void Problems::mark_locked_out(const std::string& path) {
 }
 
 void Problems::clear_stuck(const std::string& path) {
+  over_quota_.erase(path);
   locked_out_.erase(path);
   unavailable_.erase(path);
   clear(path);
@@ -258,6 +266,8 @@ void Problems::check_invariants(InvariantReport& report) const {
     expect(is_stuck(path), "an unavailable path is stuck", path);
   for (const std::string& path : locked_out_)
     expect(is_stuck(path), "a locked-out path is stuck", path);
+  for (const std::string& path : over_quota_)
+    expect(is_stuck(path), "a path over its quota is stuck", path);
   unreadable_.check_invariants(report);
 }
 

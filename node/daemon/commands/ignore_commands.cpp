@@ -1,0 +1,197 @@
+#include "node/daemon/commands/ignore_commands.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "node/daemon/folders/command_paths.h"
+#include "node/home/ignore_editor.h"
+#include "node/replica/base/entries.h"
+#include "protocol/text/native_path.h"
+
+namespace syncline {
+namespace {
+
+// A folder that is not open has not read its file, or no longer follows it.
+Status check_follows_ignore_file(const LocalFolder& folder) {
+  if (folder.runner->open()) return {};
+  return fail(Error::Code::refused,
+              fmt::format("the folder {} is paused or stopped, so its rules are not in force; see: "
+                          "syncline status",
+                          folder.home.name));
+}
+
+IgnoreListReply::Folder listed_ignore_rules(const LocalFolder& folder) {
+  IgnoreListReply::Folder listed{folder.home.name, folder.path()};
+  if (const Status open = check_follows_ignore_file(folder); !open) {
+    listed.problems.push_back({0, open.error().message});
+    return listed;
+  }
+  const FolderRunner& runner = *folder.runner;
+  const IgnoreRules& rules = runner.exclusions().file_rules();
+  for (const IgnoreRule& rule : rules.rules()) listed.rules.push_back({rule.line, rule.text});
+  if (!runner.ignore_problem().empty()) listed.problems.push_back({0, runner.ignore_problem()});
+  if (runner.awaits_ignore_file())
+    listed.problems.push_back({0, "it has been shortened, which takes effect in a few seconds"});
+  for (const auto* list : {&rules.problems(), &rules.warnings()}) {
+    for (const IgnoreProblem& problem : *list)
+      listed.problems.push_back({problem.line, problem.text});
+  }
+  std::ranges::stable_sort(listed.problems, {}, &IgnoreLine::line);
+  return listed;
+}
+
+// An edit of a file that is not the cluster's would replace the rules of all servers, or none.
+Status check_may_edit_rules(const LocalFolder& folder, ReplicaDriver& driver) {
+  if (folder.home.settings.mode == FolderMode::receive_only)
+    return fail(Error::Code::refused,
+                fmt::format("the folder {} is receive-only on this server, so no other server "
+                            "would get the change; run this command on a server that sends",
+                            folder.home.name));
+  if (Status open = check_follows_ignore_file(folder); !open) return open;
+  const PathEntry entry = driver.index().get(folder.id(), kIgnoreFile).value_or(PathEntry{});
+  if (entry.pending() || (!driver.replica().role().fully_synced && !core::shows_version(entry)))
+    return fail(Error::Code::busy,
+                "this server does not have the cluster's ignore rules yet; try again in a moment, "
+                "or on another server");
+  return {};
+}
+
+// Counts the replicated files that each added rule excludes. Its tasks keep it alive.
+struct IgnoredFileCount {
+  IndexReader index;
+  FolderId folder;
+  EditedRules edited;
+  ControlAnswer answer;
+  std::string after{};
+
+  // Runs on a worker, for one page of the index. Returns false at the end.
+  bool count_page() {
+    std::map<std::size_t, IgnoreEditReply::Rule*> by_line;
+    for (IgnoreEditReply::Rule& rule : edited.reply.rules) by_line[rule.line] = &rule;
+    const auto page = index.below(folder, "", after, 4 * core::kPageEntries);
+    for (const auto& [path, entry] : page) {
+      if (!core::exists(entry) || core::live_kind(entry) == Kind::directory) continue;
+      const auto decision = edited.rules.decide(path, false);
+      if (!decision.ignored || !decision.rule) continue;
+      if (const auto added = by_line.find(decision.rule->line); added != by_line.end()) {
+        ++added->second->files;
+        added->second->bytes += entry.live->content.size;
+      }
+    }
+    if (!page.empty()) after = page.back().first;
+    return !page.empty();
+  }
+};
+
+void count_ignored_files(const std::shared_ptr<IgnoredFileCount>& count, WorkScheduler& scheduler) {
+  scheduler.run(
+      "", Priority::ordinary, [count] { return count->count_page(); },
+      [count, &scheduler](bool has_more) {
+        if (has_more) return count_ignored_files(count, scheduler);
+        count->answer(count->edited.reply);
+      });
+}
+
+// A relative path that names no folder has a meaning in each of them.
+Result<std::vector<Folders::Location>> places_to_check(const IgnoreCheckRequest& request,
+                                                       const Folders& folders,
+                                                       ReplicaDriver& driver) {
+  const CommandPaths paths(driver, folders);
+  const std::string path = with_slashes(request.path), first = path.substr(0, path.find('/'));
+  std::vector<std::string> names{request.folder};
+  if (request.folder.empty() && !first.empty() && !is_absolute_path(path) &&
+      !folders.id_of(first)) {
+    names.clear();
+    for (const auto& folder : folders.all()) {
+      if (!folder->home.removing) names.push_back(folder->home.name);
+    }
+  }
+  std::vector<Folders::Location> places;
+  for (const std::string& name : names) {
+    const auto place = paths.locate(name, request.path);
+    if (!place) return tl::unexpected(place.error());
+    if (names.size() == 1 || place->folder->runner->open()) places.push_back(*place);
+  }
+  if (places.empty()) return fail(Error::Code::refused, "all folders are paused or stopped");
+  return check_follows_ignore_file(*places.front().folder).map([&] { return places; });
+}
+
+// What a worker needs to decide one path.
+struct IgnoreQuestion {
+  std::string folder, path;
+  std::shared_ptr<OpenFolder> open;
+  std::shared_ptr<const IgnoreRules> rules;
+
+  IgnoreCheckReply::Verdict verdict(bool is_directory) const {
+    const auto stat = open->fs->stat(path);
+    is_directory |= stat ? stat->type == FileType::directory
+                         : stat.error().cause == Error::Cause::private_directory;
+    const auto [ignored, rule, matched] = rules->decide(path, is_directory);
+    return {
+        folder, path, ignored, rule ? rule->line : 0, rule ? rule->text : "", std::string(matched)};
+  }
+};
+
+}  // namespace
+
+Result<ControlReply> list_ignore_rules(const IgnoreListRequest& request, const Folders& folders) {
+  const auto named = folders.named(request.folder);
+  if (!named) return tl::unexpected(named.error());
+  IgnoreListReply reply;
+  for (const auto& folder : folders.all()) {
+    if (!folder->home.removing && (request.folder.empty() || folder.get() == *named))
+      reply.folders.push_back(listed_ignore_rules(*folder));
+  }
+  return reply;
+}
+
+void change_ignore_rules(const IgnoreEditRequest& request, const Folders& folders,
+                         ReplicaDriver& driver, WorkScheduler& scheduler, ControlAnswer answer) {
+  auto named = folders.named_or_only(request.folder);
+  if (!named && request.folder.empty()) named.error().message += "; add --folder NAME";
+  if (!named) return answer(tl::unexpected(named.error()));
+  const LocalFolder& folder = **named;
+  if (const Status may = check_may_edit_rules(folder, driver); !may)
+    return answer(tl::unexpected(may.error()));
+  const auto open = folder.runner->open();
+  const auto edit = [open, path = folder.path(), request] {
+    return open->fs->check_root().and_then(
+        [&] { return edit_ignore_rules(*open->fs, path, request); });
+  };
+  const bool counts = request.action == IgnoreEditRequest::Action::add;
+  const auto finish = [&folders, &driver, &scheduler, open, id = folder.id(),
+                       name = folder.home.name, counts,
+                       answer = std::move(answer)](Result<EditedRules> edited) {
+    if (!edited) return answer(tl::unexpected(edited.error()));
+    edited->reply.folder = name;
+    if (FolderRunner* runner = folders.runner(id); runner && runner->open() == open)
+      runner->adopt_ignore_rules(edited->rules);
+    if (!counts) return answer(edited->reply);
+    count_ignored_files(std::make_shared<IgnoredFileCount>(IgnoredFileCount{
+                            IndexReader(driver.kv()), id, *std::move(edited), answer}),
+                        scheduler);
+  };
+  scheduler.run(std::string(kIgnoreFile), Priority::ordinary, edit, finish);
+}
+
+void check_ignored_path(const IgnoreCheckRequest& request, const Folders& folders,
+                        ReplicaDriver& driver, WorkScheduler& scheduler, ControlAnswer answer) {
+  const auto places = places_to_check(request, folders, driver);
+  if (!places) return answer(tl::unexpected(places.error()));
+  std::vector<IgnoreQuestion> questions;
+  for (const auto& [folder, path] : *places) {
+    questions.push_back(
+        {folder->home.name, path, folder->runner->open(), folder->runner->exclusions().rules()});
+  }
+  const auto decide = [questions, is_directory = request.directory] {
+    IgnoreCheckReply reply;
+    for (const IgnoreQuestion& question : questions)
+      reply.paths.push_back(question.verdict(is_directory));
+    return reply;
+  };
+  scheduler.run("", Priority::ordinary, decide,
+                [answer = std::move(answer)](const IgnoreCheckReply& reply) { answer(reply); });
+}
+
+}  // namespace syncline
