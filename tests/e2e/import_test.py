@@ -82,6 +82,20 @@ WORDS_AND_RULES = {
         "rsync -a --port={port} --include=tmp --exclude=/cache 127.0.0.1::www/up/ {b}/up/",
     ),
 }
+PULL = "rsync -a --port={port} 127.0.0.1::www/ {b}/up/"
+SPELLINGS = {
+    "comments end with a backslash": (
+        "path = {a}/up\n# D:\\site\\\nexclude = cache/\n# \udca6\udca8\udca5\\\ninclude = tmp",
+        PULL,
+    ),
+    "blanks behind a backslash": ("path = {a}/up\nexclude = tmp/ \\  \r\n  cache/", PULL),
+    "a global section": ("path = {a}/up\n[ Global ]\nexclude = cache/", PULL),
+    "a module keeps the global value of its moment": (
+        "path = {a}/up\n[global]\nexclude = tmp/\n[late]\npath = {a}/up\n[global]\nexclude = cache/",
+        "rsync -a --port={port} 127.0.0.1::late/ {b}/up/",
+    ),
+    "a module in two sections": ("path = {a}/up\n[x]\npath = /x\n[WWW]\nexclude = cache/", PULL),
+}
 
 
 def files_below(root):
@@ -169,8 +183,9 @@ class Oracle(e2e_case.ClusterTest):
                     os.makedirs(command.split(" has its copy in ")[1], exist_ok=True)
                     if job:
                         self.run_job(job)
-            elif words[0] != "syncline":
-                subprocess.run(["sh", "-c", command], check=True)
+            elif words[1] == "ignore":  # no option can follow its rules
+                done = self.farm.syncline(*words[1:3], "--home", node.home, *words[3:])
+                self.assertEqual(0, done.returncode, done.stderr)
             elif words[1] == "folder":
                 node.command(*words[1:])
             else:
@@ -182,7 +197,8 @@ class Oracle(e2e_case.ClusterTest):
 
     def check(self, module, line):
         self.conf.write_text(
-            f"use chroot = no\nmunge symlinks = no\n{self.daemon_user}[www]\n{module}\n"
+            f"use chroot = no\nmunge symlinks = no\n{self.daemon_user}[www]\n{module}\n",
+            errors="surrogateescape",
         )
         self.write_trees()
         self.run_job(line)
@@ -253,6 +269,42 @@ class Oracle(e2e_case.ClusterTest):
 
     def test_words_and_rules(self):
         self.check_all(WORDS_AND_RULES)
+
+    def test_spellings_of_a_configuration(self):
+        self.check_all(SPELLINGS)
+
+    def imported(self, *words):
+        done = self.farm.syncline("import", *words, "--json")
+        self.assertEqual(0, done.returncode, done.stdout + done.stderr)
+        return [(each["path"], each["rules"]) for each in json.loads(done.stdout)["folders"]]
+
+    def test_files_as_editors_save_them(self):
+        conf, rules, batch = (self.farm.directory / name for name in ("c", "rules", "my job.BAT"))
+        for encoding in ("utf-8", "utf-8-sig", "utf-16"):
+            for path, text in {
+                conf: f"[up]\npath = /srv/bücher\nexclude from = {rules}",
+                rules: "müll/\n*.tmp",
+                batch: "set X=--exclude=größe\nRSYNC.EXE -a %X% app1::up/ /cygdrive/d/up/",
+            }.items():
+                path.write_text(text, encoding=encoding, newline="\r\n")
+            self.assertEqual(
+                [("/srv/bücher", ["- müll/", "- *.tmp", "- größe"])],
+                self.imported(conf, "--client", batch),
+            )
+
+    def test_a_file_from_cron_d(self):
+        table = self.farm.directory / "cron.d/uploads"
+        table.parent.mkdir()
+        table.write_text(
+            "# don't rsync C:\\old\nMAILTO = root\n\n0 3 * * * root logrotate -f /etc/x\n"
+            "* * * * * root rsync -a --exclude='*.exe' /srv/up/ web2:/srv/up/ # uploads\n"
+        )
+        for words in ([table], ["--client", table]):
+            self.assertEqual([("/srv/up", ["- *.exe"])], self.imported(*words))
+        table.write_text("#!/bin/sh\nrsync -a /srv/up/ web2:/srv/up/\n")
+        self.assertIn(
+            "uploads:2 is no line of a crontab", self.farm.syncline("import", table).stderr
+        )
 
 
 if __name__ == "__main__":

@@ -1,7 +1,6 @@
 """Two Windows servers leave cwRsync: the installer, the commands of `import`, and the service."""
 import json
 import pathlib
-import shutil
 import subprocess
 import tempfile
 import unittest
@@ -68,12 +67,8 @@ class Install(unittest.TestCase):
         token = ""
         for line in json.loads(printed)["commands"]:
             print(line)
-            if line.startswith("rem First copy .synclineignore, keeping its date"):
+            if line.startswith("rem ") and " has its copy in " in line:
                 (self.app2.drive_c / FOLDER).mkdir(parents=True, exist_ok=True)
-                shutil.copy2(
-                    self.app1.drive_c / FOLDER / ".synclineignore", self.app2.drive_c / FOLDER
-                )
-                continue
             if line.startswith("rem "):
                 server = self.app1 if "has the files" in line else self.app2
                 continue

@@ -1,11 +1,12 @@
 #include "cli/setup/import/batch.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <map>
 #include <sstream>
 #include <utility>
 
-#include "cli/setup/import/tables.h"
 #include "protocol/limits.h"
 #include "protocol/text/ascii.h"
 #include "protocol/text/text.h"
@@ -19,7 +20,7 @@ constexpr std::size_t kBatchVariablesMax = 256;
 // An unknown variable, such as %PROGRAMFILES%, stays as it is.
 std::string fill_variables(const std::string& line, const BatchVariables& variables) {
   std::string out;
-  for (std::size_t at = 0; at < line.size() && out.size() < limits::import_line_bytes; ++at) {
+  for (std::size_t at = 0; at < line.size() && out.size() <= limits::import_line_bytes; ++at) {
     const std::size_t end = line[at] == '%' ? line.find('%', at + 1) : line.npos;
     const auto found = end == line.npos
                            ? variables.end()
@@ -34,87 +35,91 @@ std::string fill_variables(const std::string& line, const BatchVariables& variab
   return out;
 }
 
-// Takes NAME=VALUE or "NAME=VALUE".
-void set_variable(std::string text, BatchVariables& variables) {
-  if (text.starts_with('"')) text = text.substr(1, text.rfind('"') - 1);
-  const std::size_t equals = text.find('=');
-  if (equals != text.npos && variables.size() < kBatchVariablesMax)
-    variables[ascii_lower(text.substr(0, equals))] = text.substr(equals + 1);
+// Follows the lines from top to bottom, and forgets each value that may depend on a condition, on a
+// jump or on another script.
+class BatchState {
+ public:
+  const BatchVariables& variables() const { return variables_; }
+
+  // Returns true for a line that does nothing but set a variable.
+  bool take(const std::string& line) {
+    const std::string lower = ascii_lower(line);
+    const std::vector<std::string> words = split_words(lower, Shell::cmd);
+    const auto has = [&](const char* word) { return std::ranges::count(words, word) > 0; };
+    if (lower.starts_with(':') || has("call") || has("endlocal")) variables_.clear();
+    if (lower.starts_with(')') && open_blocks_ > 0) --open_blocks_;
+    if (!words.empty() && words.back().ends_with('(')) ++open_blocks_;
+    if (open_blocks_ == 0 && lower.starts_with("set ") && set(line.substr(4))) return true;
+    if (lower.find("set ") != lower.npos)
+      std::erase_if(variables_, [&](const auto& variable) {
+        return lower.find(variable.first + '=') != lower.npos;
+      });
+    return false;
+  }
+
+ private:
+  // Takes NAME=VALUE or "NAME=VALUE", if no operator or option goes with it.
+  bool set(std::string text) {
+    text.erase(0, text.find_first_not_of(" \t"));
+    const bool is_quoted = text.starts_with('"');
+    const std::size_t end = is_quoted ? text.find('"', 1) : 0;
+    if (text.starts_with('/') || text.find_first_of("&|<>^", end) != text.npos) return false;
+    if (is_quoted) text = text.substr(1, text.rfind('"') - 1);
+    const std::size_t equals = text.find('=');
+    const std::string name = ascii_lower(text.substr(0, equals));
+    if (equals != text.npos &&
+        (variables_.size() < kBatchVariablesMax || variables_.contains(name)))
+      variables_[name] = text.substr(equals + 1);
+    return true;
+  }
+
+  BatchVariables variables_;
+  int open_blocks_ = 0;  // as after `if exist x (`
+};
+
+bool is_batch_comment(const std::string& line) {
+  const std::string first = ascii_lower(line.substr(0, line.find_first_of(" \t")));
+  return first == "rem" || first.starts_with("::");
 }
 
-// `cd C:\rsync` and `echo rsync` are no rsync commands: those have a source and a destination.
-bool runs_rsync(const std::string& lower_line) {
-  const auto words = split_words(lower_line);
-  const auto program = std::ranges::find_if(words, [](const std::string& word) {
-    const std::string name = word.substr(word.find_last_of("/\\") + 1);
-    return name == "rsync" || name == "rsync.exe";
+// `cd C:\rsync` and `echo rsync` are no rsync commands: those have a source and a destination. A
+// program that is an unknown variable may be one, and so may a line that cannot be split.
+bool may_run_rsync(const std::string& line) {
+  const auto commands = split_commands(line, Shell::cmd);
+  if (!commands)
+    return ascii_lower(line).find("rsync") != line.npos && !ascii_lower(line).starts_with("echo");
+  return std::ranges::any_of(*commands, [](const ShellCommand& words) {
+    const std::string first = ascii_lower(words[0].text);
+    if (first == "echo" || first == "set") return false;
+    const bool is_variable = first.ends_with('%') || first.ends_with('!');
+    return is_variable || words.end() - std::ranges::find_if(words, is_rsync) > 2 ||
+           (is_rsync(words[0]) && words.size() > 1 && words[1].flaw);
   });
-  return words.end() - program > 2 && words[0] != "rem" && words[0] != "echo" &&
-         !words[0].starts_with(':');
 }
 
 }  // namespace
 
-std::vector<std::string> rsync_lines_of_batch(std::string_view text) {
-  std::vector<std::string> commands;
-  BatchVariables variables;
+std::vector<ClientLine> rsync_lines_of_batch(std::string_view text, const std::string& file) {
+  std::vector<ClientLine> commands;
+  BatchState state;
   std::istringstream lines{std::string(text)};
+  std::size_t number = 0;
   for (std::string piece, joined;
        commands.size() <= limits::import_clients && std::getline(lines, piece);) {
+    ++number;
     joined += piece.substr(0, piece.find('\r'));
+    joined.erase(0, joined.find_first_not_of("@ \t"));
+    if (is_batch_comment(joined)) joined.clear();
     if (joined.ends_with('^')) {
       joined.pop_back();
       continue;
     }
-    std::string line = fill_variables(std::exchange(joined, ""), variables);
-    line.erase(0, line.find_first_not_of("@ \t"));
-    if (const std::string lower = ascii_lower(line); runs_rsync(lower))
-      commands.push_back(std::move(line));
-    else if (lower.starts_with("set "))
-      set_variable(line.substr(4), variables);
+    std::string line = fill_variables(std::exchange(joined, ""), state.variables());
+    if (!state.take(line) && may_run_rsync(line))
+      commands.push_back(
+          {std::move(line), Shell::cmd, fmt::format("{}:{}", printable(file), number)});
   }
   return commands;
-}
-
-Result<std::vector<std::string>> expand_batch_files(const std::vector<std::string>& clients) {
-  std::vector<std::string> out;
-  for (const std::string& client : clients) {
-    const std::string lower = ascii_lower(client);
-    if (runs_rsync(lower) || !(lower.ends_with(".bat") || lower.ends_with(".cmd"))) {
-      out.push_back(client);
-      continue;
-    }
-    const auto lines = read_import_file(client).map(rsync_lines_of_batch);
-    if (!lines) return lines;
-    if (lines->empty())
-      return fail(Error::Code::invalid,
-                  client + " has no rsync command; give the command itself to --client");
-    out.insert(out.end(), lines->begin(), lines->end());
-  }
-  return out;
-}
-
-std::string cmd_word(std::string_view path) {
-  std::string word = printable(path);
-  std::erase(word, '"');                  // no path has one
-  if (word.ends_with('\\')) word += '.';  // a backslash would escape the quote
-  return '"' + word + '"';
-}
-
-void cmd_append_lines(const std::string& file, const std::vector<std::string>& lines,
-                      std::vector<std::string>& commands) {
-  const auto is_ascii = [](const std::string& line) {
-    return std::ranges::all_of(line, [](unsigned char c) { return c < 0x80; });
-  };
-  if (!std::ranges::all_of(lines, is_ascii)) commands.push_back("chcp 65001");  // UTF-8
-  for (const std::string& line : lines) {
-    std::string command = ">>" + cmd_word(file) + " echo ";
-    for (const char c : printable(line)) {
-      if (std::string_view("^&|<>\"").find(c) != std::string_view::npos) command += '^';
-      command += c;
-    }
-    commands.push_back(std::move(command));
-  }
 }
 
 }  // namespace syncline

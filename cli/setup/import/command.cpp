@@ -1,6 +1,8 @@
+#include <utility>
+
 #include "cli/commands.h"
 #include "cli/output.h"
-#include "cli/setup/import/batch.h"
+#include "cli/setup/import/client_files.h"
 #include "cli/setup/import/import.h"
 
 namespace syncline {
@@ -11,12 +13,13 @@ struct ImportRsync {
   std::vector<std::string> clients;
 };
 
-int run_import(const Context& context, const ImportRsync& import) {
+int run_import(const Context& context, ImportRsync import) {
   if (import.file.empty() && import.clients.empty())
     return usage_error("FILE or --client is required");
+  if (is_in_cron_directory(import.file)) import.clients.push_back(std::exchange(import.file, ""));
   const auto text = import.file.empty() ? Result<std::string>("") : read_import_file(import.file);
   if (!text) return failed(text.error());
-  const auto clients = expand_batch_files(import.clients);
+  const auto clients = client_lines(import.clients);
   if (!clients) return failed(clients.error());
   const ImportResult result =
       import_rsync(*text, import.file == "-" ? "standard input" : import.file, *clients);
@@ -35,7 +38,7 @@ void add_import_command(Command above) {
   auto& options = command.values<ImportRsync>();
   command.option("FILE", options.file, "your rsyncd.conf, if you have one; - reads standard input");
   command.repeated("--client", options.clients,
-                   "a quoted rsync command line, or a .bat or .cmd file; may be repeated");
+                   "a quoted rsync command, a crontab, or a .bat or .cmd file; may be repeated");
   command.with_json();
   command.runs([&options](const Context& context) { return run_import(context, options); });
 }

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "cli/setup/import/tables.h"
+#include "protocol/text/decode.h"
 #include "protocol/text/text.h"
 
 namespace syncline {
@@ -44,6 +45,34 @@ struct ConfSection {
   std::map<std::string_view, std::string> values{};
 };
 
+// rsync knows only comments on lines of their own, but guides print them behind values. A pattern
+// such as #*# is no comment.
+bool has_trailing_comment(std::string_view parameter, const std::string& value) {
+  if ((parameter == "path" || parameter.ends_with(" from")) && value.find('#') != value.npos)
+    return true;
+  return std::ranges::any_of(items(value), [&](const std::string& word) {
+    return word == "#" || word == ";" || (parameter == "path" && word.starts_with(';'));
+  });
+}
+
+// Returns why the line cannot be one of a working rsyncd.conf, or null.
+const char* foreign_line(std::string_view line) {
+  const auto has = [&](std::string_view part) { return line.find(part) != line.npos; };
+  if (has({"\0", 1}))
+    return "has a zero byte, as in UTF-16 without a byte order mark; save a copy as UTF-8";
+  if (has("\r")) return "has a lone carriage return; save a copy with the line ends LF or CRLF";
+  if (line.starts_with('#') || line.starts_with(';')) return nullptr;
+  if (squeezed(line).starts_with("sync{") || has("default.rsync"))
+    return "is from a configuration of lsyncd, which import does not read; give --client the same "
+           "job as an rsync command";
+  if (has("<sersync"))
+    return "is from a configuration of sersync, which import does not read; give --client the "
+           "same job as an rsync command";
+  if (line.starts_with('&'))
+    return "has &include or &merge, which import does not follow; put those lines in its place";
+  return nullptr;
+}
+
 // Takes the parameters that are not set from the global section. See rsyncd.conf(5).
 ImportModule module_of(ConfSection section, const ConfSection& global, const ImportFiles& files) {
   auto& values = section.values;
@@ -53,8 +82,16 @@ ImportModule module_of(ConfSection section, const ConfSection& global, const Imp
     module.ambiguities.push_back(
         printable(fmt::format("[{}]: {}: {}", module.name, parameter, why)));
   };
-  if (module.path.find('%') != std::string::npos)
-    add_ambiguity("path", "has a variable; write its value");
+  for (const char* name :
+       {"path", "filter", "include from", "include", "exclude from", "exclude"}) {
+    if (has_trailing_comment(name, values[name]))
+      add_ambiguity(name, "rsync takes a comment for part of the value; give it a line of its own");
+    if (std::ranges::count(values[name], '%') > 1)
+      add_ambiguity(name, "has a variable; write its value");
+  }
+  if (module.path.starts_with('"') || module.path.starts_with('\''))
+    add_ambiguity("path", "rsync takes quotes for part of the value; remove them");
+  if (values["path"].empty()) add_ambiguity("path", "is missing");
   for (const auto& [name, value] : values) {
     const ConfParameter& parameter = *conf_parameter(name);
     if (parameter.verdict == Verdict::unsupported && !value.empty())
@@ -77,8 +114,9 @@ class ConfReader {
   void line(std::string_view text, std::size_t number) {
     number_ = number;
     text = trimmed(text);
+    if (const char* why = foreign_line(text); why && out_.refusal.empty())
+      out_.refusal = fmt::format("{}:{}: this line {}", printable(file_), number, why);
     if (text.empty() || text.front() == '#' || text.front() == ';') return;
-    if (text.front() == '&') return directive(text);
     if (text.front() == '[') return section(text);
     const std::size_t equals = text.find('=');
     if (equals == text.npos)
@@ -89,37 +127,34 @@ class ConfReader {
   }
 
   ImportConf take(const ImportFiles& files) {
-    for (ConfSection& section : sections_) {
-      ImportModule& module =
-          out_.modules.emplace_back(module_of(std::move(section), global_, files));
-      if (merges_)
-        module.ambiguities.push_back(printable(file_) +
-                                     ": &merge is not followed; put those lines in its place");
-    }
+    for (ConfSection& section : sections_)
+      out_.modules.push_back(module_of(std::move(section), global_, files));
     return std::move(out_);
   }
 
  private:
   void say(std::string option, std::string value, Verdict verdict, std::string text) {
     std::string where = fmt::format("{}:{}", printable(file_), number_);
-    if (in_module_) where += fmt::format(" [{}]", printable(sections_.back().name));
+    if (module_) where += fmt::format(" [{}]", printable(sections_[*module_].name));
     out_.answers.push_back(
         {std::move(where), std::move(option), std::move(value), verdict, std::move(text)});
   }
 
-  // An included file only adds modules. A merged one may change these.
-  void directive(std::string_view text) {
-    merges_ |= text.starts_with("&merge");
-    say("&include", "", Verdict::unknown, "not followed: append that file to this one");
-  }
-
+  // As in rsync's loadparm.c, a name that comes again continues its module, and a new module starts
+  // with the global values of that moment.
   void section(std::string_view text) {
     const std::size_t end = text.find(']');
     const std::string_view name = trimmed(text.substr(1, end == text.npos ? end : end - 1));
-    in_module_ = end != text.npos && !name.empty() && name != "global";
-    if (name == "global") return;
-    if (!in_module_) return say("[", "", Verdict::unknown, "a section without a name");
-    sections_.push_back({std::string(name)});
+    module_.reset();
+    if (squeezed(name) == "global") return;
+    if (end == text.npos || name.empty()) {
+      out_.refusal = fmt::format("{}:{}: write a section as [NAME]", printable(file_), number_);
+      return;
+    }
+    const auto [known, is_new] = by_name_.try_emplace(squeezed(name), sections_.size());
+    module_ = known->second;
+    if (!is_new) return;
+    sections_.push_back({std::string(name), global_.values});
     say("[" + printable(name) + "]", "", Verdict::taken,
         "becomes a folder, of which every server has a copy");
   }
@@ -134,12 +169,20 @@ class ConfReader {
       return say(known->name, std::string(value), Verdict::not_needed,
                  "it is off, and Syncline does not do this either");
     say(known->name, known->shows_value ? printable(value) : "", known->verdict, known->text);
-    (in_module_ ? sections_.back() : global_).values[known->name] = value;
+    (module_ ? sections_[*module_] : global_).values[known->name] = value;
+    const auto [earlier, is_first] = last_answer_.try_emplace({module_, known}, 0);
+    if (!is_first && module_) {
+      out_.answers[earlier->second].verdict = Verdict::not_needed;
+      out_.answers[earlier->second].text = "rsync uses only the last line with this parameter";
+    }
+    earlier->second = out_.answers.size() - 1;
   }
 
   const std::string& file_;
   std::size_t number_ = 0;
-  bool in_module_ = false, merges_ = false;
+  std::optional<std::size_t> module_;  // in sections_; none in the global section
+  std::map<std::string, std::size_t> by_name_;
+  std::map<std::pair<std::optional<std::size_t>, const ConfParameter*>, std::size_t> last_answer_;
   ConfSection global_;
   std::vector<ConfSection> sections_;
   ImportConf out_;
@@ -147,7 +190,11 @@ class ConfReader {
 
 }  // namespace
 
-ImportConf read_conf(std::string_view text, const std::string& file, const ImportFiles& files) {
+// Follows rsync's params.c: a backslash continues a line, also before blanks, but never a comment
+// or a finished section header.
+ImportConf read_conf(std::string_view bytes, const std::string& file, const ImportFiles& files) {
+  const std::string decoded = decode_text(bytes);
+  std::string_view text = decoded;
   ConfReader reader(file);
   std::size_t number = 0;
   std::string joined;  // of lines that end with a backslash
@@ -156,8 +203,12 @@ ImportConf read_conf(std::string_view text, const std::string& file, const Impor
     std::string_view line = text.substr(0, end);
     text.remove_prefix(end == text.npos ? text.size() : end + 1);
     ++number;
-    if (line.ends_with('\r')) line.remove_suffix(1);
-    if (line.ends_with('\\')) {
+    line = line.substr(0, line.find_last_not_of(" \t\r") + 1);
+    if (joined.empty()) line.remove_prefix(std::min(line.find_first_not_of(" \t\\"), line.size()));
+    const bool is_whole =
+        joined.empty() && (line.starts_with('#') || line.starts_with(';') ||
+                           (line.starts_with('[') && line.find(']') != line.npos));
+    if (!is_whole && line.ends_with('\\')) {
       joined += line.substr(0, line.size() - 1);
       continue;
     }

@@ -1,6 +1,7 @@
 #include "cli/setup/import/import.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -12,6 +13,7 @@
 
 #include "cli/setup/import/tables.h"
 #include "cli/site_files.h"
+#include "protocol/ignore.h"
 #include "protocol/limits.h"
 #include "protocol/text/native_path.h"
 #include "protocol/text/text.h"
@@ -43,6 +45,7 @@ Status descend(Side& side, const std::string& relative) {
   std::istringstream names(relative);
   for (std::string name; std::getline(names, name, '/');) {
     if (name.empty() || name == ".") continue;
+    if (!is_utf8(name)) return not_understood(std::string("a path ") + kNotUtf8);
     if (name == ".." || printable(name) != name)
       return not_understood("write its paths without .. and without control characters");
     const auto below = rules_below(side.rules, name);
@@ -124,12 +127,13 @@ void add_note(ImportResult& result, const char* note) {
   if (std::ranges::count(result.notes, note) == 0) result.notes.push_back(note);
 }
 
-void read_line(const std::string& line, const std::string& where, const ImportConf& conf,
+void read_line(const ClientLine& line, const std::string& where, const ImportConf& conf,
                const ImportFiles& files, std::vector<Job>& jobs, ImportResult& result) {
-  const auto commands = line.size() <= limits::import_line_bytes ? rsync_commands(line)
-                                                                 : not_understood("it is too long");
+  const auto commands = line.text.size() <= limits::import_line_bytes
+                            ? rsync_commands(line.text, line.shell)
+                            : not_understood("it is too long");
   if (!commands) return result.ambiguities.push_back(where + ": " + commands.error().message);
-  if (line.find("RSYNC_PASSWORD=") != line.npos)
+  if (line.text.find("RSYNC_PASSWORD=") != std::string::npos)
     add_note(result,
              "servers authenticate with keys; change RSYNC_PASSWORD if you also use it elsewhere");
   for (const ShellCommand& arguments : *commands) {
@@ -202,6 +206,16 @@ void make_folders(const std::vector<Job>& jobs, ImportResult& result) {
   }
 }
 
+// rsync accepts a rule that never matches, but its author wanted something left out.
+void check_rules(const ImportFolder& folder, ImportResult& result) {
+  const auto rules =
+      IgnoreRules::parse(fmt::format("{}\n", fmt::join(folder.rules, "\n")), folder.path);
+  for (const auto* list : {&rules.problems(), &rules.warnings()})
+    for (const auto& [line, text] : *list)
+      result.ambiguities.push_back(printable(
+          fmt::format("{}: the rule \"{}\": {}", folder.name, folder.rules.at(line - 1), text)));
+}
+
 }  // namespace
 
 std::string_view verdict_name(Verdict verdict) {
@@ -211,12 +225,15 @@ std::string_view verdict_name(Verdict verdict) {
 }
 
 ImportResult import_rsync(std::string_view text, const std::string& file,
-                          const std::vector<std::string>& clients, const ImportFiles& files) {
+                          const std::vector<ClientLine>& clients, const ImportFiles& files) {
   const ImportConf conf = read_conf(text, file, files);
+  if (!conf.refusal.empty()) return {{}, {conf.refusal}, {}, {}};
   ImportResult result{conf.answers, {}, {}, {}};
   std::vector<Job> jobs;
   for (std::size_t i = 0; i < clients.size() && i < limits::import_clients; ++i)
-    read_line(clients[i], fmt::format("client {}", i + 1), conf, files, jobs, result);
+    read_line(clients[i],
+              clients[i].where.empty() ? fmt::format("client {}", i + 1) : clients[i].where, conf,
+              files, jobs, result);
   if (clients.empty()) {
     result.notes.push_back(
         "without --client, each module is assumed to be copied completely, to the same path");
@@ -233,6 +250,7 @@ ImportResult import_rsync(std::string_view text, const std::string& file,
     result.ambiguities.push_back(fmt::format("give at most {} jobs", limits::import_clients));
   else
     make_folders(jobs, result);
+  for (const ImportFolder& folder : result.folders) check_rules(folder, result);
   if (jobs.empty() && result.ambiguities.empty())
     result.ambiguities.push_back("there is no module and no job; give the cron line with --client");
   if (!result.ambiguities.empty())

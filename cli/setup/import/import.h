@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "cli/setup/import/shell.h"
 #include "protocol/error.h"
 
 // `syncline import`: translates an rsyncd.conf and its clients' command lines into a Syncline
@@ -53,9 +54,16 @@ Result<std::string> read_import_file(const std::string& name);
 Result<std::string> read_rule_list(const std::string& path);
 using ImportFiles = std::function<Result<std::string>(const std::string& name)>;
 
+// A line that runs rsync. Its source decides which shell reads it, and never its text.
+struct ClientLine {
+  std::string text;
+  Shell shell = Shell::sh;
+  std::string where{};  // "pull.bat:7"; empty for a line that was typed
+};
+
 // `conf` is the text of the file named `file`. `files` reads the lists of rules that a job names.
 ImportResult import_rsync(std::string_view conf, const std::string& file,
-                          const std::vector<std::string>& clients,
+                          const std::vector<ClientLine>& clients,
                           const ImportFiles& files = read_rule_list);
 
 std::string render(const ImportResult& result);

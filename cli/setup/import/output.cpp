@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "cli/setup/import/batch.h"
 #include "cli/setup/import/tables.h"
 #include "cli/table.h"
 #include "protocol/address.h"
@@ -23,6 +22,14 @@ std::string sh_word(const std::string& text) {
   std::string out = "'";
   for (const char c : printable(text)) out += c == '\'' ? "'\\''" : std::string(1, c);
   return out + "'";
+}
+
+// Returns one quoted argument for cmd.exe.
+std::string cmd_word(std::string_view text) {
+  std::string word = "\"";
+  for (const char c : printable(text)) word.append(c == '"' ? 2 : 1, c);
+  if (word.ends_with('\\')) word += '\\';  // a single backslash would escape the quote
+  return word + '"';
 }
 
 // A server's system shows in its path. Windows gets commands for cmd.exe.
@@ -94,31 +101,6 @@ void windows_firewall(const ImportResult& result, std::vector<std::string>& out)
                               fmt::join(networks, ",")));
 }
 
-// Every server needs the rules before its first scan, or it would replicate the files that they
-// exclude. All servers must end up with the same bytes, or the cluster begins with a conflict. The
-// old job may have copied the file meanwhile, so the command appends only the missing rules. It
-// uses dd, because `>>` would follow a symlink of the site.
-void write_ignore_file(const ImportFolder& folder, const std::string& path, bool is_source,
-                       std::vector<std::string>& out) {
-  if (folder.rules.empty()) return;
-  // cmd.exe cannot look for a line reliably, and it ends lines differently. A newer copy
-  // would make `join` stop to ask.
-  if (!is_source && (has_drive(path) || has_drive(folder.path)))
-    return out.push_back(comment(
-        path,
-        "First copy .synclineignore, keeping its date, from the server that has the files into " +
-            path));
-  if (has_drive(path)) return cmd_append_lines(path + "\\.synclineignore", folder.rules, out);
-  std::string rules;
-  for (const std::string& rule : folder.rules) rules += " " + sh_word(rule);
-  out.push_back(
-      fmt::format(R"(f={}; for rule in{}; do grep -qsxFe "$rule" "$f" || printf '%s\n' "$rule" | )"
-                  R"(dd of="$f" oflag=append,nofollow conv=notrunc status=none; done)",
-                  sh_word(path + "/.synclineignore"), rules));
-  // A newer copy would replace the first server's file, and `join` would stop to ask.
-  if (!is_source) out.back() += R"(; touch -hd 2000-01-01 "$f")";
-}
-
 // The node is made with the first folder; the others are added to it.
 void set_up(const ImportResult& result, const ImportFolder& folder, const std::string& path,
             bool is_source, std::vector<std::string>& out) {
@@ -131,7 +113,13 @@ void set_up(const ImportResult& result, const ImportFolder& folder, const std::s
           is_cmd ? ", in cmd.exe as administrator, after you have run the installer" : "")));
   if (is_first && is_cmd) windows_firewall(result, out);
   if (is_first && !is_cmd) firewall(result, out);
-  write_ignore_file(folder, path, is_source, out);
+  // The first scan would publish the files that the rules exclude. A server that joins gets the
+  // rules from the cluster before it publishes anything.
+  if (is_source && !folder.rules.empty()) {
+    out.push_back("syncline ignore add --folder " + path_word(path) + " --");
+    for (const std::string& rule : folder.rules)
+      out.back() += ' ' + (is_cmd ? cmd_word(rule) : sh_word(rule));
+  }
   if (!is_first)
     out.push_back("syncline folder add " + path_word(path) + " --name " +
                   (is_cmd ? cmd_word(folder.name) : sh_word(folder.name)));

@@ -97,14 +97,14 @@ constexpr std::array kParameters = std::to_array<ConfParameter>({
     {"post-xfer exec", false, kDiffers, "[hook] in config.toml runs a program for each event"},
 });
 
+}  // namespace
+
 std::string squeezed(std::string_view name) {
   std::string out;
   for (const char c : name)
     if (c != ' ' && c != '\t') out += ascii_lower(c);
   return out;
 }
-
-}  // namespace
 
 std::span<const ConfParameter> conf_parameters() { return kParameters; }
 

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <array>
 #include <sstream>
 #include <utility>
@@ -5,6 +6,7 @@
 #include "cli/setup/import/tables.h"
 #include "protocol/ignore.h"
 #include "protocol/ignore_pattern.h"
+#include "protocol/text/decode.h"
 #include "protocol/text/native_path.h"
 #include "protocol/text/text.h"
 
@@ -13,6 +15,7 @@ namespace {
 
 Status add_rule(std::string_view sign, std::string_view pattern, Rules& rules) {
   if (pattern.empty()) return {};
+  if (!is_utf8(pattern)) return fail(Error::Code::invalid, std::string("a pattern ") + kNotUtf8);
   if (const auto parsed = IgnorePattern::parse(pattern); !parsed)
     return fail(Error::Code::invalid, "the pattern " + parsed.error().message);
   if (printable(pattern) != pattern)
@@ -49,9 +52,10 @@ Status add_file(std::string_view sign, const std::string& name, const ImportFile
   const auto text = files(path);
   if (!text && text.error().code == Error::Code::refused) return tl::unexpected(text.error());
   if (!text) return fail(Error::Code::io, text.error().message + "; copy that list to this server");
-  std::istringstream lines(*text);
+  std::string list = decode_text(*text);
+  std::ranges::replace(list, '\r', '\n');  // rsync ends a rule at either
+  std::istringstream lines(list);
   for (std::string line; std::getline(lines, line);) {
-    if (line.ends_with('\r')) line.pop_back();
     if (line.starts_with('#') || line.starts_with(';')) continue;
     if (const Status added = add_prefixed(sign, line, rules); !added) return added;
   }

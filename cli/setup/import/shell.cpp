@@ -1,6 +1,7 @@
 #include "cli/setup/import/shell.h"
 
 #include <algorithm>
+#include <cctype>
 #include <optional>
 #include <utility>
 
@@ -16,10 +17,7 @@ bool is_one_of(char c, std::string_view set) { return set.find(c) != set.npos; }
 // See "Shell Command Language" in POSIX.1-2017, sections 2.2 and 2.3.
 class Tokenizer {
  public:
-  explicit Tokenizer(std::string_view line)
-      : line_(line),
-        is_cmd_(line.find(".exe") != line.npos || line.find("/cygdrive/") != line.npos ||
-                line.find(":\\") != line.npos || line.find("\\rsync") != line.npos) {}
+  Tokenizer(std::string_view line, Shell shell) : line_(line), is_cmd_(shell == Shell::cmd) {}
 
   Result<std::vector<ShellCommand>> read() {
     while (at_ < line_.size()) {
@@ -30,6 +28,10 @@ class Tokenizer {
         take_plain(c);
       }
     }
+    if (loses_backslash_)
+      return fail(Error::Code::invalid,
+                  "sh would drop a backslash of this line; if the line is for cmd.exe, save it in "
+                  "a .bat file, and give that file to --client");
     if (quote_) return fail(Error::Code::invalid, "a quote is not closed");
     end_command();
     return std::move(commands_);
@@ -37,6 +39,7 @@ class Tokenizer {
 
  private:
   char next() const { return at_ < line_.size() ? line_[at_] : '\0'; }
+  bool marks_variable(char c) const { return c == '%' || (c == '!' && is_cmd_); }
   ShellWord& word() { return word_ ? *word_ : word_.emplace(); }
   void add(char c, const char* flaw = nullptr) {
     word().text += c;
@@ -67,7 +70,7 @@ class Tokenizer {
       quote_ = 0;
       return;
     }
-    if (c == '%') return add(c, kVariable);  // cmd.exe and cron both ignore the quotes
+    if (marks_variable(c)) return add(c, kVariable);  // cmd.exe and cron both ignore the quotes
     if (quote_ == '\'') return add(c);
     if (c == '\\' && is_one_of(next(), is_cmd_ ? "\"" : "\"\\$`\n")) return add_escaped();
     if (is_one_of(c, "$`") && !is_cmd_) return add_substitution(c);
@@ -76,6 +79,8 @@ class Tokenizer {
 
   void take_plain(char c) {
     const bool escapes = is_cmd_ ? c == '^' || (c == '\\' && is_one_of(next(), " \"'")) : c == '\\';
+    loses_backslash_ |=
+        escapes && !is_cmd_ && word_ && std::isalnum(static_cast<unsigned char>(next())) != 0;
     if (escapes) return add_escaped();
     if (is_one_of(c, "\"'")) return begin_quote(c);
     if (is_one_of(c, " \t\r")) return end_word();
@@ -83,7 +88,7 @@ class Tokenizer {
     if (is_one_of(c, is_cmd_ ? "&|\n" : "&|\n;()")) return end_command();
     if (c == '#' && !word_ && !is_cmd_) return skip_comment();
     if (is_one_of(c, "$`") && !is_cmd_) return add_substitution(c);
-    if (c == '%' || (c == '~' && !word_)) return add(c, kVariable);
+    if (marks_variable(c) || (c == '~' && !word_)) return add(c, kVariable);
     // No file's name begins with --exclude=, so the shell leaves such a word as it is.
     if (is_one_of(c, "*?[") && !word().text.starts_with('-')) return add(c, kWildcard);
     add(c, c == '{' && !word().flaw ? kBraces : nullptr);
@@ -117,6 +122,7 @@ class Tokenizer {
   const bool is_cmd_;
   std::size_t at_ = 0;
   char quote_ = 0;
+  bool loses_backslash_ = false;
   bool is_target_ = false;  // the next word is a redirection's file
   std::optional<ShellWord> word_;
   ShellCommand command_;
@@ -125,13 +131,14 @@ class Tokenizer {
 
 }  // namespace
 
-Result<std::vector<ShellCommand>> split_commands(std::string_view line) {
-  return Tokenizer(line).read();
+Result<std::vector<ShellCommand>> split_commands(std::string_view line, Shell shell) {
+  return Tokenizer(line, shell).read();
 }
 
-std::vector<std::string> split_words(std::string_view line) {
+std::vector<std::string> split_words(std::string_view line, Shell shell) {
   std::vector<std::string> words;
-  for (const ShellCommand& command : split_commands(line).value_or(std::vector<ShellCommand>{}))
+  for (const ShellCommand& command :
+       split_commands(line, shell).value_or(std::vector<ShellCommand>{}))
     for (const ShellWord& word : command) words.push_back(word.text);
   return words;
 }

@@ -29,6 +29,8 @@ struct ConfParameter {
   Verdict verdict;
   const char* text;
 };
+// Returns a parameter's or a section's name as rsync compares it: without case and white space.
+std::string squeezed(std::string_view name);
 std::span<const ConfParameter> conf_parameters();
 const ConfParameter* conf_parameter(std::string_view name);  // case and white space do not count
 
@@ -73,6 +75,7 @@ struct ImportModule {
 struct ImportConf {
   std::vector<ImportAnswer> answers;
   std::vector<ImportModule> modules;
+  std::string refusal;  // why none of the file can be trusted, if that is so
 };
 ImportConf read_conf(std::string_view text, const std::string& file, const ImportFiles& files);
 

@@ -2,6 +2,8 @@
 #include <iterator>
 
 #include "cli/setup/import/shell.h"
+#include "protocol/text/ascii.h"
+#include "protocol/text/text.h"
 
 // Finds rsync behind the programs that start it.
 namespace syncline {
@@ -38,20 +40,8 @@ constexpr Wrapper kWrappers[] = {{"nice", "n"},
                                  {"call"}};
 constexpr int kMaxShellDepth = 4;
 
-std::string_view command_name(std::string_view path) {
-  return path.substr(path.find_last_of("/\\") + 1);
-}
-bool is_rsync(const ShellWord& word) {
-  return command_name(word.text) == "rsync" || command_name(word.text) == "rsync.exe";
-}
-
-// Returns how many words are cron's time fields.
-std::size_t cron_fields(const ShellCommand& words) {
-  const auto is_time = [](const ShellWord& word) {
-    return word.text.find_first_not_of("0123456789*/,-") == std::string::npos;
-  };
-  if (words[0].text.starts_with('@')) return 1;
-  return words.size() > 5 && is_time(words[0]) && is_time(words[1]) ? 5 : 0;
+std::string command_name(const std::string& path) {
+  return ascii_lower(path.substr(path.find_last_of("/\\") + 1));
 }
 
 // `logger rsync failed` does not: a job has options, a source and a destination.
@@ -78,7 +68,8 @@ bool skip_own_words(const Wrapper& wrapper, const ShellCommand& words, std::size
   return false;
 }
 
-Status find_in_line(std::string_view line, int depth, std::vector<ShellCommand>& found);
+Status find_in_line(std::string_view line, Shell shell, int depth,
+                    std::vector<ShellCommand>& found);
 
 Status find_in_command(const ShellCommand& words, int depth, std::vector<ShellCommand>& found) {
   const std::size_t fields = cron_fields(words);
@@ -93,7 +84,7 @@ Status find_in_command(const ShellCommand& words, int depth, std::vector<ShellCo
       const bool may_be_user = fields > 0 && at == fields + 1;  // in /etc/crontab and /etc/cron.d
       if (!may_be_user && word.text.find('=') == std::string::npos) break;
     } else if (skip_own_words(*wrapper, words, at) && depth < kMaxShellDepth) {
-      return find_in_line(words[at].text, depth + 1, found);
+      return find_in_line(words[at].text, Shell::sh, depth + 1, found);
     }
   }
   if (!may_hide_rsync(words)) return {};
@@ -102,8 +93,9 @@ Status find_in_command(const ShellCommand& words, int depth, std::vector<ShellCo
               "rsync command, with the paths of the servers");
 }
 
-Status find_in_line(std::string_view line, int depth, std::vector<ShellCommand>& found) {
-  const auto commands = split_commands(line);
+Status find_in_line(std::string_view line, Shell shell, int depth,
+                    std::vector<ShellCommand>& found) {
+  const auto commands = split_commands(line, shell);
   if (!commands) return tl::unexpected(commands.error());
   for (const ShellCommand& words : *commands)
     if (const Status good = find_in_command(words, depth, found); !good) return good;
@@ -112,7 +104,22 @@ Status find_in_line(std::string_view line, int depth, std::vector<ShellCommand>&
 
 }  // namespace
 
-Result<std::vector<ShellCommand>> rsync_commands(std::string_view line) {
+bool is_rsync(const ShellWord& word) {
+  const std::string name = command_name(word.text);
+  return name == "rsync" || name == "rsync.exe";
+}
+
+std::size_t cron_fields(const ShellCommand& words) {
+  const auto is_time = [](const ShellWord& word) {
+    return word.text.find_first_not_of("0123456789*/,-") == std::string::npos;
+  };
+  if (words[0].text.starts_with('@')) return 1;
+  return words.size() > 5 && is_time(words[0]) && is_time(words[1]) ? 5 : 0;
+}
+
+Result<std::vector<ShellCommand>> rsync_commands(std::string_view line, Shell shell) {
+  // In an East Asian code page, half a character may even look like | or ^.
+  if (!is_utf8(line)) return fail(Error::Code::invalid, std::string("it ") + kNotUtf8);
   // A shell would not take these for quotes or dashes either, so the line cannot be the real job.
   for (const char* mark : {"“", "”", "„", "‘", " ’", " –", " —"}) {
     if (line.find(mark) != line.npos)
@@ -120,7 +127,8 @@ Result<std::vector<ShellCommand>> rsync_commands(std::string_view line) {
                   "typographic quotes or dashes: copied from a web page? Retype them as \" and -");
   }
   std::vector<ShellCommand> found;
-  if (const Status good = find_in_line(line, 0, found); !good) return tl::unexpected(good.error());
+  if (const Status good = find_in_line(line, shell, 0, found); !good)
+    return tl::unexpected(good.error());
   if (found.empty())
     return fail(Error::Code::invalid,
                 "it does not run rsync; if it calls a script, give the script's rsync command");

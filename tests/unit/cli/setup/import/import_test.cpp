@@ -21,8 +21,9 @@ const ImportAnswer* answer(const ImportResult& result, const std::string& option
   return at == result.answers.end() ? nullptr : &*at;
 }
 
-ImportResult client(const std::string& line, const std::string& conf = "") {
-  return import_rsync(conf, "rsyncd.conf", {line},
+ImportResult client(const std::string& line, const std::string& conf = "",
+                    Shell shell = Shell::sh) {
+  return import_rsync(conf, "rsyncd.conf", {{line, shell}},
                       [](const std::string& name) -> Result<std::string> {
                         if (name == "/v") return "v";
                         return fail(Error::Code::io, name + ": no such file");
@@ -253,6 +254,34 @@ TEST(Import, AModuleThatIsNotUnderstoodGetsAReasonAndNoCommand) {
               ElementsAre());
 }
 
+TEST(Import, AFileThatIsNotUnderstoodGetsItsRealCause) {
+  using namespace std::string_literals;
+  for (const auto& [conf, why] : std::map<std::string, std::string>{
+           {"[m]\npath = /m/#the files\n", "a line of its own"},
+           {"[m]\npath = /m ; the files\n", "a line of its own"},
+           {"[m]\npath = \"/m\"\n", "quotes"},
+           {"[m]\npath = /m\nexclude = tmp/ # old files\n", "a line of its own"},
+           {"[m]\npath = /m\nexclude = %RSYNC_USER_NAME%\n", "variable"},
+           {"[m]\npath = /m\nexclude = /m/cache\n", "the rule \"- /m/cache\""},
+           {"[m]\npath = /m\n&include /etc/rsyncd.d\n", "f:3: this line has &include"},
+           {"[m]\npath = /\xc2\xdb\xcc\xb3\n", "not UTF-8"},
+           {"[m]\npath = /m\nexclude = M\xfcller\n", "not UTF-8"},
+           {"[m]\rpath = /m\r", "carriage return"},
+           {"[\0m\0]\0\n\0"s, "UTF-16"},
+           {"[m]\ncomment = none\n", "path: is missing"},
+           {"settings {}\nsync {\n  default.rsync,\n  source = \"/m\",\n}\n", "lsyncd"},
+           {"<head version=\"2.5\">\n  <sersync>\n", "sersync"}}) {
+    SCOPED_TRACE(conf);
+    expect_no_commands(import_rsync(conf, "f", {}), why);
+  }
+}
+
+TEST(Import, OnlyTheLastLineOfAParameterIsCalledTakenOver) {
+  const ImportResult result = import_rsync("[m]\npath = /m\nexclude = a\nexclude = b\n", "f", {});
+  EXPECT_EQ(verdict(result, "exclude"), Verdict::not_needed);
+  EXPECT_THAT(result.folders.at(0).rules, ElementsAre("- b"));
+}
+
 TEST(Import, FindsRsyncBehindCronFieldsAndWrapperCommands) {
   for (const std::string start :
        {"*/5 8-18 * jan mon-fri", "@hourly www-data", "* * * * * root A=1 nice -n 5 ionice -c 3",
@@ -284,19 +313,22 @@ TEST(Import, NoSecretIsPrinted) {
   const char* const conf =
       "auth users = hunter2a:rw\n[m]\npath = /srv/m\nfrob = "
       "hunter2b\nalice:hunter2c\nbob:hunter2d=x\n"
-      "hunter2 e = f\n& hunter2g\npost-xfer exec = curl -u x:hunter2h http://y\n";
-  const std::vector<std::string> clients{
-      "* * * * * root RSYNC_PASSWORD=hunter2i flock /x-hunter2j rsync -e 'sshpass -p hunter2k ssh' "
-      "--frob=hunter2l "
-      "-Qhunter2m --rsync-path='echo hunter2n|sudo -S rsync' -M--p=hunter2o a "
-      "rsync://joe:hunter2p@h/m | "
-      "mail hunter2q",
-      "set RSYNC_PASSWORD=hunter2r && C:\\cwrsync\\bin\\rsync.exe -a /cygdrive/c/x "
-      "joe:hunter2s@h::m > "
-      "hunter2t"};
+      "hunter2 e = f\npost-xfer exec = curl -u x:hunter2h http://y\n";
+  const std::vector<ClientLine> clients{
+      {"* * * * * root RSYNC_PASSWORD=hunter2i flock /x-hunter2j rsync -e 'sshpass -p hunter2k "
+       "ssh' "
+       "--frob=hunter2l "
+       "-Qhunter2m --rsync-path='echo hunter2n|sudo -S rsync' -M--p=hunter2o a "
+       "rsync://joe:hunter2p@h/m | "
+       "mail hunter2q"},
+      {"set RSYNC_PASSWORD=hunter2r && C:\\cwrsync\\bin\\rsync.exe -a /cygdrive/c/x "
+       "joe:hunter2s@h::m > "
+       "hunter2t",
+       Shell::cmd}};
   const ImportResult result = import_rsync(conf, "f", clients);
   EXPECT_THAT(render(result), Not(HasSubstr("hunter2")));
   EXPECT_THAT(import_json(result), Not(HasSubstr("hunter2")));
+  EXPECT_THAT(render(import_rsync("& hunter2g\n", "f", {})), Not(HasSubstr("hunter2")));
   EXPECT_TRUE(answer(result, "--rsync-path") && answer(result, "DEST")) << "both lines were read";
 }
 
@@ -307,35 +339,29 @@ TEST(Import, ModulesBecomeFolders) {
       "[media]\n path=/srv/media\"x\n hostsallow = *.example.org 2001:db8::/32\n exclude = - a + "
       "b\n",
       "f", {});
-  const std::string append = R"(do grep -qsxFe "$rule" "$f" || printf '%s\n' "$rule" | )"
-                             R"(dd of="$f" oflag=append,nofollow conv=notrunc status=none; done)";
-  const std::string backdate = R"(; touch -hd 2000-01-01 "$f")";
   const std::string firewall =
                         "# If this server has a firewall, allow UDP port 7440 from 192.0.2.0/24, "
                         "*.example.org, 2001:db8::/32",
-                    first_rules =
-                        "f='/srv/up loads/.synclineignore'; for rule in '- *.bak'; " + append,
-                    second_rules =
-                        "f='/srv/media\"x/.synclineignore'; for rule in '- a' '+ b'; " + append,
+                    first_rules = "syncline ignore add --folder '/srv/up loads' -- '- *.bak'",
+                    second_rules = "syncline ignore add --folder '/srv/media\"x' -- '- a' '+ b'",
                     add = "syncline folder add '/srv/media\"x' --name 'media\"x'";
-  EXPECT_EQ(
-      import_commands(result),
-      (std::vector<std::string>{
-          "# up loads: as root on the server that has the files", firewall, first_rules,
-          "syncline init '/srv/up loads'",
-          "# up loads: as root on each server that has its copy in /srv/up loads", firewall,
-          first_rules + backdate, "syncline cluster join - '/srv/up loads'   # paste the token",
-          "# media\"x: as root on the server that has the files", second_rules, add,
-          "# media\"x: as root on each server that has its copy in /srv/media\"x",
-          second_rules + backdate, add}));
+  EXPECT_EQ(import_commands(result),
+            (std::vector<std::string>{
+                "# up loads: as root on the server that has the files", firewall, first_rules,
+                "syncline init '/srv/up loads'",
+                "# up loads: as root on each server that has its copy in /srv/up loads", firewall,
+                "syncline cluster join - '/srv/up loads'   # paste the token",
+                "# media\"x: as root on the server that has the files", second_rules, add,
+                "# media\"x: as root on each server that has its copy in /srv/media\"x", add}));
   EXPECT_THAT(result.notes, ::testing::Contains(HasSubstr("--exclude=/.syncline/")));
 }
 
 TEST(Import, JobsThatCopyOneTreeMakeOneFolder) {
-  const ImportResult result =
-      import_rsync("", "f",
-                   {"rsync -a /a/up/ web2:/b/up/", "rsync -a /a/up joe@[2001:db8::3]:/c",
-                    "rsync -a web2:/b/up/ /a/up/", "rsync -a /d/up/ web2:/d/up/"});
+  const ImportResult result = import_rsync("", "f",
+                                           {{"rsync -a /a/up/ web2:/b/up/"},
+                                            {"rsync -a /a/up joe@[2001:db8::3]:/c"},
+                                            {"rsync -a web2:/b/up/ /a/up/"},
+                                            {"rsync -a /d/up/ web2:/d/up/"}});
   ASSERT_EQ(result.folders.size(), 2u);
   EXPECT_EQ(result.folders[0].path, "/a/up");
   EXPECT_THAT(result.folders[0].copies, ElementsAre("/b/up", "/c/up"));
@@ -345,9 +371,9 @@ TEST(Import, JobsThatCopyOneTreeMakeOneFolder) {
 TEST(Import, WindowsPathsGetWindowsCommands) {
   for (const char* path : {"/cygdrive/c/inetpub/uploads/", "\"/cygdrive/C/inetpub/uploads\"",
                            "C:\\inetpub\\uploads", "c:/inetpub/uploads"})
-    EXPECT_THAT(
-        render(client(std::string("rsync.exe -a ") + path + " app2::up", "[up]\npath = /up\n")),
-        HasSubstr("syncline init \"C:\\inetpub\\uploads\"\n"))
+    EXPECT_THAT(render(client(std::string("rsync.exe -a ") + path + " app2::up",
+                              "[up]\npath = /up\n", Shell::cmd)),
+                HasSubstr("syncline init \"C:\\inetpub\\uploads\"\n"))
         << path;
   EXPECT_EQ(place_of("/cygdrive/cd/x").path, "/cygdrive/cd/x");
   EXPECT_EQ(place_of("host:/cygdrive/d/x").path, "D:/x");
@@ -355,9 +381,9 @@ TEST(Import, WindowsPathsGetWindowsCommands) {
 }
 
 TEST(Import, WordsAreSplitAsAShellOrCmdWould) {
-  EXPECT_THAT(split_words(R"(a "b c" 'd e' f\ g C:\x\y "" "say \"hi\"")"),
+  EXPECT_THAT(split_words(R"(a "b c" 'd e' f\ g C:\x\y "" "say \"hi\"")", Shell::cmd),
               ElementsAre("a", "b c", "d e", "f g", "C:\\x\\y", "", "say \"hi\""));
-  EXPECT_THAT(split_words(R"(a\b 'c\d' "e\f\$" >out g # h)"),
+  EXPECT_THAT(split_words(R"(\ab 'c\d' "e\f\$" >out g # h)"),
               ElementsAre("ab", "c\\d", "e\\f$", "g"));
   EXPECT_THAT(split_words(" \t"), ElementsAre());
 }

@@ -1,0 +1,81 @@
+#include "cli/setup/import/client_files.h"
+
+#include <fmt/format.h>
+
+#include <filesystem>
+#include <sstream>
+
+#include "cli/setup/import/batch.h"
+#include "protocol/limits.h"
+#include "protocol/text/ascii.h"
+#include "protocol/text/decode.h"
+#include "protocol/text/native_path.h"
+#include "protocol/text/text.h"
+
+namespace syncline {
+namespace {
+
+// Leaves out the jobs that do not mention rsync, because most crontabs have some.
+Result<std::vector<ClientLine>> rsync_lines_of_crontab(const std::string& text,
+                                                       const std::string& file) {
+  std::vector<ClientLine> jobs;
+  std::istringstream lines(text);
+  std::size_t number = 0;
+  for (std::string line; jobs.size() <= limits::import_clients && std::getline(lines, line);) {
+    const std::string where = fmt::format("{}:{}", printable(file), ++number);
+    ShellCommand fields;
+    std::istringstream words(line);
+    for (std::string word; words >> word;) fields.push_back({word});
+    if (fields.empty() || fields[0].text.starts_with('#')) continue;
+    const bool sets_variable = fields[0].text.find('=') != std::string::npos ||
+                               (fields.size() > 1 && fields[1].text.starts_with('='));
+    if (sets_variable) continue;
+    if (cron_fields(fields) == 0)
+      return fail(Error::Code::invalid,
+                  where + " is no line of a crontab; of a script, give --client the rsync command");
+    if (line.find("rsync") != std::string::npos) jobs.push_back({line, Shell::sh, where});
+  }
+  return jobs;
+}
+
+bool has_batch_extension(const std::string& name) {
+  const std::string lower = ascii_lower(name);
+  return lower.ends_with(".bat") || lower.ends_with(".cmd");
+}
+
+// One word is no job, so it can only be meant as a file, even if that is missing.
+bool names_client_file(const std::string& value) {
+  std::error_code error;
+  return std::filesystem::is_regular_file(value, error) ||
+         (value.find_first_of(" \t\n") == std::string::npos &&
+          (has_batch_extension(value) || is_in_cron_directory(value)));
+}
+
+}  // namespace
+
+bool is_in_cron_directory(const std::string& path) {
+  const std::filesystem::path directory = std::filesystem::path(path).parent_path().filename();
+  return path == "/etc/crontab" || directory == "cron.d" || directory == "crontabs";
+}
+
+Result<std::vector<ClientLine>> client_lines(const std::vector<std::string>& values) {
+  std::vector<ClientLine> all;
+  for (const std::string& value : values) {
+    if (!names_client_file(value)) {
+      all.push_back({value, kOnWindows ? Shell::cmd : Shell::sh});
+      continue;
+    }
+    const auto text = read_import_file(value).map(decode_text);
+    if (!text) return tl::unexpected(text.error());
+    const auto lines = has_batch_extension(value) ? rsync_lines_of_batch(*text, value)
+                                                  : rsync_lines_of_crontab(*text, value);
+    if (!lines) return tl::unexpected(lines.error());
+    if (lines->empty())
+      return fail(Error::Code::invalid,
+                  printable(value) + " has no rsync command; give the command itself to --client");
+    all.insert(all.end(), lines->begin(), lines->end());
+  }
+  return all;
+}
+
+}  // namespace syncline
