@@ -29,7 +29,7 @@ struct Error {
     timed_out,
   };
   // What is to blame for an error, if that calls for advice of its own.
-  enum class Cause { other, read_only, permission, device, private_directory };
+  enum class Cause { other, read_only, permission, device, private_directory, quota };
   Code code = Code::io;
   std::string message;
   Cause cause = Cause::other;

@@ -34,6 +34,7 @@ enum class PathReason : std::uint8_t {
   mass_change,
   min_free_space,
   directory_not_empty,
+  old_file,
   // From a version to the disk.
   not_received,
   checking,

@@ -22,6 +22,7 @@ enum class ProblemKind : std::uint8_t {
   mass_change,
   wrong_clock,
   disk_error,
+  disk_quota,
   stalled,
   backlog,
   missing_folder,

@@ -80,7 +80,8 @@ tl::unexpected<Error> owner_error(int error, std::string_view verb, std::string_
   if (error != EDQUOT) return os_error(error, verb, path);
   return fail(Error::Code::io,
               "the disk quota of its owner or group is exceeded on this server; raise that quota "
-              "(see `repquota -aug`), or delete some of that user's files");
+              "(see `repquota -aug`), or delete some of that user's files",
+              Error::Cause::quota);
 }
 
 namespace {

@@ -1,4 +1,5 @@
 """A server returns after the others have forgotten what they deleted while it was away."""
+import json
 import os
 import re
 
@@ -87,8 +88,17 @@ class Absence(leaping_farm.LeapingFarmTest):
 
         new.start()
         new.wait_ready(self.deadline(90))
+        self.say("no command denies the file, or claims that the others have it")
+        for path in ("gone/deleted.jpg", "gone"):
+            servers = json.loads(new.cli("explain", path, "--json").stdout)["servers"]
+            self.assertEqual("old_file", {s["server"]: s["reason"] for s in servers}[new.name])
+        for path in ("gone/deleted.jpg", "gone", ""):
+            done = new.cli("wait", new.folder / path, "--timeout", "60s")
+            self.assertEqual(1, done.returncode)
+            self.assertIn("this file is not replicated", done.stderr)
         new.command(*re.search("`syncline (folder .*?)`", new.cli("status").stdout)[1].split())
-        self.until((first.folder / "gone/deleted.jpg").exists, "the advised command publishes it")
+        new.command("wait", new.folder, "--timeout", "60s")
+        self.assertTrue((first.folder / "gone/deleted.jpg").exists())
         self.assertEqual([], new.status()["problems"])
 
 

@@ -72,8 +72,12 @@ class WeakDisk(e2e_case.ClusterTest):
         first.command("wait", "other", "--nodes", "2", "--timeout", int(self.deadline(10)))
         self.assertTrue(second.ready())
         self.assertEqual(200, second.http("/healthz")[0])
+        self.say("a job that needs all files is not started")
+        self.assertEqual(403, second.http("/v1/wait", {})[0])
+        self.assertIn("disk quota", second.cli("wait").stderr)
         at_quota.unlink()
         self.wait_equal(also=lambda: not told())
+        self.assertEqual(200, second.http("/v1/wait", {})[0])
         self.assertEqual(5001, (second.folder / "large").stat().st_uid)
 
     def test_a_disk_without_modes_or_case_is_refused_before_the_admission(self):

@@ -64,6 +64,7 @@ void ClientRequests::wait(const WaitRequest& request, ControlAnswer answer) {
   const auto deadline = Clock::now() + std::chrono::milliseconds(request.timeout_ms);
   WaitGoal goal;
   goal.catches_up = true;
+  goal.covers_old_files = true;
   goal.whole_folder = place->second.empty() && !request.path.empty();
   goal.durable = request.durable;
   goal.count = request.nodes.count;
@@ -253,14 +254,14 @@ Result<std::unique_ptr<File>> ClientRequests::open(const std::string& name, std:
 }
 
 Result<Bytes> ClientRequests::read_kept(const std::string& name, const Hash128& hash,
-                                        std::size_t size) {
+                                        std::uint64_t offset, std::size_t size) {
   const auto id = folders_.id_of(name);
   const auto folder = id ? folders_.slots()->get(*id) : nullptr;
   if (!folder) return fail(Error::Code::busy, "the folder is not available; see: syncline status");
   Bytes bytes;
   for (std::size_t at = 0; at < size; at += limits::range_bytes) {
-    const auto piece =
-        folder->folder->versions().read(hash, at, std::min(size - at, limits::range_bytes));
+    const auto piece = folder->folder->versions().read(hash, offset + at,
+                                                       std::min(size - at, limits::range_bytes));
     if (!piece) return tl::unexpected(piece.error());
     bytes += BytesView(*piece);
   }

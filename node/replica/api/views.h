@@ -99,6 +99,7 @@ struct PathView {
 
 // A path that an application has changed a long time ago, and that has still not been read.
 struct LongWait {
+  static constexpr std::size_t kMaxListed = 8;  // of one folder
   std::string path;
   std::uint64_t since_ms = 0;  // monotonic
   bool is_open = false;  // true: the file is still open for writing; false: its read is overdue
@@ -123,6 +124,8 @@ struct WaitGoal {
   // Waits for the members' versions at and below the path, not for their disks. A member counts
   // once its versions have arrived and it knows this node's. For a command that decides by them.
   bool versions_only = false;
+  // Fails for a directory with files that this server withholds since it joined; see OldFiles.
+  bool covers_old_files = false;
   // The members that are not meant to sync the folder. They are neither waited for nor listed.
   std::vector<NodeId> declined{};
 };

@@ -13,7 +13,7 @@ inline constexpr const char* kNoSpace =
 
 inline constexpr const char* kPrivateDirectory =
     "only root may enter this directory, so nothing in it is synced; if you did not put it there, "
-    "move it out; otherwise give it to the site's user, or add it to .synclineignore; if the "
+    "move it out; otherwise give it to the site's user, or use `syncline ignore add`; if the "
     "application runs as root, give the whole folder to root (see folders.md in the manual)";
 
 // The problems that `syncline status` shows for the paths of one folder. The path "" stands for the
@@ -112,6 +112,8 @@ class Problems {
   // The next report_stuck() of the path clears this.
   void mark_locked_out(const std::string& path);
   const std::set<std::string>& locked_out() const { return locked_out_; }
+  // The paths that are stuck because their owner is at the disk quota.
+  const std::set<std::string>& over_quota() const { return over_quota_; }
   void clear_stuck(const std::string& path);
   bool is_stuck(const std::string& path) const { return stuck_.contains(path); }
   bool lacks_space(const std::string& path) const { return is_stuck(path) && stuck_.at(path); }
@@ -142,10 +144,10 @@ class Problems {
   // The private directories among `unread_`, and the monotonic time from which each is listed.
   std::map<std::string, std::uint64_t, std::less<>> private_;
   std::map<std::string, bool> stuck_;  // the value is true if the path waits for disk space
-  // The paths in these three collections are all in `stuck_`, too.
+  // The paths in these four collections are all in `stuck_`, too.
   std::map<std::string, Unsupported> unsupported_;
   std::map<std::string, Search> unavailable_;
-  std::set<std::string> locked_out_;
+  std::set<std::string> locked_out_, over_quota_;
   std::string prune_cursor_, unsupported_cursor_;
 };
 

@@ -92,6 +92,30 @@ bool OldFiles::withholds_directory(const Observation& seen) {
          (!first.empty() && is_local_leaf(first.front().second));
 }
 
+bool OldFiles::keeps(const std::string& path) const {
+  if (since_ms_ == 0 || folder_.peek(path).live) return false;
+  if (is_withheld(path)) return true;
+  const auto first = folder_.index.below(folder_.id, path, "", 1);
+  return !first.empty() && is_local_leaf(first.front().second);
+}
+
+std::optional<std::string> OldFiles::find_below(const std::string& directory,
+                                                std::string& cursor) const {
+  if (is_publishing_) return std::nullopt;
+  if (since_ms_ == 0) return "";
+  for (const std::string& path : listed_) {
+    if (is_below(path, directory) && is_withheld(path)) return path;
+  }
+  if (!cursor_ && listed_.size() <= kOldFilesListed) return "";
+  const auto page = folder_.index.below(folder_.id, directory, cursor, kPageEntries);
+  for (const auto& [path, entry] : page) {
+    if (is_local_leaf(entry)) return path;
+  }
+  if (page.size() < kPageEntries) return "";
+  cursor = page.back().first;
+  return std::nullopt;
+}
+
 void OldFiles::publish() {
   if (std::exchange(since_ms_, 0) == 0) return;
   is_publishing_ = true;
@@ -126,9 +150,7 @@ void OldFiles::append_to(std::vector<ProblemView>& views) const {
   for (std::size_t n = 0; n < listed_.size(); ++n) {
     const bool is_named = n < kOldFilesListed;
     views.push_back({folder_.id, is_named ? listed_[n] : "",
-                     is_named ? "this file is not replicated, because this server has joined with "
-                                "it, and the cluster may have deleted it more than 30 days ago"
-                              : "further old files of this server are not replicated",
+                     is_named ? kOldFile : "further old files of this server are not replicated",
                      since_ms_, ProblemKind::old_file});
   }
 }

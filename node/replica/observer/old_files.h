@@ -6,6 +6,10 @@
 
 namespace syncline::core {
 
+inline constexpr const char* kOldFile =
+    "this file is not replicated, because this server has joined with it, and the cluster may have "
+    "deleted it more than 30 days ago";
+
 // Keeps a server that joins with a key from bringing deleted files back. Its machine image may be
 // older than the cluster's tombstones, and unlike with an invitation, nobody is asked.
 //
@@ -19,6 +23,11 @@ class OldFiles {
 
   // Takes the result of a read. Returns true if it must not be published.
   bool withholds(const Observation& seen);
+  // True for a withheld file, and for an unpublished directory that has one.
+  bool keeps(const std::string& path) const;
+  // Returns a withheld file below `directory`, or "" if there is none. Returns nullopt if that is
+  // not known yet: call again with the same `cursor`, which is empty at first.
+  std::optional<std::string> find_below(const std::string& directory, std::string& cursor) const;
   // Has all withheld paths published as new ones. That goes on after a restart.
   void publish();
   // Names the first withheld files.

@@ -33,6 +33,10 @@ std::string Waits::find_refusal(const FolderScope& folder, const std::string& pa
   return {};
 }
 
+std::string Waits::old_file_refusal(const FolderScope& folder, const std::string& path) {
+  return folder.env.shown(folder.id, path) + ": " + kOldFile + "; see: syncline status";
+}
+
 Status Waits::check_start(const PathKey& key, const WaitGoal& goal) const {
   const Tree* tree = find_tree(trees_, key.folder);
   if (key.path.empty() && goal.catches_up && !goal.whole_folder) {
@@ -75,6 +79,17 @@ static bool lacks_skipped_files(const Tree& tree) {
          (counts.pending > 0 && folder.problems.stuck_count() > 0);
 }
 
+// Returns why a wait without a path fails, or "". An exhausted quota is not one bad file: like a
+// full disk, it keeps all of a site's new files away, and their jobs must be tried again later.
+static std::string quota_refusal(const FolderScope& folder) {
+  for (const std::string& path : folder.problems.over_quota()) {
+    if (folder.peek(path).pending())
+      return folder.env.shown(folder.id, path) +
+             ": its owner is at the disk quota on this server; see: syncline status";
+  }
+  return "";
+}
+
 // Advances a wait for whole folders, which only brings this node up to date. In such a wait, `have`
 // lists the members whose files have reached this disk.
 void Waits::advance_without_path(Wait& wait) {
@@ -93,11 +108,13 @@ void Waits::advance_without_path(Wait& wait) {
       wait.absent.insert(member);
   }
   if (!wait.done) return;
-  const auto is_incomplete = [&](const Tree& tree) {
-    return (wait.probe.folder == 0 || wait.probe.folder == tree.folder().id) &&
-           lacks_skipped_files(tree);
-  };
-  if (any_tree(trees_, is_incomplete)) wait.absent.insert(wait.have.extract(env_.options.self));
+  for (const auto& [id, tree] : trees_) {
+    if ((wait.probe.folder != 0 && wait.probe.folder != id) || !lacks_skipped_files(tree)) continue;
+    wait.have.erase(env_.options.self);
+    wait.absent.insert(env_.options.self);
+    if (wait.refusal.empty() && !tree.folder().paused) wait.refusal = quota_refusal(tree.folder());
+  }
+  wait.done = wait.refusal.empty();
   wait.catch_up.reset();
   finish(wait);
 }
@@ -141,9 +158,10 @@ void Waits::advance(Wait& wait) {
     if (tree->is_changing(probe.path)) return;
     const PathEntry entry = tree->folder().get(probe.path);
     if (!shows_version(entry)) {
-      wait.is_missing = !wait.catch_up;
-      if (wait.is_missing) finish(wait);
-      return;
+      if (wait.catch_up) return;
+      wait.is_missing = !tree->old_files().keeps(probe.path);
+      if (!wait.is_missing) wait.refusal = old_file_refusal(tree->folder(), probe.path);
+      return finish(wait);
     }
     probe.dot = entry.disk->dot;
     probe.hlc = origin_of(*entry.disk).hlc;

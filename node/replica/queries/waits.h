@@ -45,7 +45,8 @@ class Waits {
   struct Subtree {
     enum class Step : std::uint8_t { starting, flushing, asking } step = Step::starting;
     Request flush{};
-    std::uint64_t flush_ms = 0;  // when to leave Step::starting
+    std::string old_files_cursor{};  // see OldFiles::find_below()
+    std::uint64_t flush_ms = 0;      // when to leave Step::starting
     // Set from the end of the CatchUp until this disk is known to have the peers' files.
     std::optional<AppliedCheck> own_check{};
     bool has_checked = false;
@@ -72,6 +73,7 @@ class Waits {
   };
   std::string find_refusal(const FolderScope& folder, const std::string& path,
                            const WaitGoal& goal) const;
+  static std::string old_file_refusal(const FolderScope& folder, const std::string& path);
   std::set<NodeId> everybody(const Wait& wait) const;
   bool needs_second_copy() const;
   Status check_start(const PathKey& key, const WaitGoal& goal) const;
@@ -81,6 +83,7 @@ class Waits {
   void ask(Wait& wait, const NodeId& peer);
   void on_answer(Wait& wait, const NodeId& peer, const Result<ProbeAnswer>& answer);
   void advance_subtree(Wait& wait, Tree& tree);
+  bool has_no_old_files(Wait& wait, const Tree& tree);
   void on_flushed(Wait& wait, Coverage coverage);
   bool has_checked_own_disk(Wait& wait, Tree& tree);
   void ask_to_settle(Wait& wait, const NodeId& peer);

@@ -19,12 +19,24 @@ static std::string first_unsent(const FolderScope& folder, const std::string& di
   return "";
 }
 
+// Returns false while it searches, and after it has ended the wait.
+bool Waits::has_no_old_files(Wait& wait, const Tree& tree) {
+  if (!wait.goal.covers_old_files) return true;
+  const auto found = tree.old_files().find_below(wait.probe.path, wait.subtree->old_files_cursor);
+  if (found && !found->empty()) {
+    wait.refusal = old_file_refusal(tree.folder(), *found);
+    finish(wait);
+  }
+  return found && found->empty();
+}
+
 void Waits::advance_subtree(Wait& wait, Tree& tree) {
   Subtree& subtree = *wait.subtree;
   const FolderScope& folder = tree.folder();
   wait.refusal = find_refusal(folder, wait.probe.path, wait.goal);
   if (!wait.refusal.empty()) return finish(wait);
   if (subtree.step == Subtree::Step::starting && env_.now.mono_ms >= subtree.flush_ms) {
+    if (!has_no_old_files(wait, tree)) return;
     subtree.step = Subtree::Step::flushing;
     subtree.flush = positions_.flush(
         PathKey{folder.id, wait.probe.path},

@@ -58,6 +58,8 @@ PathView Tree::explain_entries(const std::string& directory) {
   std::vector<std::string> firsts{folder_.problems.first_below(directory)};
   std::ranges::move(folder_.index.held(folder_.id, directory, 1), std::back_inserter(firsts));
   std::ranges::move(folder_.index.pending(folder_.id, directory, 1), std::back_inserter(firsts));
+  std::string cursor;
+  firsts.push_back(old_files().find_below(directory, cursor).value_or(""));
   for (const std::string& path : firsts) {
     if (!is_below(path, directory)) continue;
     const PathView view = explain(path);
@@ -84,6 +86,7 @@ PathView Tree::explain(const std::string& path, Kind on_disk) {
     return {PathReason::unreadable, std::string(folder_.problems.text(path)),
             folder_.problems.since_ms(path)};
   if (const auto reason = folder_.table.why_unread(path)) return {*reason};
+  if (old_files().keeps(path)) return {PathReason::old_file};
   if (has_tombstone(entry))
     return {PathReason::deleted, "", arrival_ms(*entry.live, folder_.env.now.wall_ms)};
   if (live_kind(entry) == Kind::directory) return explain_entries(path);
