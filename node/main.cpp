@@ -14,6 +14,7 @@
 #include "node/daemon/run.h"
 #include "node/home/folder_owner.h"
 #include "node/home/home_setup.h"
+#include "node/home/ignore_editor.h"
 #include "node/home/join.h"
 #include "node/link/transport.h"
 #include "node/loop/allocator.h"
@@ -42,11 +43,12 @@ int failed(const Error& error) {
 }
 
 // `syncline` reads this, and words it for people.
-int report(const Home& home, const std::string& inviter, bool changed) {
-  fmt::print("{}\n",
-             json_text(SetupReport{home.config.name, home.identity.node, home.cluster.cluster,
-                                   home.path, home.folders.front().settings.path,
-                                   home.config.listen, home.config.http, inviter, changed}));
+int report(const Home& home, const std::string& inviter, bool changed,
+           const std::vector<FolderPlace>& more_folders = {}) {
+  fmt::print("{}\n", json_text(SetupReport{home.config.name, home.identity.node,
+                                           home.cluster.cluster, home.path,
+                                           home.folders.front().settings.path, home.config.listen,
+                                           home.config.http, inviter, changed, more_folders}));
   return kDone;
 }
 
@@ -72,7 +74,7 @@ struct Arguments {
   std::string home;
   bool dry_run = false, yes = false;
   RelayOptions relay;
-  std::vector<std::string> directories;
+  std::vector<std::string> directories, rules;
   std::uint32_t user = 0, group = 0;
 };
 
@@ -139,11 +141,26 @@ int try_disk(const std::string& folder) {
   return diagnostics ? kDone : kFailed;
 }
 
-// For `syncline restart` and `doctor`: the hook's program, then the folders. A zero byte ends each.
+// For `syncline ignore add`, with a directory that no running node syncs. The colon keeps
+// the parser from taking a rule for an option, or `[a-z]` for a list.
+int add_ignore_rules(const Arguments& a) {
+  IgnoreEditRequest request;
+  for (const std::string& rule : a.rules)
+    request.rules.push_back({0, rule.substr(rule.starts_with(':') ? 1 : 0)});
+  const auto edited = open_file_system(a.setup.folder).and_then([&](const auto& fs) {
+    return edit_ignore_rules(*fs, a.setup.folder, request);
+  });
+  fmt::print("{}\n",
+             edited ? encode_reply(edited->reply) : encode_reply(tl::unexpected(edited.error())));
+  return kDone;
+}
+
+// For `syncline restart` and `doctor`: a hook's program, then the folders. A zero byte ends each.
 int print_needs(const std::string& path) {
   const auto home = load_home(path);
   if (!home) return failed(home.error());
-  const auto& hook = home->config.hook.command;
+  const Config& config = home->config;
+  const auto& hook = (config.hooks.empty() ? config.hook : config.hooks.begin()->second).command;
   fmt::print("{}{}", hook.empty() ? "" : hook.front(), '\0');
   for (const HomeFolder& folder : home->folders) fmt::print("{}{}", folder.settings.path, '\0');
   return kDone;
@@ -179,12 +196,14 @@ int set_up(bool founding, const std::string& text, const Arguments& a) {
   if (const auto same = find_same_home(options, cluster)) return report(*same, "", false);
   const auto losses = founding ? Result<std::string>("") : losses_of_join(text, a);
   if (!losses) return failed(losses.error());
-  const auto made = founding ? init_home(options) : join_cluster(text, options, &Transport::create);
+  std::vector<FolderPlace> more_folders;
+  const auto made = founding ? init_home(options)
+                             : join_cluster(text, options, &Transport::create, {}, &more_folders);
   if (!made) return failed(made.error());
   fmt::print(stderr, "{}", *losses);
   const std::string warning = folder_owner_warning(*made, made->folders.front());
   if (!warning.empty()) fmt::print(stderr, "syncline: {}\n", warning);
-  return report(*made, founding ? "" : made->members.front().name, true);
+  return report(*made, founding ? "" : made->members.front().name, true, more_folders);
 }
 
 // exit() flushes the standard streams, and would wait for a blocked reader of the log.
@@ -201,6 +220,7 @@ int run_command(const CLI::App& app, Arguments& a) {
       return failed(good.error());
   }
   if (app.got_subcommand("try-disk")) return try_disk(a.setup.folder);
+  if (app.got_subcommand("add-rules")) return add_ignore_rules(a);
   if (app.got_subcommand("relay")) return relay_until_stopped(a.relay);
   if (app.got_subcommand("make-directories")) return make_directories(a);
   const auto home = resolve_home(a.home);
@@ -253,6 +273,9 @@ int main(int argc, char** argv) {
   app.add_subcommand("try-disk", "test which features a disk and this system support")
       ->add_option("FOLDER", a.setup.folder, "a folder on that disk")
       ->required();
+  auto* add = app.add_subcommand("add-rules", "add ignore rules to a folder that is not synced");
+  add->add_option("FOLDER", a.setup.folder, "the folder")->required();
+  add->add_option("RULE", a.rules, "the rules, each after a colon")->required();
   add_container_commands(app, a);
   try {
     app.parse(argc, argv);

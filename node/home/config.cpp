@@ -13,8 +13,10 @@
 #include "node/home/config_migration.h"
 #include "node/home/setting_table.h"
 #include "node/home/toml_library.h"
+#include "protocol/control/hook_test.h"
 #include "protocol/limits.h"
 #include "protocol/member.h"
+#include "protocol/text/decode.h"
 #include "protocol/text/text.h"
 
 namespace syncline {
@@ -95,6 +97,28 @@ Problem folder_sections(const Loader& loader, const toml::node& node, Config& in
   return std::nullopt;
 }
 
+// Reads the sections [hooks.NAME]. Stores an error in one of them, with its line, in `inner`.
+Problem hook_sections(const Loader& loader, const toml::node& node, Config& into, Status& inner) {
+  const toml::table* table = node.as_table();
+  if (!table || table->size() > limits::named_hooks)
+    return fmt::format("must be at most {} sections, [hooks.NAME]", limits::named_hooks);
+  for (const auto& [key, section] : *table) {
+    const std::string name(key.str());
+    if (!section.is_table() || !valid_node_name(name) || name == kUnnamedHook)
+      return fmt::format("\"{}\" must be a section with a plain name, such as [hooks.mail]",
+                         printable(name));
+    HookConfig& hook = into.hooks[name];
+    inner = loader.take(*section.as_table(), toml_keys(hook_settings(hook)), "hooks." + name + ".");
+    if (inner && (hook.command.empty() || hook.user.empty()))
+      inner = loader.bad(section.source().begin.line,
+                         fmt::format("[hooks.{}] needs a command, and the name of a user to run "
+                                     "as, such as user = \"www-data\"",
+                                     name));
+    if (!inner) break;
+  }
+  return std::nullopt;
+}
+
 std::string variable_name(std::string_view section, std::string_view key) {
   std::string name = fmt::format("SYNCLINE_{}{}", section, key == "path" ? "folder" : key);
   for (char& c : name) c = static_cast<char>(std::toupper(c));
@@ -151,7 +175,8 @@ Status check_key_depth(const Loader& loader, std::string_view text) {
 
 }  // namespace
 
-Result<Config> parse_config(std::string_view text, const std::string& file) {
+Result<Config> parse_config(std::string_view bytes, const std::string& file) {
+  const std::string text = decode_text(bytes);
   const Loader loader(file);
   if (const Status depth = check_key_depth(loader, text); !depth)
     return tl::unexpected(depth.error());
@@ -162,15 +187,16 @@ Result<Config> parse_config(std::string_view text, const std::string& file) {
     return tl::unexpected(migrated.error());
 
   Config c;
-  Status folder, bounds, balancer, hook;
+  Status folder, bounds, balancer, hook, hooks;
   Keys keys = toml_keys(top_settings(c));
   keys["folders"] = [&](const toml::node& n) { return folder_sections(loader, n, c, folder); };
   keys["limits"] = table_of(loader, "limits", toml_keys(limits_settings(c)), bounds);
   keys["balancer"] =
       table_of(loader, "balancer", toml_keys(balancer_settings(c.balancer)), balancer);
   keys["hook"] = table_of(loader, "hook", toml_keys(hook_settings(c.hook)), hook);
+  keys["hooks"] = [&](const toml::node& n) { return hook_sections(loader, n, c, hooks); };
   const Status all = loader.take(parsed.table(), keys, "");
-  for (const Status& status : {all, folder, bounds, balancer, hook})
+  for (const Status& status : {all, folder, bounds, balancer, hook, hooks})
     if (!status) return tl::unexpected(status.error());
   if (c.name.empty()) return loader.bad(1, "\"name\" is missing");
   if (!c.hook.command.empty() && c.hook.user.empty())

@@ -30,7 +30,10 @@ struct HealthPortSetting {
   bool operator==(const HealthPortSetting&) const = default;
 };
 
-// The program that is called for events.
+// What commands call the section [hook]. No section [hooks.NAME] may have this name.
+inline constexpr std::string_view kUnnamedHook = "hook";
+
+// A program that is called for events.
 struct HookConfig {
   std::vector<std::string> command;  // an absolute path and its arguments; empty: no hook
   std::string user;                  // not empty if there is a command
@@ -75,6 +78,7 @@ struct Config : SharedConfig {
   std::map<std::string, FolderSettings> folders;  // by name
   BalancerConfig balancer;
   HookConfig hook;
+  std::map<std::string, HookConfig> hooks{};  // further ones, by name; each has a command
   bool operator==(const Config&) const = default;
 };
 

@@ -6,6 +6,7 @@
 #include "node/home/setting_table.h"
 #include "node/home/toml_library.h"
 #include "protocol/limits.h"
+#include "protocol/text/decode.h"
 
 // Writes config.toml.
 namespace syncline {
@@ -60,11 +61,13 @@ static std::string section_text(const Settings& settings) {
   return out;
 }
 
-static std::string folder_heading(std::string_view name) {
+static std::string named_heading(std::string_view group, std::string_view name) {
   const bool is_bare = std::ranges::all_of(
       name, [](unsigned char c) { return c < 0x80 && (std::isalnum(c) || c == '-' || c == '_'); });
-  return fmt::format("[folders.{}]\n", is_bare ? std::string(name) : toml_string(name));
+  return fmt::format("[{}.{}]\n", group, is_bare ? std::string(name) : toml_string(name));
 }
+
+static std::string folder_heading(std::string_view name) { return named_heading("folders", name); }
 
 std::string config_text(const Config& config) {
   Config c = config;  // the rows can also write, so they need a configuration that is not const
@@ -74,7 +77,11 @@ std::string config_text(const Config& config) {
       "`syncline config list`.\n";
   out += section_text(top_settings(c));
   out += "\n[limits]\n" + section_text(limits_settings(c));
-  out += "\n[hook]\n" + section_text(hook_settings(c.hook));
+  out +=
+      "\n# Further hooks, such as one for alerts, get sections [hooks.NAME] with the same keys.\n";
+  out += "[hook]\n" + section_text(hook_settings(c.hook));
+  for (auto& [name, hook] : c.hooks)
+    out += '\n' + named_heading("hooks", name) + section_text(hook_settings(hook));
   out += "\n[balancer]\n" + section_text(balancer_settings(c.balancer));
   for (auto& [name, folder] : c.folders) {
     out +=
@@ -118,8 +125,9 @@ static std::string replace_folder_keys(std::string_view text, const toml::table&
   return out;
 }
 
-Result<std::string> with_folder(std::string_view text, const std::string& file,
+Result<std::string> with_folder(std::string_view bytes, const std::string& file,
                                 const std::string& name, const FolderSettings& settings) {
+  const std::string text = decode_text(bytes);
   auto expected = parse_config(text, file);
   if (!expected) return tl::unexpected(expected.error());
   FolderSettings& folder = expected->folders[name];

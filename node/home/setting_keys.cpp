@@ -43,7 +43,7 @@ std::vector<SettingKey> cluster_keys_of(const Settings& rows, bool is_per_folder
 bool is_in_config_file(const std::string& name) {
   Config config;
   FolderSettings folder;
-  return name == "hook" || name == "balancer" || name == "folders" ||
+  return name == "hook" || name == "hooks" || name == "balancer" || name == "folders" ||
          find_setting(server_settings(config), name) || find_setting(folder_settings(folder), name);
 }
 

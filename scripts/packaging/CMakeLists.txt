@@ -5,6 +5,7 @@ install(FILES synclined.service synclined-handover.service DESTINATION lib/syste
 file(CREATE_LINK synclined.service ${CMAKE_CURRENT_BINARY_DIR}/syncline.service SYMBOLIC)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/syncline.service DESTINATION lib/systemd/system)
 install(FILES 60-syncline.conf DESTINATION lib/sysctl.d)
+install(PROGRAMS alert DESTINATION libexec/syncline)
 # Profiles only name the ports, and open none. ufw reads only /etc, where `pack` puts a copy.
 install(FILES firewall/syncline.xml firewall/syncline-health.xml DESTINATION lib/firewalld/services)
 install(FILES firewall/syncline.ufw DESTINATION share/syncline/ufw RENAME syncline)

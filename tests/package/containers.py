@@ -120,6 +120,10 @@ class Server:
         )
         self.wait_for("systemctl is-active multi-user.target")
 
+    def network(self):
+        """Returns the path of the running server's network namespace."""
+        return f"/proc/{self._init}/ns/net"
+
     def halt(self, orderly):
         """Shuts the server down, or ends all its processes at once."""
         if not self._nspawn:

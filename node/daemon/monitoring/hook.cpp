@@ -4,6 +4,7 @@
 
 #include <sstream>
 
+#include "node/daemon/monitoring/hook_call.h"
 #include "protocol/control/hook_log.h"
 
 namespace syncline {
@@ -12,9 +13,13 @@ constexpr unsigned kMaxHookTimeouts = 3;
 constexpr std::chrono::seconds kMinHookPause{1}, kMaxHookPause{60};
 
 Hook::Hook(Lane lane, const HookConfig& config, Loop& loop, ReplicaDriver& driver,
-           const Folders& folders, const EventLog& events)
+           const Folders& folders, const EventLog& events, const std::string& name,
+           std::string self)
     : lane_(lane),
-      cursor_key_(lane == Lane::files ? "hook" : "alarm hook"),
+      cursor_key_((lane == Lane::files ? kFileCursorKey : kAlarmCursorKey) +
+                  (name == kUnnamedHook ? "" : '/' + name)),
+      label_(name == kUnnamedHook ? "" : "[hooks." + name + "]: "),
+      self_(std::move(self)),
       config_(config),
       loop_(loop),
       driver_(driver),
@@ -29,7 +34,6 @@ Hook::Hook(Lane lane, const HookConfig& config, Loop& loop, ReplicaDriver& drive
       })) {}
 
 void Hook::open() {
-  if (config_.command.empty()) return driver_.index().drop_meta(cursor_key_);
   const auto saved = driver_.index().meta(cursor_key_);
   read_upto_ = saved ? Reader(*saved).u64() : events_.cursor() - 1;  // before "started"
   save(read_upto_);
@@ -55,7 +59,7 @@ void Hook::poll() {
     EventsReply page = events_.read(read_upto_);
     if (page.events.empty()) return;
     if (page.events.front().type == "lost")
-      spdlog::warn("the hook is so far behind that it has missed events");
+      spdlog::warn("{}the hook is so far behind that it has missed events", label_);
     read_upto_ = page.cursor;
     for (NodeEvent& event : page.events)
       if (wants(event)) queue_.push_back(std::move(event));
@@ -66,24 +70,9 @@ void Hook::poll() {
   call(queue_.front());
 }
 
-// Strangers choose the names. In the environment, a name cannot be taken for an option.
 void Hook::call(const NodeEvent& event) {
-  ChildProcess::Options options{config_.command, {}, config_.user};
-  const auto set = [&](const char* name, const auto& value) {
-    options.environment.push_back(fmt::format("SYNCLINE_{}={}", name, value));
-  };
-  const auto folder = folders_.named(event.folder);
-  set("EVENT", event.type);
-  set("CURSOR", event.cursor);
-  set("TIME", iso8601(event.time));
-  set("FOLDER", event.folder);
-  set("PATH", event.path);
-  set("SIZE", event.size);
-  set("FILE", folder && !event.path.empty() ? (*folder)->path() + "/" + event.path : "");
-  set("SERVER", event.server);
-  set("TEXT", printable(event.text));
   timed_out_ = false;
-  auto child = ChildProcess::start(loop_, std::move(options),
+  auto child = ChildProcess::start(loop_, hook_call(config_, event, self_, folders_),
                                    [this](Status s, std::string errors) { on_ended(s, errors); });
   if (!child) return on_ended(tl::unexpected(child.error()));
   child_ = std::move(*child);
@@ -96,7 +85,7 @@ void Hook::log_errors(const NodeEvent& event, const std::string& errors) {
   if (std::exchange(logged_errors_, errors) == errors) return;  // a retry that fails the same way
   std::istringstream lines(errors);
   for (std::string line; std::getline(lines, line);)
-    spdlog::warn("the hook wrote to standard error at event {}:{}{}", event.cursor,
+    spdlog::warn("{}the hook wrote to standard error at event {}:{}{}", label_, event.cursor,
                  kHookOutputField, line);
 }
 
@@ -107,7 +96,8 @@ void Hook::on_ended(const Status& outcome, const std::string& errors) {
   const bool gives_up =
       !outcome && timed_out_ && !event.path.empty() && ++timeouts_ == kMaxHookTimeouts;
   if (gives_up) {
-    given_up_ = fmt::format("the hook kept timing out, so event {} was skipped", event.cursor);
+    given_up_ =
+        label_ + fmt::format("the hook kept timing out, so event {} was skipped", event.cursor);
     spdlog::warn("{}: {} {}", given_up_, event.type, event.path);
   }
   if (outcome || gives_up) {
@@ -120,6 +110,7 @@ void Hook::on_ended(const Status& outcome, const std::string& errors) {
     return;
   }
   const std::string problem =
+      label_ +
       fmt::format("the hook fails at event {}, and later events wait: {}", event.cursor,
                   timed_out_ ? "it took longer than timeout_seconds" : outcome.error().message);
   if (std::exchange(problem_, problem) != problem) spdlog::warn("{}", problem);

@@ -4,7 +4,10 @@
 
 namespace syncline {
 
-// Runs the program of [hook] for each event of one lane: one at a time, in order, and again until
+// The names of the cursors in the index. "/NAME" follows for a section [hooks.NAME].
+inline constexpr const char *kFileCursorKey = "hook", *kAlarmCursorKey = "alarm hook";
+
+// Runs the program of a hook for each event of one lane: one at a time, in order, and again until
 // it succeeds. The cursor is saved after the program has ended, so a crash repeats an event and
 // skips none. But strangers choose the files: one that makes the program hang must not block it for
 // ever.
@@ -13,13 +16,15 @@ class Hook {
   // Alarms have a lane of their own, so that no upload can hold them up.
   enum class Lane { files, alarms };
 
+  // `config` has a command. `name` is the hook's, and `self` this server's.
   Hook(Lane lane, const HookConfig& config, Loop& loop, ReplicaDriver& driver,
-       const Folders& folders, const EventLog& events);
+       const Folders& folders, const EventLog& events, const std::string& name, std::string self);
 
   void open();  // call after EventLog::open(); a new hook begins with the present
   void poll();  // call every turn
   // Returns why the latest call has failed, or else which event was given up, or "".
   const std::string& problem() const { return problem_.empty() ? given_up_ : problem_; }
+  const std::string& cursor_key() const { return cursor_key_; }
 
  private:
   bool wants(const NodeEvent& event) const;
@@ -29,7 +34,9 @@ class Hook {
   void save(std::uint64_t cursor);
 
   const Lane lane_;
-  const std::string_view cursor_key_;  // in the index
+  const std::string cursor_key_;  // in the index
+  const std::string label_;       // begins each message
+  const std::string self_;
   const HookConfig& config_;
   Loop& loop_;
   ReplicaDriver& driver_;

@@ -15,6 +15,8 @@ Packager: The Syncline maintainers
 # The examples among the documents would ask for their interpreters.
 AutoReqProv: no
 Requires: glibc >= @GLIBC@
+# For the alert program. Red Hat's small images have the package curl-minimal.
+Suggests: /usr/bin/curl
 
 %description
 Write a file on any server, and the others have it within milliseconds.
