@@ -206,8 +206,10 @@ static std::uint64_t sum_of(const VersionVector& vector) {
 }
 
 void Gossip::remember(const Peer& peer) {
+  constexpr std::size_t kSmallVectorEntries = 1024;
   last_held_[peer.node] = {env_.now.mono_ms, sum_of(peer.vector),
                            peer.vector.beyond(env_.index.vector(), limits::page_entries)};
+  if (peer.vector.size() <= kSmallVectorEntries) last_held_[peer.node].whole = peer.vector;
   if (last_held_.size() > limits::members)
     last_held_.erase(std::ranges::min_element(
         last_held_, {}, [](const auto& last) { return last.second.down_ms; }));
@@ -219,6 +221,12 @@ std::optional<std::uint64_t> Gossip::behind_of_absent(const NodeId& node) const 
   const VersionVector& own = env_.index.vector();
   const std::uint64_t shared = last->second.positions - surplus(last->second.leads, own);
   return sum_of(own) - std::min(sum_of(own), shared);
+}
+
+const VersionVector* Gossip::held_by(const NodeId& node) const {
+  if (const Peer* peer = peers.greeted(node)) return &peer->vector;
+  const auto last = last_held_.find(node);
+  return last != last_held_.end() && last->second.whole ? &*last->second.whole : nullptr;
 }
 
 std::vector<PeerView> Gossip::views() const {

@@ -59,14 +59,17 @@ class Gossip {
   // Returns how many of this node's log entries a disconnected member did not have when it was last
   // connected, or nullopt if that is unknown.
   std::optional<std::uint64_t> behind_of_absent(const NodeId& node) const;
+  // See Replica::held_by().
+  const VersionVector* held_by(const NodeId& node) const;
 
  private:
   // A summary of a peer's version vector at the end of its connection. Keeping the whole vector of
-  // each peer would take too much memory.
+  // each peer would take too much memory, unless it is small.
   struct LastHeld {
     std::uint64_t down_ms = 0;
     std::uint64_t positions = 0;  // the sum of the vector's sequence numbers
     VersionVector leads;          // its entries that were above ours
+    std::optional<VersionVector> whole{};
   };
   void remember(const Peer& peer);
   bool is_in_agreement() const;
