@@ -15,6 +15,9 @@ Diagnostics check_links(const StatusReply& status, const MembersReply& members);
 Diagnostics check_copies(const StatusReply& status);
 Diagnostics check_clocks(const StatusReply& status);
 
+// Advises the barrier for the folders in which uploads are appended in chunks. Does no IO.
+Diagnostics check_chunked_uploads(const StatusReply& status, const ChunkedUploadsReply& uploads);
+
 // Returns what to type on this system to let UDP datagrams for `port` through its firewall.
 std::string firewall_command(std::uint16_t port);
 

@@ -106,7 +106,7 @@ Diagnostics examine_running(const std::string& home, const RunDoctor& options, c
     return {{Diagnostic::Grade::bad,
              "service",
              s.reason,
-             {s.archive ? "to recover the files, see archive.md in the manual; do not delete the "
+             {s.archive ? "to recover the files, see backups.md in the manual; do not delete the "
                           "state directory"
                         : "to let it join again, reset it as servers.md in the manual describes"}}};
   }
@@ -129,6 +129,11 @@ Diagnostics examine_running(const std::string& home, const RunDoctor& options, c
         found.push_back(check_site_user(folder.path, options.user));
     }
     append(found, check_other_programs(folder.path));
+  }
+  if (!s.archive) {
+    progress.begin("reading the history");
+    const auto uploads = ask(home, ChunkedUploadsRequest{}, limits::history_survey_ms);
+    if (uploads) append(found, check_chunked_uploads(s, *uploads));
   }
   progress.begin("checking the web server");
   const auto http = parse_address(s.http);
