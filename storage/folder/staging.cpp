@@ -210,6 +210,17 @@ Status Staging::write(const Hash128& hash, std::uint64_t offset, BytesView piece
   return {};
 }
 
+// Tries the names in the order in which finish() gives them, so that a rename cannot hide the file.
+Result<SharedBytes> Staging::read(const Hash128& hash, std::uint64_t offset, std::size_t size) {
+  const auto read_from = [&](const std::string& name) -> Result<SharedBytes> {
+    const auto file = fs_.open(name);
+    if (!file) return tl::unexpected(file.error());
+    return read_part(**file, offset, size);
+  };
+  if (auto bytes = read_from(names::part(hash))) return bytes;
+  return read_from(names::staged(hash));
+}
+
 static std::shared_ptr<const Signature> wanted_signature(SignatureBuilder& builder,
                                                          std::uint64_t size) {
   if (size < limits::signature_min_file_bytes) return nullptr;

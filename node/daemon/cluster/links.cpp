@@ -52,6 +52,7 @@ void Links::apply_rate() {
     spdlog::info("uploads: {}", rate == 0 ? "no limit" : fmt::format("at most {} bytes/s", rate));
   rate_ = rate;
   transport_->set_upload_rate(rate);
+  driver_.post(UploadLimit{rate > 0});
 }
 
 static std::string down_key(const NodeId& peer) { return "down/" + to_hex(peer); }
@@ -199,7 +200,10 @@ static void put_first(std::vector<std::string>& addresses,
 std::vector<std::string> Links::addresses_of(const Member& member) const {
   std::vector<std::string> addresses = member.addresses;
   if (met_at_.contains(member.node)) put_first(addresses, met_at_.at(member.node));
-  put_first(addresses, driver_.index().meta(address_key(member.node)));
+  const auto fallback = fallen_back_to_.find(member.node);
+  put_first(addresses, fallback != fallen_back_to_.end()
+                           ? fallback->second
+                           : driver_.index().meta(address_key(member.node)));
   return addresses;
 }
 
@@ -213,6 +217,7 @@ std::vector<std::string> Links::dial_order(const Member& member) const {
 }
 
 void Links::remember_address(const NodeId& peer, const std::string& address) {
+  fallen_back_to_.erase(peer);
   if (address.empty() || driver_.index().meta(address_key(peer)) == address) return;
   driver_.index().put_meta(address_key(peer), address);
   members_.mark_dirty();  // commits, and calls update_peers()
@@ -224,14 +229,19 @@ void Links::remember_address(const NodeId& peer, const std::string& address) {
 // own addresses, and so the balancer's configuration, follow from it.
 void Links::heard_at(const NodeId& peer, const std::string& address) {
   met_at_.erase(peer);
+  fallen_back_to_.erase(peer);
   if (const Member* member = members_.find(peer)) {
     const auto before = driver_.index().meta(address_key(peer));
     const auto is_published = [&](const auto& a) {
       return std::ranges::count(member->addresses, a) > 0;
     };
-    // A peer withdraws its private address while that is down, for example early in a boot.
+    // A peer withdraws its private address while that is down, for example early in a boot. It is
+    // still dialed first, but may be gone for good, so nothing else goes by it meanwhile.
     const bool is_fallback = before && !is_public_address(*before) && is_public_address(address);
-    if (before && (is_published(*before) || is_fallback) && is_published(address)) return;
+    if (before && (is_published(*before) || is_fallback) && is_published(address)) {
+      if (!is_published(*before)) fallen_back_to_[peer] = address;
+      return;
+    }
   }
   remember_address(peer, address);
 }

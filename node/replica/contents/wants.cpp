@@ -108,6 +108,16 @@ void Wants::note_piece(const NodeId& peer, std::uint64_t id, bool urgent) {
   if (!urgent) account.served_id = std::max(account.served_id, id);
 }
 
+void Wants::note_redundant(const NodeId& peer, std::uint64_t id) {
+  Account& account = accounts_[peer];
+  account.redundant_id = std::max(account.redundant_id, id);
+}
+
+void Wants::note_answer(const NodeId& peer, std::uint64_t id) {
+  Account& account = accounts_[peer];
+  if (id <= account.redundant_id) account.piece_ms = env_.now.mono_ms;
+}
+
 std::size_t Wants::count_open(FolderId folder) const {
   std::size_t count = 0;
   for (const auto& [peer, account] : accounts_) {
