@@ -135,8 +135,8 @@ bool Scanner::believes(std::size_t budget, ScanSlice& slice) {
     end(slice, ScanSlice::State::refused, marker.error().message);
   else
     end(slice, ScanSlice::State::missing,
-        fmt::format("{} of {} files have disappeared since the last scan; nothing was deleted on "
-                    "other servers",
+        fmt::format("{} of {} files have disappeared since the last scan; their deletion has not "
+                    "been sent to other servers",
                     missing_contents_.gone(), known_files_));
   return false;
 }
