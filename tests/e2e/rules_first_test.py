@@ -94,6 +94,12 @@ class RulesFirst(e2e_case.ClusterTest):
         self.assert_only_the_shared_file_left(first, first.folder)
 
     def test_an_added_folder_publishes_no_excluded_file(self):
+        self.add_folder_with_files("send-receive")
+
+    def test_an_added_send_only_folder_publishes_no_excluded_file(self):
+        self.add_folder_with_files("send-only")
+
+    def add_folder_with_files(self, mode):
         first, second = self.farm.nodes
         here, there = (node.folder.with_name("media") for node in self.farm.nodes)
         first.command("folder", "add", here)
@@ -102,7 +108,7 @@ class RulesFirst(e2e_case.ClusterTest):
             lambda: self.record_of(first, here / ".synclineignore"), "it is read", self.deadline(60)
         )
         self.bring_files(there)
-        second.command("folder", "add", there, "--yes")
+        second.command("folder", "add", there, "--yes", "--mode", mode)
         self.assert_only_the_shared_file_left(first, here)
 
     def test_an_added_folder_waits_for_the_server_that_has_the_rules(self):
@@ -115,7 +121,19 @@ class RulesFirst(e2e_case.ClusterTest):
         self.wait_equal()
         first.stop()
         self.bring_files(there)
-        second.command("folder", "add", there, "--yes")
+        e2e_case.wait_until(
+            lambda: not second.status()["peers"][0]["linked"], "it has noticed", self.deadline(30)
+        )
+        done = second.cli("folder", "add", there, "--yes")
+        self.assertEqual(1, done.returncode)
+        self.assertIn(f"start or evict {first.name}", done.stderr)
+        self.assertTrue(second.ready())
+
+        self.say("a folder that is added at a start cannot be refused, and waits")
+        second.stop()
+        second.variables["SYNCLINE_MORE_FOLDERS"] = str(there)
+        second.start()
+        second.wait_answering(self.deadline(30))
         self.assertEqual(
             3, second.cli("wait", there / "local.config", "--timeout", "12s").returncode
         )

@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include "node/daemon/monitoring/folder_copies.h"
+#include "protocol/ignore.h"
 
 namespace syncline {
 
@@ -17,6 +18,24 @@ static bool is_kept_by_founder(FolderId folder, ReplicaDriver& driver, const Mem
          std::ranges::count(members_declining(folder, members, links), founder) == 0;
 }
 
+// Returns the members that are down and may have the folder's ignore file, if no connected one has.
+static std::vector<NodeId> absent_holders_of_rules(FolderId folder, ReplicaDriver& driver,
+                                                   const Members& members, const Links& links) {
+  const auto live = driver.index().get(folder, kIgnoreFile).value_or(PathEntry{}).live;
+  if (!live || live->content.kind != Kind::file) return {};
+  const NodeId writer = driver.replica().node_of(live->dot.actor);
+  const std::vector<PeerView> views = driver.replica().peers();
+  std::vector<NodeId> holders;
+  for (const NodeId& peer : members.peers()) {
+    const auto view = std::ranges::find(views, peer, &PeerView::node);
+    const bool is_linked = view != views.end() && view->linked;
+    const bool syncs = syncs_folder(links, peer, folder);
+    if (is_linked && (syncs || peer == writer)) return {};
+    if (!is_linked && (syncs || links.report_of(peer) == nullptr)) holders.push_back(peer);
+  }
+  return holders;
+}
+
 Result<ClusterFolder> choose_generation(const std::string& name, ReplicaDriver& driver,
                                         const Members& members, const Folders& folders,
                                         const Links& links) {
@@ -28,6 +47,13 @@ Result<ClusterFolder> choose_generation(const std::string& name, ReplicaDriver& 
   // A node that has just joined has the peers' reports before it has all records.
   for (std::uint32_t later = kMaxFolderGenerations; later > latest.generation; --later)
     if (is_synced(folder_id_of(name, later))) return folders.generation_of(name, later);
+  // A new folder keeps its server out of service until it has the cluster's ignore rules.
+  if (const auto holders = absent_holders_of_rules(latest.id, driver, members, links);
+      !holders.empty() && driver.replica().role().fully_synced)
+    return fail(Error::Code::refused,
+                fmt::format("no connected server can send the {} of {}, and this server would be "
+                            "out of service without it; start or evict {}, and try again",
+                            kIgnoreFile, name, fmt::join(members.names_of(holders), ", ")));
   if (!folders.has_record(latest.id) || is_synced(latest.id)) return latest;
   std::vector<NodeId> silent = peers;
   std::erase_if(silent, [&](const NodeId& peer) { return links.report_of(peer) != nullptr; });

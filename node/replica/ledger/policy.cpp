@@ -66,6 +66,10 @@ Held Policy::hold_for(const std::string& path, const PathEntry& entry) const {
                                             is_below_held_file(path, Held::unpublished)))
     return Held::unapplied;
   if (!send_only()) return Held::no;
+  // Without any ignore file, a new send-only folder would publish what the cluster excludes.
+  if (RULE(new_sender_takes_ignore_rules,
+           is_new_folder && path == kIgnoreFile && !is_on_disk(entry)))
+    return Held::no;
   // Two servers often create the same directory, above all the root. Applying the peer's version
   // changes nothing on the disk, so a send-only folder need not list it as a difference.
   if (RULE(sender_accepts_equal_directory,
@@ -151,6 +155,13 @@ bool Policy::has_synced_child(const std::string& directory) const {
 }
 
 bool Policy::has_only_held(const std::string& directory) const {
+  // If all paths below are deleted, only a pending one can be removable. A huge directory that has
+  // gone is then judged without reading its tombstones.
+  if (SHORTCUT(has_rules() && directory.size() + 1 < kPathHeadBytes &&
+               !index_.has_live_child(folder_, directory))) {
+    const auto pending = index_.pending(folder_, directory, 1);
+    if (pending.empty() || !is_below(pending.front(), directory)) return true;
+  }
   bool has_entries = has_rules();  // the index does not know ignored files
   const auto is_removable = [&](const std::string& path, const PathEntry& entry) {
     // An entry that is only in the index, such as a tombstone, does not make the directory

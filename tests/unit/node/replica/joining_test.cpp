@@ -31,8 +31,9 @@ class JoiningTest : public ::testing::Test {
   void forget_deletions() {
     for (int hour = 0; hour < 31 * 24; ++hour) farm_.advance(3'600'000);
   }
-  void replace_member(bool by_key) {
-    farm_.configure = [by_key](std::size_t, ReplicaOptions& options) {
+  void replace_member(bool by_key, FolderMode mode = FolderMode::send_receive) {
+    farm_.configure = [by_key, mode](std::size_t, ReplicaOptions& options) {
+      options.folders[1].mode = mode;
       options.founder = false;
       options.joins_by_key = by_key;
     };
@@ -95,6 +96,37 @@ TEST_F(JoiningTest, NothingIsPublishedOrFetchedBeforeTheIgnoreRulesAreInEffect) 
   EXPECT_TRUE(is_published("shared"));
   EXPECT_FALSE(disk().app_stat("cached"));
   EXPECT_FALSE(is_published("local"));
+}
+
+TEST_F(JoiningTest, ASendOnlyMemberTakesTheIgnoreRulesAndNothingElse) {
+  farm_.upload(0, ".synclineignore", "/local\n");
+  replace_member(false, FolderMode::send_only);
+  for (const char* path : {"local", "shared"}) disk().app_write(path, path);
+  scan({"local", "shared"});
+  farm_.link_all();
+  settle();
+  ASSERT_EQ(farm_.shown(1, ".synclineignore"), "/local\n");
+  set_rules("/local\n");
+  settle();
+  EXPECT_TRUE(is_published("shared"));
+  EXPECT_FALSE(is_published("local"));
+  farm_.upload(0, ".synclineignore", "/later\n");
+  settle();
+  EXPECT_EQ(farm_.shown(1, ".synclineignore"), "/local\n");
+  EXPECT_FALSE(disk().app_stat("known"));
+}
+
+TEST_F(JoiningTest, ASendOnlyMemberKeepsItsOwnIgnoreRules) {
+  farm_.upload(0, ".synclineignore", "/local\n");
+  replace_member(true, FolderMode::send_only);
+  disk().app_write(".synclineignore", "/own\n");
+  set_rules("/own\n");
+  disk().app_write("shared", "shared");
+  scan({".synclineignore", "shared"});
+  farm_.link_all();
+  settle();
+  EXPECT_EQ(farm_.shown(1, ".synclineignore"), "/own\n");
+  EXPECT_TRUE(is_published("shared"));
 }
 
 TEST_F(JoiningTest, ItsOwnRulesOfTheSameSizeDoNotPassForTheClusters) {
@@ -188,6 +220,28 @@ TEST_F(JoiningTest, AnOldFileIsPublishedWhenItIsTouchedAndReplacedWhenItIsUpload
   EXPECT_EQ(farm_.shown(0, "d/touched"), "d/touched");
   EXPECT_EQ(farm_.shown(1, "uploaded"), "again");
   EXPECT_THAT(named(), IsEmpty());
+}
+
+TEST_F(JoiningTest, AWaitForADirectoryFindsAnOldFileThatStatusDoesNotName) {
+  forget_deletions();
+  for (const std::string directory : {"d", "clean"}) {
+    farm_.machines[0].disk->app_make_directory(directory);
+    farm_.observe(0, directory);
+  }
+  std::vector<std::string> paths;
+  for (int n = 10; n < 30; ++n) paths.push_back(std::to_string(n));
+  paths.insert(paths.end(), {"d", "d/old"});
+  join_with(paths);
+  const auto wait_for = [&](const std::string& path) {
+    const WaitGoal goal{.catches_up = true, .covers_old_files = true};
+    const std::uint64_t wait = joiner().start_wait(1, path, goal, farm_.now()).value();
+    settle();
+    return joiner().wait_state(wait);
+  };
+  EXPECT_THAT(wait_for("d").refusal, ::testing::StartsWith("d/old: this file is not replicated"));
+  EXPECT_TRUE(wait_for("clean").done);
+  EXPECT_EQ(joiner().explain(1, "d", Kind::directory, farm_.now()).reason,
+            PathReason::entries_behind);
 }
 
 TEST_F(JoiningTest, ManyOldFilesAreNamedInPartAndPublishedTogether) {

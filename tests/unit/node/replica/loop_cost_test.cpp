@@ -1,4 +1,5 @@
 // How much of the index the loop reads for one change.
+#include "node/replica/ledger/policy.h"
 #include "tests/unit/node/replica/farm.h"
 
 namespace syncline::testing::loop_cost_cases {
@@ -67,6 +68,25 @@ TEST_F(LoopCostTest, ARemovedDirectoryOfIgnoredFilesIsJudgedByItsChildrenAlone) 
   farm_.upload(0, "d", "a file in its place");
   EXPECT_EQ(farm_.machines[0].index->get(1, "d")->live->content.kind, Kind::file);
   EXPECT_LT(kv_->items, kLevels / 2);
+}
+
+TEST_F(LoopCostTest, ADirectoryThatIgnoredFilesKeepIsJudgedWithoutItsTombstones) {
+  constexpr std::size_t kFiles = 100;
+  begin_counting("*.tmp\n");
+  make_directory("d");
+  for (std::size_t n = 0; n < kFiles; ++n) {
+    const std::string path = "d/" + std::to_string(n);
+    farm_.upload(0, path, "");
+    disk().app_remove(path);
+    farm_.observe(0, path);
+  }
+  core::Env env(*farm_.machines[0].index, {});
+  const core::MemberIds members(env);
+  core::Policy policy(env.index, members, 1, FolderMode::send_receive);
+  policy.rules = std::make_shared<IgnoreRules>(IgnoreRules::parse("*.tmp\n"));
+  kv_->items = 0;
+  EXPECT_TRUE(policy.has_only_held("d"));
+  EXPECT_LT(kv_->items, kFiles / 2);
 }
 
 // The index has no key range for just the entries of such a directory.
