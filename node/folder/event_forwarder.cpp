@@ -73,7 +73,12 @@ void EventForwarder::forget_old_removals() {
   const auto folder = context_.options.slot->get();
   if (!folder) return;
   const std::uint64_t now_ms = wall_ms(*folder->fs);
-  removals_->forget_until(now_ms - std::min(now_ms, kRemovalKeptMs));
+  forget_removals_until(now_ms - std::min(now_ms, kRemovalKeptMs));
+}
+
+void EventForwarder::forget_removals_until(std::uint64_t ms) {
+  if (removals_->forget_until(ms))
+    context_.scheduler.next_turn([this, ms] { forget_removals_until(ms); });
 }
 
 }  // namespace syncline

@@ -25,9 +25,10 @@ class EventForwarder {
   std::shared_ptr<const Removals> removals() const { return removals_; }
   // Forgets the removals that have surely been published. To be called now and then, between scans.
   void forget_old_removals();
-  void forget_removals() { removals_->forget_until(UINT64_MAX); }
+  void forget_removals() { removals_->forget_all(); }
 
  private:
+  void forget_removals_until(std::uint64_t ms);
   void complete(const OpenFolder& folder, std::vector<WatchEvent>& events);
 
   const FolderContext& context_;

@@ -1,6 +1,7 @@
 #include "storage/watch/removals.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "protocol/record.h"
 
@@ -9,6 +10,7 @@ namespace syncline {
 void Removals::on_event(const WatchEvent& event, std::uint64_t now_ms) {
   using EventKind = WatchEvent::Kind;
   const std::lock_guard lock(mutex_);
+  free_discarded(1);  // an event adds at most one path
   if (event.kind == EventKind::rescan) {
     lost_events_[event.path] = now_ms;
   } else if (event.kind == EventKind::vanished || event.kind == EventKind::moved) {
@@ -21,9 +23,7 @@ void Removals::on_event(const WatchEvent& event, std::uint64_t now_ms) {
   if (appears && paths_.erase(event.path) > 0) returns_[event.path] = now_ms;
   if (paths_.size() + returns_.size() + subtrees_.size() + lost_events_.size() <= paths_max_)
     return;
-  paths_.clear();
-  returns_.clear();
-  subtrees_.clear();
+  discard_tables();
   lost_events_ = {{"", now_ms}};
 }
 
@@ -64,10 +64,41 @@ bool Removals::contains(std::string_view path) const {
   return paths_.contains(path) || at_or_above(subtrees_, path);
 }
 
-void Removals::forget_until(std::uint64_t ms) {
+// Freeing a full table in one go would hold up the event loop for a tenth of a second.
+void Removals::discard_tables() {
+  for (Times* times : tables()) {
+    if (!times->empty()) discarded_.push_back(std::exchange(*times, {}));
+  }
+}
+
+void Removals::free_discarded(std::size_t count) {
+  for (; count > 0 && !discarded_.empty(); --count) {
+    discarded_.back().erase(discarded_.back().begin());
+    if (discarded_.back().empty()) discarded_.pop_back();
+  }
+}
+
+void Removals::forget_all() {
   const std::lock_guard lock(mutex_);
-  for (Times* times : {&paths_, &returns_, &subtrees_, &lost_events_})
-    std::erase_if(*times, [ms](const auto& event) { return event.second <= ms; });
+  discard_tables();
+}
+
+bool Removals::forget_until(std::uint64_t ms) {
+  const std::lock_guard lock(mutex_);
+  free_discarded(kVisitedAtOnce);
+  std::size_t visited = 0;
+  for (; next_table_ < tables().size(); ++next_table_) {
+    Times& times = *tables().at(next_table_);
+    for (auto at = times.lower_bound(std::exchange(next_path_, {})); at != times.end();) {
+      if (++visited > kVisitedAtOnce) {
+        next_path_ = at->first;
+        return true;
+      }
+      at = at->second <= ms ? times.erase(at) : std::next(at);
+    }
+  }
+  next_table_ = 0;
+  return !discarded_.empty();
 }
 
 }  // namespace syncline

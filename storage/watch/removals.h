@@ -1,4 +1,5 @@
 #pragma once
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -6,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "protocol/limits.h"
 #include "storage/watch/watcher.h"
@@ -30,20 +32,32 @@ class Removals {
   // True if the watcher has reported the removal of the path, or of a directory with the path in
   // it.
   bool contains(std::string_view path) const;
-  // Forgets the events up to that time. Costs O(paths).
-  void forget_until(std::uint64_t ms);
+  // Forgets the events up to that time. Each call visits at most kVisitedAtOnce paths, and returns
+  // true if it has to be called again.
+  bool forget_until(std::uint64_t ms);
+  // Forgets all events at once. Later calls free their memory.
+  void forget_all();
+
+  static constexpr std::size_t kVisitedAtOnce = 4096;
 
  private:
   using Times = std::map<std::string, std::uint64_t, std::less<>>;
   static std::optional<std::uint64_t> at_or_above(const Times& times, std::string_view path);
   std::optional<std::uint64_t> inferred_time(std::string_view path) const;
+  std::array<Times*, 4> tables() { return {&paths_, &returns_, &subtrees_, &lost_events_}; }
+  void discard_tables();
+  void free_discarded(std::size_t count);
 
   const std::size_t paths_max_;
   mutable std::mutex mutex_;
   Times paths_;
-  Times returns_;      // paths that were in paths_ and have come back
-  Times subtrees_;     // directories that were moved away with their contents
-  Times lost_events_;  // directories below which events were lost; "" is the folder
+  Times returns_;                 // paths that were in paths_ and have come back
+  Times subtrees_;                // directories that were moved away with their contents
+  Times lost_events_;             // directories below which events were lost; "" is the folder
+  std::vector<Times> discarded_;  // none is empty
+  // Where forget_until() goes on: a position in tables(), and a path.
+  std::size_t next_table_ = 0;
+  std::string next_path_;
 };
 
 }  // namespace syncline

@@ -11,6 +11,8 @@ namespace syncline {
 struct QueueLimits {
   // If more paths wait for a read, one scan of the folder replaces them.
   std::size_t waiting_paths = limits::debounce_queue_paths;
+  // How many of those reads are dropped in one step.
+  std::size_t collapsed_at_once = 8192;
   // If this many reads wait in a group (see PathTable::enqueue()), further ones are a *burst*, such
   // as an archive that is being unpacked, and get bulk priority.
   std::size_t burst_reads = 32;

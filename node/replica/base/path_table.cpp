@@ -148,16 +148,31 @@ void PathTable::leave_to_scan(const std::string& path) {
   if (at != waiting_.end() && at->second.callbacks.empty()) scan_backlog_ -= take(at).is_of_scan;
 }
 
-// Bounds the table's memory by replacing the waiting reads with one scan of the whole folder.
+// Bounds the table's memory by replacing the waiting reads with one scan of the whole folder. That
+// takes several ticks. No read starts meanwhile, because that of its directory or of its access
+// rule may have been dropped already.
 void PathTable::collapse() {
-  for (auto next = waiting_.begin(); next != waiting_.end();) {
+  if (collapsed_upto_) return;
+  collapsed_upto_.emplace();
+  for (const ChangeSize size : kChangeSizes) changes_.overflow(size);
+  tick();
+}
+
+void PathTable::tick() {
+  if (!collapsed_upto_) return;
+  std::size_t visited = 0;
+  for (auto next = waiting_.upper_bound(*collapsed_upto_); next != waiting_.end();) {
+    if (++visited > limits_.collapsed_at_once) return;
     const auto at = next++;
+    collapsed_upto_ = at->first;
     if (!at->second.callbacks.empty() || at->second.is_of_scan) continue;
     // A running job may enter a file in the index that has been deleted meanwhile. If the scan
     // passes before the job ends, it finds nothing missing, so the read has to stay.
     if (RULE(overflow_keeps_reads_of_claimed_paths, !claimed_below(at->first).empty())) continue;
+    changes_.finish(at->first, [](ChangeTicket, Change&) { return true; });
     take(at);
   }
+  collapsed_upto_.reset();
   changes_ = ChangeQueue<Change>(SIZE_MAX);
   for (const ChangeSize size : kChangeSizes) changes_.overflow(size);
   add_change("", ChangeSize::large, ChangeKind::scan);  // dates what the scan finds
@@ -239,6 +254,7 @@ std::string_view PathTable::usable_old_name(const ReadRequest& request) const {
 }
 
 const PendingRead* PathTable::next_read(Priority priority, Cursor& cursor) const {
+  if (collapsed_upto_) return nullptr;
   for (auto at = queue_.upper_bound(cursor.after.value_or(Slot{priority}));
        at != queue_.end() && at->first.priority == priority &&
        at->first.due_ms <= env_.now.mono_ms && cursor.passed_over < limits_.passed_over;
@@ -261,12 +277,11 @@ const PendingRead* PathTable::next_read(Priority priority, Cursor& cursor) const
 
 std::vector<LongWait> PathTable::long_waits(std::uint64_t before_ms) const {
   constexpr std::size_t kMaxInspected = 1024;  // bounds the cost; `status` calls this every second
-  constexpr std::size_t kMaxListed = 8;
   std::vector<LongWait> waits;
   std::size_t inspected = 0;
   for (auto at = queue_.lower_bound({Priority::ordinary});
        at != queue_.end() && at->first.priority <= Priority::bulk; ++at) {
-    if (++inspected > kMaxInspected || waits.size() == kMaxListed) break;
+    if (++inspected > kMaxInspected || waits.size() == LongWait::kMaxListed) break;
     const PendingRead& read = *at->second;
     const bool is_open = read.busy_reads > 0;
     const std::uint64_t since_ms = is_open ? read.since_ms : read.due_ms;
@@ -295,6 +310,7 @@ std::uint64_t PathTable::scan_backlog_bytes() const {
 }
 
 std::uint64_t PathTable::next_tick_ms() const {
+  if (collapsed_upto_) return 0;
   std::uint64_t due_ms = kNever;
   for (const Priority priority : kPriorities) {
     const auto next = queue_.lower_bound({priority, env_.ticked_ms + 1});

@@ -70,6 +70,8 @@ class PathTable {
   void leave_to_scan(const std::string& path);
   // Lowers the path's waiting read to bulk priority, because the peers cannot keep up.
   void pace(const std::string& path);
+  // Goes on replacing the reads of a full table by a scan.
+  void tick();
   // Orders a scan. Changes that add_change() has registered for `directory` end with that scan.
   void order_scan(const std::string& directory, const std::string& moved_from);
   void on(const ScansChanged& event);
@@ -244,6 +246,7 @@ class PathTable {
   std::size_t running_reads_ = 0, publishing_ = 0, removing_ = 0, scan_backlog_ = 0;
   std::map<Priority, std::uint64_t> read_ended_ms_;  // when each priority last made progress
   bool are_scans_running_ = false;
+  std::optional<std::string> collapsed_upto_;  // set during a collapse(): the last path visited
 };
 
 struct PathTable::Cursor {

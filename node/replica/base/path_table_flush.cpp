@@ -72,7 +72,7 @@ void PathTable::on(const ScansChanged& event) {
     if (upto > event.ordered_upto) return false;
     changes_.finish(directory,
                     [last = upto](ChangeTicket ticket, Change&) { return ticket <= last; });
-    if (directory.empty()) changes_.end_overflow();
+    if (directory.empty() && !collapsed_upto_) changes_.end_overflow();
     return true;
   });
 }
@@ -138,7 +138,8 @@ bool PathTable::has_read_everything(ChangeTicket upto, const std::string& direct
   const auto is_old = [&](const PendingRead* read) {
     return read && read->ticket <= upto && matters(read->request.path);
   };
-  return std::ranges::none_of(scans_, [&](const auto& scan) { return matters(scan.first); }) &&
+  return !collapsed_upto_ &&
+         std::ranges::none_of(scans_, [&](const auto& scan) { return matters(scan.first); }) &&
          std::ranges::none_of(queue_, [&](const auto& slot) { return is_old(slot.second); }) &&
          std::ranges::none_of(claims_,
                               [&](const auto& at) { return is_old(at.second.read.get()); });

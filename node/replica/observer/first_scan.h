@@ -18,15 +18,22 @@ class FirstScan {
   bool reads_old_copy() const;
   void on_scan_finished();
 
-  // Looks up a directory that not everybody may read, by the inode that it had before the scan. On
-  // a disk without Unix modes, this lets a renamed directory keep its mode. Returns null if there
-  // is none. The first call of a scan reads the folder's whole index. The result is valid until the
-  // next read.
-  const DiskState* private_directory(std::uint64_t inode);
+  // If `seen` is a directory that not everybody may read, and that was renamed before the scan,
+  // returns its earlier state, or else null. On a disk without Unix modes, this lets it keep its
+  // mode. Call prepare_for() first. The result is valid until the next read.
+  const DiskState* private_directory(const Observation& seen) const;
+  // Returns false if private_directory() cannot answer before tick() has gone through the index.
+  // No read may start meanwhile, because it could publish the deletion of the old name.
+  bool prepare_for(const Observation& seen);
+  bool is_preparing() const { return cursor_.has_value(); }
+  void tick();
 
  private:
+  bool may_be_renamed(const Observation& seen) const;
+
   FolderScope& folder_;
   std::optional<std::map<std::uint64_t, DiskState>> private_directories_;  // by inode
+  std::optional<std::string> cursor_;  // while those are collected: the last path seen
 };
 
 }  // namespace syncline::core

@@ -62,12 +62,9 @@ Content completed_content(const FolderScope& folder, const CrashRecovery& crash,
   }
   // A directory may have been renamed while the node was down. On a disk without modes, a private
   // one would otherwise be published under its new name with the default mode.
-  if (RULE(renamed_directory_stays_private,
-           found.content.kind == Kind::directory && !traits.modes && !folder.scanned &&
-               found.fingerprint.inode != disk_state(entry).fingerprint.inode)) {
-    if (const auto* before = first_scan.private_directory(found.fingerprint.inode))
-      states.insert(states.begin(), *before);
-  }
+  if (const DiskState* before = first_scan.private_directory(seen);
+      RULE(renamed_directory_stays_private, before != nullptr))
+    states.insert(states.begin(), *before);
   if (states.empty()) return found.content;
   return inherit_attributes(found, origin_of(found, states, traits), traits);
 }

@@ -15,6 +15,8 @@ void PathReader::on(const PathsChanged& event) {
 }
 
 void PathReader::tick() {
+  folder_.table.tick();
+  observer_.first_scan.tick();
   first_contact_.tick();
   old_files.tick();
 }
@@ -23,6 +25,7 @@ void PathReader::start_reads() {
   debouncer.order_scans();
   pacer_.begin_step();
   free_directory_.reset();
+  if (observer_.first_scan.is_preparing()) return;
   if (folder_.is_syncing()) {
     postponed_.clear();
     for (const Priority priority : kPriorities) start_reads(priority);
@@ -161,7 +164,7 @@ void PathReader::on(const Observed& event) {
                seen.disk.content.kind == Kind::file && table.may_have_lost_events(seen.path)))
     table.mark(seen.path);
   ReadEnd end = ReadEnd::done;
-  if (is_stale_result(read, seen)) {
+  if (is_stale_result(read, seen) || !observer_.first_scan.prepare_for(seen)) {
     end = ReadEnd::stale;
   } else if (is_too_early(seen)) {
     end = ReadEnd::stale;

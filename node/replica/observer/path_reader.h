@@ -37,6 +37,7 @@ class PathReader {
   // Ends a read without looking at its result.
   void discard(const Observation& seen);
   std::uint64_t next_tick_ms() const {
+    if (observer_.first_scan.is_preparing()) return 0;
     return std::min(
         {pacer_.next_tick_ms(), folder_.table.next_tick_ms(), old_files.next_tick_ms()});
   }

@@ -306,6 +306,28 @@ TEST_F(SmallTableTest, TooManyPathsBecomeOneScanThatFlushesWaitFor) {
   EXPECT_EQ(flush(ClientRole::uploader), Obstacle::Kind::none);
 }
 
+class LargeTableTest : public PathTableFixture {
+ protected:
+  static constexpr std::size_t kPaths = QueueLimits{}.collapsed_at_once + 100;
+  LargeTableTest() : PathTableFixture(kPaths) {}
+};
+
+TEST_F(LargeTableTest, ManyPathsAreDroppedInSlicesBetweenWhichNothingIsReadOrConfirmed) {
+  for (std::size_t n = 0; n <= kPaths; ++n) hear({closed("d/" + std::to_string(n))});
+  EXPECT_TRUE(table_.has_waiting_reads());
+  EXPECT_EQ(table_.next_tick_ms(), 0u);
+  EXPECT_THAT(scans(), IsEmpty());
+  hear({closed("a"), closed("z")});
+  EXPECT_THAT(read_all(), IsEmpty());
+  EXPECT_EQ(flush(ClientRole::uploader, "d/0"), Obstacle::Kind::awaited);
+  EXPECT_FALSE(table_.has_read_everything(env_.last_change, "d/0"));
+  table_.tick();
+  EXPECT_THAT(scans(), ElementsAre(""));
+  EXPECT_THAT(read_all(), ElementsAre("a"));
+  table_.on({1, false, env_.last_change});
+  EXPECT_EQ(flush(ClientRole::uploader), Obstacle::Kind::none);
+}
+
 TEST_F(SmallTableTest, EveryEventIsFollowedByAReadOrAScanAndNothingIsLeft) {
   std::mt19937 random(1);
   const auto name = [&] {

@@ -136,5 +136,23 @@ TEST_F(WindowsMemberTest, APrivateDirectoryStaysPrivateThroughARenameWhileTheNod
   EXPECT_EQ(disk(0).app_stat("new")->mode, 0755u);
 }
 
+TEST_F(WindowsMemberTest, ALargeIndexIsSearchedForARenamedDirectoryInSeveralSteps) {
+  disk(0).app_make_directory("private", 0700);
+  observe(0, "private");
+  pass(1);
+  for (std::size_t n = 0; n < 2500; ++n)  // deleted paths, which sort before it
+    machines[1].index->put(1, std::to_string(n),
+                           {.live = Record{.folder = 1, .path = std::to_string(n)}});
+  restart(1);
+  disk(1).app_rename("private", "renamed");
+  feed(1, DiskOpened{1, kWindowsDisk});
+  feed(1, ScanFound{1, {{.path = "renamed", .directory = true}}});
+  read_once(1);
+  EXPECT_FALSE(machines[1].index->get(1, "renamed"));
+  feed(1, ScanFound{1, {{.path = "private", .directory = true, .missing = true}}});
+  pass(1);
+  EXPECT_EQ(machines[1].index->get(1, "renamed").value().live.value().content.mode, 0700u);
+}
+
 }  // namespace
 }  // namespace syncline::testing::windows_member_cases

@@ -40,6 +40,27 @@ TEST(Removals, APathThatComesBackIsForgotten) {
   EXPECT_FALSE(removals.contains("a.tmp"));
 }
 
+TEST(Removals, ManyAreForgottenInSlices) {
+  constexpr std::size_t kPaths = 3 * Removals::kVisitedAtOnce;
+  Removals removals;
+  const auto known = [&] {
+    std::size_t count = 0;
+    for (std::size_t n = 0; n < kPaths; ++n) count += removals.contains(std::to_string(n));
+    return count;
+  };
+  for (std::size_t n = 0; n < kPaths; ++n)
+    removals.on_event(event(EventKind::vanished, std::to_string(n)), n % 2 == 0 ? 10 : 30);
+  EXPECT_TRUE(removals.forget_until(20));
+  EXPECT_GE(known(), kPaths - Removals::kVisitedAtOnce);
+  EXPECT_TRUE(removals.forget_until(20));
+  EXPECT_FALSE(removals.forget_until(20));
+  EXPECT_EQ(known(), kPaths / 2);
+  removals.forget_all();
+  EXPECT_EQ(known(), 0u);
+  EXPECT_TRUE(removals.forget_until(20)) << "their memory is freed in slices, too";
+  EXPECT_FALSE(removals.forget_until(20));
+}
+
 TEST(Removals, OnlyLaterEventsDateAPathThatHasComeBack) {
   Removals removals;
   removals.on_event(event(EventKind::moved, "cache.old", true, "cache"), 10);

@@ -1,0 +1,37 @@
+#include "node/daemon/monitoring/conflict_survey.h"
+
+#include <gmock/gmock.h>
+
+#include "storage/kv/kv.h"
+
+namespace syncline::conflict_survey_cases {
+namespace {
+
+TEST(ConflictSurveyTest, ReadsOnePageInACallAndCountsAPathAcrossPages) {
+  constexpr std::uint64_t kOldPaths = 4094, kLimit = 3, kMonthMs = 30 * 86'400'000ULL;
+  const auto kv = make_memory_kv();
+  const auto index = Index::open(*kv).value();
+  std::uint64_t seq = 0;
+  const auto add = [&](const std::string& path, std::uint64_t detected_ms) {
+    Conflict conflict;
+    conflict.loser.folder = 1;
+    conflict.loser.path = path;
+    conflict.loser.dot.seq = ++seq;
+    conflict.dot.seq = ++seq;
+    conflict.detected = Hlc::at_ms(detected_ms);
+    index->put_conflict(conflict);
+  };
+  for (std::uint64_t n = 0; n < kOldPaths; ++n) add(std::to_string(n), 1);
+  for (std::uint64_t n = 0; n <= kLimit; ++n) add("log", kMonthMs);
+  ASSERT_TRUE(index->commit());
+
+  ConflictSurvey survey;
+  const Now now{1, kMonthMs};
+  EXPECT_EQ(survey.findings(*index, 1, kLimit, now).old, 0U);
+  const ConflictSurvey::Findings& found = survey.findings(*index, 1, kLimit, now);
+  EXPECT_EQ(found.old, kOldPaths);
+  EXPECT_THAT(found.repeated, ::testing::ElementsAre("log"));
+}
+
+}  // namespace
+}  // namespace syncline::conflict_survey_cases
