@@ -1,5 +1,7 @@
 #include "node/replica/applier/rule_waits.h"
 
+#include "protocol/rule.h"
+
 namespace syncline::core {
 
 // Further rules take their ordinary turn, and the Backlog polls the paths that wait for them.
@@ -26,6 +28,7 @@ std::string RuleWaits::rule_for(const PathEntry& entry) {
       same_data(disk_state(entry).content, entry.live->content) ||
       free_directory_ == parent_path(path))
     return "";
+  if (SHORTCUT(folder_.counts().pending == 1)) return "";  // a single upload
   std::string rule = find_access_rule_above(path, std::bind_front(&RuleWaits::is_coming, this));
   if (rule.empty()) free_directory_ = parent_path(path);
   return rule;
