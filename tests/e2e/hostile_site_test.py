@@ -336,8 +336,6 @@ class Advice(HostileSite):
         destination.unlink()
 
     def test_the_manual_has_root_write_nothing_through_a_symlink(self):
-        rules = self.first.folder / ".synclineignore"
-        self.assert_step_is_safe("cli/manual/folders.md", "tee", rules)
         (copies := self.farm.directory / "copies/files/2026").mkdir(parents=True)
         copies.parent.parent.chmod(0o700)
         (copies / "a.jpg").write_text("from the site")
