@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks that cli/manual/messages.md has the program's table of problems, and that each message in
+"""Checks that cli/manual/messages.md has the program's kinds of problems, and that each message in
 its code blocks is a whole message of the program, with example values filled in.
 """
 import pathlib
@@ -9,7 +9,7 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PAGE = "cli/manual/messages.md"
 TABLE = "protocol/problem_kind.cpp"
-KIND = re.compile(r'"(\w+)",\s+Severity::(\w+),\s+\w+,\s+"(.*)"')
+KIND = re.compile(r'"(\w+)",\s+Severity::(\w+),')
 TOKEN = re.compile(r'//.*|(?<!\w)\'(?:\\.|[^\'])\'|(?:"(?:\\.|[^"\\\n])*"\s*)+|[^"\'/;]+|.')
 MOST_WORDS_OF_A_VALUE = 4  # "syncline folder resume uploads"
 
@@ -45,9 +45,13 @@ def is_whole(message, known):
 
 def complaints():
     page = (ROOT / PAGE).read_text()
-    rows = {"| `{}` | {} | {} |".format(*kind) for kind in KIND.findall((ROOT / TABLE).read_text())}
-    for row in sorted(rows ^ set(re.findall(r"(?m)^\| `.*", page))):
-        yield f"{PAGE} and {TABLE} differ in: {row}"
+    listed = {
+        (kind, severity)
+        for severity, kinds in re.findall(r"(?m)^\| (\w+) \| (`.*)", page)
+        for kind in re.findall(r"`(\w+)`", kinds)
+    }
+    for kind, severity in sorted(listed ^ set(KIND.findall((ROOT / TABLE).read_text()))):
+        yield f"{PAGE} and {TABLE} differ in the kind {kind} with the severity {severity}"
     known = list(templates())
     for language, block in re.findall(r"(?ms)^```(\w*)\n(.*?)^```", page):
         for message in [] if language else block.replace("\n  ", " ").splitlines():
