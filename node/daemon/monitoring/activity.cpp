@@ -5,6 +5,7 @@
 namespace syncline {
 
 constexpr std::chrono::minutes kSampleTimeout{5};
+constexpr std::chrono::seconds kStrandedSampleInterval{1};
 constexpr std::size_t kMaxSampleWaits = 48, kRateSeconds = 15;
 constexpr std::uint64_t kMinuteMs = 60'000;
 
@@ -53,9 +54,14 @@ void Activity::poll() {
   measure_rate(now);
   if (!waits_.empty() && now - waits_.begin()->second.written > kSampleTimeout)
     end_wait(waits_.begin()->first);
+  if (stranded_ && stranded_->due && now >= *stranded_->due) {
+    stranded_->due.reset();
+    chosen_.push_back(stranded_->sample);
+  }
   for (Sample& sample : std::exchange(chosen_, {})) {
     const auto id =
         driver_.replica().start_wait(sample.folder, sample.path, {.passive = true}, current_time());
+    if (!id && sample.uploads == 0) stranded_.reset();
     if (!id) continue;
     waits_[*id] = std::move(sample);
     driver_.post(Tick{});
@@ -67,11 +73,35 @@ void Activity::end_wait(std::uint64_t id) {
   if (!wait) return;
   const WaitView view = driver_.replica().wait_state(id);
   driver_.replica().end_wait(id);
-  if (view.over && (!view.done || view.have.size() < 2)) return;  // there was nobody to reach
   const Sample& sample = wait.mapped();
   const auto us = (Clock::now() - sample.written) / std::chrono::microseconds(1);
   const Latency latency{static_cast<std::uint64_t>(us), sample.uploads};
+  std::vector<NodeId> down = down_among(view.absent);
+  if (sample.uploads == 0) {
+    report(latency);
+    std::erase_if(stranded_->servers,
+                  [&](const NodeId& server) { return std::ranges::count(down, server) == 0; });
+    stranded_->due = Clock::now() + kStrandedSampleInterval;
+    if (stranded_->servers.empty() || view.is_subtree) stranded_.reset();
+    return;
+  }
+  if (!stranded_ && !down.empty())
+    stranded_ = Stranded{{sample.folder, sample.path, sample.written, 0},
+                         std::move(down),
+                         Clock::now() + kStrandedSampleInterval};
+  if (view.over && (!view.done || view.have.size() < 2)) return;  // there was nobody to reach
   everywhere_.add(latency.us);
+  report(latency);
+}
+
+std::vector<NodeId> Activity::down_among(std::vector<NodeId> members) const {
+  if (members.empty()) return members;
+  for (const PeerView& peer : driver_.replica().peers())
+    if (peer.linked) std::erase(members, peer.node);
+  return members;
+}
+
+void Activity::report(const Latency& latency) {
   add_latency(latency);
   if (unreported_.size() < Report::kMaxLatencies) unreported_.push_back(latency);
 }
@@ -79,7 +109,7 @@ void Activity::end_wait(std::uint64_t id) {
 void Activity::add_latency(const Latency& latency) {
   Minute& minute = minute_at(current_time().wall_ms);
   minute.slowest_us = std::max(minute.slowest_us, latency.us);
-  minute.latency_us.add(latency.us, latency.uploads);
+  if (latency.uploads > 0) minute.latency_us.add(latency.us, latency.uploads);
 }
 
 std::uint64_t Activity::changes_left() const {

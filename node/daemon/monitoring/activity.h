@@ -9,7 +9,9 @@ namespace syncline {
 // Measures uploads: how many there are, how long they take, and when this node will have caught up.
 //
 // The time to reach everybody is measured by the writer, with a passive wait for some uploads.
-// So it needs no agreement of clocks, and costs the other uploads nothing.
+// So it needs no agreement of clocks, and costs the other uploads nothing. A wait does not last
+// until a server that is down returns, so the oldest upload that such a server lacks is measured
+// again every second. That counts for the slowest time only.
 class Activity final : private IndexListener {
  public:
   explicit Activity(ReplicaDriver& driver) : driver_(driver) {}
@@ -38,6 +40,14 @@ class Activity final : private IndexListener {
     Clock::time_point written;
     std::uint64_t uploads = 1;  // for how many it stands
   };
+  // An upload that servers lack because they are down. Its sample stands for no uploads.
+  struct Stranded {
+    Sample sample;
+    std::vector<NodeId> servers;
+    std::optional<Clock::time_point> due;  // of the next measurement; nullopt during one
+  };
+  std::vector<NodeId> down_among(std::vector<NodeId> members) const;
+  void report(const Latency& latency);
   void on_entry(FolderId folder, std::string_view path, const PathEntry& was,
                 const PathEntry& is) override;
   Minute& minute_at(std::uint64_t wall_ms);
@@ -54,6 +64,7 @@ class Activity final : private IndexListener {
   std::vector<Sample> chosen_;             // in this turn
   std::map<std::uint64_t, Sample> waits_;  // by id, so the oldest comes first
   std::vector<Latency> unreported_;
+  std::optional<Stranded> stranded_;
 
   std::uint64_t applied_ = 0, applied_bytes_ = 0;  // since this node last lacked nothing
   std::deque<std::pair<Clock::time_point, std::uint64_t>> applied_at_;  // of the last seconds
