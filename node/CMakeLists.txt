@@ -14,7 +14,8 @@ target_link_libraries(syncline_node PUBLIC syncline_storage syncline_llhttp PkgC
 
 target_compile_definitions(syncline_node PRIVATE SYNCLINE_VERSION="${PROJECT_VERSION}")
 
-set(scripts base.js overview.js diff.js conflicts.js history.js recovery.js main.js)
+set(scripts base.js names.js times.js overview.js paged_list.js actions.js rewinds.js contents.js
+            conflicts.js history.js recovery.js main.js)
 list(TRANSFORM scripts PREPEND server/page/)
 syncline_embed(page kPageHtml server/page/page.html)
 syncline_embed(page kPageStyle server/page/page.css)

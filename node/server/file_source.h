@@ -23,9 +23,9 @@ class FileSource {
   // the folder, and sets `path` to their target. After Error::not_found, find() may fetch the file.
   // Error::refused means that the path leads to no file of the folder.
   virtual Result<std::unique_ptr<File>> open(const std::string& folder, std::string& path) = 0;
-  // Reads the kept bytes of a conflict's loser. Thread-safe.
+  // Reads `size` of the kept bytes of a conflict's loser or a past version. Thread-safe.
   virtual Result<Bytes> read_kept(const std::string& folder, const Hash128& hash,
-                                  std::size_t size) = 0;
+                                  std::uint64_t offset, std::size_t size) = 0;
   // Asks all members for the path and fetches it. Runs on the loop thread, and calls `answer` there
   // exactly once.
   virtual void find(const std::string& folder, const std::string& path, FindAnswer answer) = 0;

@@ -101,7 +101,7 @@ struct HttpServer::Impl final : HttpListener::Site {
   void answer(HttpExchange& exchange) override {
     Request request = exchange.request;
     Response response = exchange.response;
-    // The loser of a conflict is an upload. As a page, it could read the web page's token.
+    // A version's contents are an upload. As a page, they could read the web page's token.
     response.headers = {{"X-Content-Type-Options", "nosniff"},
                         {"Content-Security-Policy", "sandbox; script-src 'none'"}};
     const std::string path = http::percent_decode(request.path()).value_or("");
@@ -112,7 +112,8 @@ struct HttpServer::Impl final : HttpListener::Site {
     const std::string route =
         fmt::format("{} {}", request.method == "HEAD" ? "GET" : request.method, path);
     if (is_health_check(request.method, path))
-      return ask(exchange, ReadyRequest{}, path == "/readyz" ? &Impl::ready : &Impl::health);
+      return ask(exchange, ready_request_of(request),
+                 path == "/readyz" ? &Impl::ready : &Impl::health);
     if (route == "GET /metrics") return ask(exchange, StatusRequest{}, &Impl::metrics);
     if (route == "GET /v1/status") return ask(exchange, StatusRequest{}, &Impl::show);
     if (route == "GET /v1/conflicts") return ask(exchange, ConflictsRequest{}, &Impl::show);
@@ -122,6 +123,7 @@ struct HttpServer::Impl final : HttpListener::Site {
     if (route == "GET /") return WebPage::send_page(response);
     if (route == "POST /ui/ask") return page.ask(exchange);
     if (route == "GET /ui/conflict") return page.send_conflict_side(exchange);
+    if (route == "GET /ui/version") return page.send_version(exchange);
     http_reply_error(response, 404, Error::Code::not_found, "no such request; see: man synclined");
   }
 
@@ -150,7 +152,7 @@ struct HttpServer::Impl final : HttpListener::Site {
   bool gets_details(Request request) const {
     const std::string query = request.target.substr(request.path().size());
     return is_local(request.client) && !request.headers.contains("x-forwarded-for") &&
-           (query.empty() || query == "?peek");
+           (query.empty() || query == "?peek" || query.starts_with("?folder="));
   }
 
   // Returns whether the request may be answered. Otherwise the response says why not.
@@ -197,7 +199,14 @@ struct HttpServer::Impl final : HttpListener::Site {
     return public_view(*outcome);
   }
 
+  void no_such_folder(Response response) const {
+    response.status = kNoSuchFolderStatus;
+    mark_health_answer(response, options.tag);
+    response.set_content(kNoSuchFolderText, kText);
+  }
+
   void health(Request request, Outcome reply, Response response) {
+    if (reply && is_no_such_folder(*reply)) return no_such_folder(response);
     const auto* state = reply && *reply ? std::get_if<ReadyReply>(&**reply) : nullptr;
     response.status = state && state->healthy ? 200 : 503;
     mark_health_answer(response, options.tag);
@@ -208,6 +217,7 @@ struct HttpServer::Impl final : HttpListener::Site {
   }
 
   void ready(Request request, Outcome reply, Response response) {
+    if (reply && is_no_such_folder(*reply)) return no_such_folder(response);
     const auto* state = reply && *reply ? std::get_if<ReadyReply>(&**reply) : nullptr;
     response.status = state && state->ready ? 200 : 503;
     mark_health_answer(response, options.tag);

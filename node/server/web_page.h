@@ -21,17 +21,33 @@ class WebPage {
   bool knows(std::string_view token) const;
 
   static void send_page(http::Response& response);
-  // The caller of these two has checked the token.
+  // The caller of the next three has checked the token.
   void ask(HttpExchange& exchange);
+  // These two send a piece of a file's contents: at most 4 MiB, from the query's `offset` and up to
+  // its `length`. The query also has a conflict's `id` and `side`, or a version's `folder`, `path`
+  // and `id`. A side is refused if it no longer has the query's `hash`.
   void send_conflict_side(HttpExchange& exchange);
+  void send_version(HttpExchange& exchange);
 
  private:
   struct Token {
     std::string secret;
+    // Either ends it. The first stands still while a machine sleeps, and the second can be set
+    // back.
     std::chrono::steady_clock::time_point expires;
+    std::chrono::system_clock::time_point expires_by_wall;
   };
-  void send_side(HttpExchange& exchange, const ConflictEntry& conflict);
-  Result<Bytes> read_side(const ConflictEntry& conflict, bool loser);
+  struct Contents {
+    std::string folder, path;
+    Kind kind = Kind::deleted;
+    Hash128 hash;
+    std::uint64_t size = 0;
+    bool is_live = false;  // in the folder; otherwise in the history directory
+  };
+  using FindContents = std::function<Result<Contents>(const ControlReply&)>;
+  void send_contents(HttpExchange& exchange, ControlRequest question, FindContents find);
+  void send_piece(HttpExchange& exchange, const Contents& contents);
+  Result<Bytes> read_piece(const Contents& contents, std::uint64_t offset, std::size_t length);
 
   ControlHandler& node_;
   FileSource* const files_;

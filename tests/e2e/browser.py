@@ -126,24 +126,51 @@ class Browser:
         self.tab_to(label)
         self.press("Enter")
 
-    def screenshot(self, file, width, scheme="light"):
-        """Saves the whole page, and returns how wide its content is."""
+    def click(self, selector, text="", count=1):
+        """Clicks with the mouse on the first visible match that has this text."""
+        x, y = self.value(
+            f"(e => {{ e.scrollIntoView(); const box = e.getBoundingClientRect();"
+            "  return [box.x + box.width / 2, box.y + box.height / 2]; })"
+            f"([...document.querySelectorAll({json.dumps(selector)})]"
+            f"  .find(e => e.checkVisibility() && e.innerText.includes({json.dumps(text)})))"
+        )
+        for number in range(1, count + 1):
+            for kind in ("mousePressed", "mouseReleased"):
+                self.call(
+                    "Input.dispatchMouseEvent",
+                    type=kind,
+                    x=x,
+                    y=y,
+                    button="left",
+                    clickCount=number,
+                )
 
-        def resize(height):
-            self.call(
-                "Emulation.setDeviceMetricsOverride",
-                width=width,
-                height=height,
-                deviceScaleFactor=1,
-                mobile=False,
-            )
+    def enter(self, element, value):
+        """Gives the field with this id a value, with the events that typing or choosing causes."""
+        self.value(
+            f"(e => {{ e.focus(); e.value = {json.dumps(value)};"
+            "  for (const type of ['input', 'change'])"
+            "    e.dispatchEvent(new Event(type, {bubbles: true})); })"
+            f"(document.getElementById('{element}'))"
+        )
 
+    def resize(self, width, height):
+        self.call(
+            "Emulation.setDeviceMetricsOverride",
+            width=width,
+            height=height,
+            deviceScaleFactor=1,
+            mobile=False,
+        )
+
+    def screenshot(self, file, width, scheme="light", height=None):
+        """Saves the whole page, or a window of `height`. Returns how wide the content is."""
         self.call(
             "Emulation.setEmulatedMedia",
             features=[{"name": "prefers-color-scheme", "value": scheme}],
         )
-        resize(600)
-        resize(self.value("document.documentElement.scrollHeight"))
+        self.resize(width, 600)
+        self.resize(width, height or self.value("document.documentElement.scrollHeight"))
         file.parent.mkdir(parents=True, exist_ok=True)
         file.write_bytes(base64.b64decode(self.call("Page.captureScreenshot")["data"]))
         return self.value("document.documentElement.scrollWidth")

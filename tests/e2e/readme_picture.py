@@ -51,6 +51,7 @@ class Picture(WatchingTest):
         receiver = self.until(self.receiver, "the large file is on its way")
         browser.open(receiver.command("ui").strip())
         self.until_match(r"(?s)tour.mp4.*about .* left", lambda: browser.text("#transfers"))
+        self.until_match("prices.csv", lambda: browser.text("#conflicts"))
         browser.choose("uploads/prices.csv")
         self.until_match("tea,3.20", lambda: browser.text("ins"))
         browser.value("document.activeElement.blur()")

@@ -87,8 +87,10 @@ class WatchingTest(e2e_case.ClusterTest):
         draft.rename(node.folder / path)
         node.command("wait", f"./{path}", "--nodes", nodes, "--timeout", "50s")
 
-    def make_conflicts(self, versions):
-        """`versions` is {path: (loser, winner)}. web2 writes the losers, and web1 the winners."""
+    def make_conflicts(self, versions, others=0):
+        """`versions` is {path: (loser, winner)}. web2 writes the losers, and web1 the winners.
+        `others` is the number of conflicts that are open already.
+        """
         first, second = self.farm.nodes[:2]
         second.stop()
         for path, (loser, _) in versions.items():
@@ -100,8 +102,8 @@ class WatchingTest(e2e_case.ClusterTest):
         second.start()
 
         def kept():
-            shown = [first.json("conflicts", "show", c["id"]) for c in first.conflicts()]
-            return sum(bool(conflict["loser_file"]) for conflict in shown) == len(versions)
+            shown = [first.ask("show", id=c["id"]) for c in first.conflicts()]
+            return sum(bool(conflict["loser_file"]) for conflict in shown) == len(versions) + others
 
         self.until(kept, "web1 has the losers")
         self.farm.wait_linked(self.deadline(30))

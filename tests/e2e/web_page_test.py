@@ -1,45 +1,64 @@
-"""The web page in headless Chromium, by keyboard alone. Screenshots go to screenshots/ beside bin/.
+"""What the web page shows, in headless Chromium, and who may ask for it. For its buttons, see
+web_actions_test.py.
 """
+import calendar
 import os
-import shutil
+import select
+import socket
+import socketserver
 import struct
-import tempfile
+import threading
 import time
 import zlib
 
 import e2e_case
-import needs
-from browser import Browser
+from page_case import PageTest
 from watching import WatchingTest, http_token, request
 
-SCREENSHOTS = e2e_case.BINARIES.parent / "screenshots"
 ATTACK = "console.log('attack')"
-PLACEHOLDER_FITS = """(() => {
-  const input = document.getElementById("rewind-path"), typed = input.value;
-  input.value = input.placeholder;
-  const fits = input.scrollWidth <= input.clientWidth;
-  input.value = typed;
+# The field of a time cannot scroll. If it is narrower than it would be by itself, the calendar's
+# icon covers its end.
+FIELDS_FIT = """(() => {
+  const path = document.getElementById("rewind-path");
+  const time = document.getElementById("rewind-time");
+  path.value = path.placeholder;
+  const alone = document.body.appendChild(time.cloneNode());
+  const fits = path.scrollWidth <= path.clientWidth && time.offsetWidth >= alone.offsetWidth;
+  path.value = "";
+  alone.remove();
   return fits;
 })()"""
+HOUR = 3600
 
 
-def picture(blue):
-    """Returns a PNG of 240 by 120 pixels."""
+def picture(red, green, blue):
+    """Returns a PNG of 240 by 120 pixels: a disc of this colour on a transparent ground."""
 
     def chunk(kind, data):
         return (
             struct.pack(">I", len(data)) + kind + data + struct.pack(">I", zlib.crc32(kind + data))
         )
 
-    rows = b"".join(
-        b"\0" + b"".join(bytes((x, 80 + y, blue)) for x in range(240)) for y in range(120)
-    )
+    def pixel(x, y):
+        return bytes((red, green, blue, 255 * ((x - 120) ** 2 + (y - 60) ** 2 < 2500)))
+
+    rows = b"".join(b"\0" + b"".join(pixel(x, y) for x in range(240)) for y in range(120))
     return (
         b"\x89PNG\r\n\x1a\n"
-        + chunk(b"IHDR", struct.pack(">IIBBBBB", 240, 120, 8, 2, 0, 0, 0))
+        + chunk(b"IHDR", struct.pack(">IIBBBBB", 240, 120, 8, 6, 0, 0, 0))
         + chunk(b"IDAT", zlib.compress(rows))
         + chunk(b"IEND", b"")
     )
+
+
+class FromElsewhere(socketserver.BaseRequestHandler):
+    """Passes a connection on from 127.0.0.6, which the node takes for another machine."""
+
+    def handle(self):
+        with socket.create_connection(self.server.node, source_address=("127.0.0.6", 0)) as node:
+            other = {node: self.request, self.request: node}
+            while data := (source := select.select(other, [], [])[0][0]).recv(1 << 16):
+                other[source].sendall(data)
 
 
 class Access(WatchingTest):
@@ -56,6 +75,16 @@ class Access(WatchingTest):
                 401, request(node, "/ui/ask", wrong, {"request": "drop", "id": conflict})[0]
             )
         self.assertEqual((200, "loser"), request(node, side, token))
+        self.assertEqual((200, "ose"), request(node, side + "&offset=1&length=3", token))
+        for wrong in ("&offset=6", "&offset=-1", "&length=x"):
+            self.assertEqual(400, request(node, side + wrong, token)[0], wrong)
+        self.assertIn("has just changed", request(node, side + "&hash=00", token)[1])
+        live = node.ask("history", path="secret")["versions"][0]["id"]
+        version = f"/ui/version?folder=uploads&path=secret&id={live}"
+        self.assertEqual((200, "nner"), request(node, version + "&offset=2", token))
+        self.assertEqual(401, request(node, version, http_token(node))[0])
+        self.assertEqual(404, request(node, version + "0", token)[0])
+        self.assertEqual(400, request(node, version.replace("secret", "../secret"), token)[0])
         for more in (
             {"request": "invite"},
             {"request": "ui"},
@@ -95,29 +124,28 @@ class Access(WatchingTest):
             self.assertEqual(200, status, reply)
             self.until((node.folder / names[conflict["path"]].format(conflict["id"])).exists, reply)
 
+    def test_the_slowest_upload_is_one_that_waits_for_a_dead_server(self):
+        first, second = self.farm.nodes
 
-class Page(WatchingTest):
-    nodes = 3
+        def slowest(node):
+            return max((m["slowest_us"] for m in node.status()["minutes"]), default=0) / 1e6
 
-    @classmethod
-    def setUpClass(cls):
-        needs.program("chromium")
-        if os.geteuid() != 0:
-            needs.user_namespaces()  # for Chromium's sandbox
-        profile = tempfile.mkdtemp(prefix="syncline-browser-")
-        cls.addClassCleanup(shutil.rmtree, profile, ignore_errors=True)
-        cls.browser = Browser(profile, 60 * e2e_case.SLOWER)
-        cls.addClassCleanup(cls.browser.close)
+        def grows_for_two_seconds():
+            before, began = slowest(first), time.monotonic()
+            self.until(lambda: time.monotonic() > began + 2, "two measurements were due")
+            return slowest(first) > before
 
-    def open(self, url):
-        self.browser.open("about:blank")
-        self.browser.events.clear()
-        self.browser.open(url.strip())
-        self.shows("#servers", "web3")
+        second.kill9()
+        self.upload(first, "a.jpg", nodes=1)
+        self.until(lambda: slowest(first) > 6, "the upload counts while it waits")
+        self.assertEqual(0, first.status()["median_us"])
+        second.start()
+        second.wait_ready()
+        self.until(lambda: slowest(second) > 6, "web2 hears of it")
+        self.until(lambda: not grows_for_two_seconds(), "the measurement ends")
 
-    def shows(self, selector, pattern):
-        self.until_match(pattern, lambda: self.browser.text(selector))
 
+class Page(PageTest):
     def until_pictures(self, count):
         self.until(
             lambda: self.browser.value("[...document.images].filter(i => i.naturalWidth).length")
@@ -130,181 +158,176 @@ class Page(WatchingTest):
             f"document.getElementById('{element}').getBoundingClientRect().{measure}"
         )
 
-    def confirm(self, label):
-        self.browser.choose(label)
-        self.shows("dialog", label)
-        self.browser.choose(label)
-
-    def until_everywhere(self, path, content):
-        files = [node.folder / path for node in self.farm.nodes if node.running()]
-        self.until(
-            lambda: all(f.exists() and f.read_bytes() == content for f in files),
-            f"{path} is restored",
+    def download(self, button, name):
+        """Returns the bytes that the browser saves under a name that matches."""
+        downloads = self.farm.directory / "downloads"
+        self.browser.call(
+            "Browser.setDownloadBehavior", behavior="allow", downloadPath=str(downloads)
         )
+        self.click(button, "Download")
+        return self.until(lambda: next(downloads.glob(name), None), f"{name} is saved").read_bytes()
 
-    def assert_no_errors(self):
-        for method in ("Runtime.exceptionThrown", "Runtime.consoleAPICalled", "Log.entryAdded"):
-            self.assertEqual([], self.browser.reported(method))
-
-    def test_overview_and_restoring_a_conflict(self):
+    def test_overview(self):
         first, second, third = self.farm.nodes
-        kept = b"item,price\ntea,3.20\ncoffee,3.50\ncake,4.00\nsoup,6.50\n"
         self.make_conflicts(
             {
-                "prices.csv": (kept, b"item,price\ntea,2.90\ncoffee,3.50\nsoup,6.50\n"),
-                "banner.png": (picture(60), picture(230)),
+                "prices.csv": (
+                    b"item,price\ntea,3.20\ncoffee,3.50\ncake,4.00\nsoup,6.50\n",
+                    b"item,price\ntea,2.90\ncoffee,3.50\nsoup,6.50\n",
+                ),
+                "banner.png": (picture(0, 0, 0), picture(255, 255, 255)),
             }
         )
-        self.restart(second, upload="2 MiB/s")
+        self.restart(second, upload="1 MiB/s")
         self.upload(third, "2026/05/team.jpg")
         self.until(lambda: any(m["median_us"] for m in first.status()["minutes"]), "a measurement")
         third.kill9()
         self.upload(second, "tour.mp4", os.urandom(1 << 20) * 100, nodes=1)
 
-        self.open(f"http://127.0.0.1:{first.http_port}/")
+        self.browser.open(self.address(first).partition("#")[0])
         self.shows("#locked", "syncline ui")
         self.shows("#transfers", "of 100 MiB from web2")
-        self.assertNotRegex(self.browser.text("body"), "prices|tour|team")
+        self.assert_page_is_without("prices|tour|team")
 
-        self.open(first.command("ui"))
+        self.open(first)
         self.assertEqual("", self.browser.value("location.hash"))
         self.shows("#verdict", "web3 is down")
         self.shows(".server.bad", "(?s)web3.*no connection")
         self.shows("#transfers", "(?s)tour.mp4.*about .* left")
         self.shows(".disk", r"(?s)iB free of .*iB free of ")
-        self.shows("#charts", r"(?s)In the hour\n[1-9].*Typical\n[\d.]+ m?s")
+        self.shows(
+            "#charts",
+            r"(?s)Since \d\d:\d\d, when Syncline started on web1"
+            r".*Total\n[1-9].*Typical\n[\d.]+ m?s",
+        )
+        self.shows("#conflicts", "changed on both web")
         self.browser.choose("uploads/banner.png")
         self.until_pictures(2)
-        self.browser.choose("uploads/prices.csv")
+        self.click("summary", "uploads/prices.csv")
         self.shows("del", r"\Atea,2.90\Z")
         self.shows("ins", r"\Atea,3.20\ncake,4.00\Z")
-        for width, scheme in ((360, "light"), (768, "dark"), (1280, "light")):
-            self.assertEqual(
-                width, self.browser.screenshot(SCREENSHOTS / f"{width}.png", width, scheme)
-            )
-
+        self.screenshots("overview")
         self.assertLess(self.box("conflicts", "top"), self.box("charts", "top"))
-        self.confirm("Restore losing version")
-        self.until_everywhere("prices.csv", kept)
-        self.shows("#verdict", "1 conflict")
-        self.assert_no_errors()
+        origin = self.browser.value("location.origin")
         for sent in self.browser.reported("Network.requestWillBeSent"):
-            self.assertRegex(
-                sent["request"]["url"], rf"^(data:|http://127.0.0.1:{first.http_port}/)"
-            )
-        first.kill9()
-        self.shows("#verdict", "does not answer")
+            self.assertRegex(sent["request"]["url"], rf"^(data:|{origin}/)")
 
-    def test_keep_both(self):
+    def test_finding_conflicts_and_closing_several(self):
         first = self.farm.nodes[0]
-        self.upload(first, "private/other.txt")
-        self.make_conflicts({"private/offer.txt": (b"of one user", b"of another")})
-        copy = f"private/offer-{first.conflicts()[0]['id']}.txt"
-        self.open(first.command("ui"))
-        self.shows("#conflicts", "offer.txt")
-        self.browser.choose("uploads/private/offer.txt")
-        self.shows("#conflicts button.primary", r"\AKeep both\Z")
-        self.shows("#conflicts", "of another")  # a closed conflict's preview would get 404
-        self.confirm("Keep both")
-        self.shows("#toast", f"Restored as {copy}")
-        self.until_everywhere(copy, b"of one user")
-        self.until_everywhere("private/offer.txt", b"of another")
-        self.assertEqual([], first.conflicts())
-        self.assert_no_errors()
+        files = {f"{kind}-{n}.txt": b"winner" for kind in ("bill", "offer") for n in range(6)}
+        self.make_conflicts({path: (b"loser", winner) for path, winner in files.items()})
+        self.make_conflicts({"z-newest.txt": (b"loser", b"winner")}, others=len(files))
+        self.open(first)
+        self.shows("#conflicts", r"(?s)\Auploads/z-newest.txt.*1 to 10 of 13")
+        shown = self.browser.text("summary code").split()
+        self.click("#conflicts button", "Older")
+        self.shows("#conflicts", "11 to 13 of 13")
+        shown += self.browser.text("summary code").split()
+        self.assertCountEqual([f"uploads/{path}" for path in (*files, "z-newest.txt")], shown)
 
-    def test_history_and_the_alarm(self):
+        self.browser.enter("conflict-search", "OFFER")
+        self.shows("summary code", r"\A(uploads/offer-\d.txt\s*){6}\Z")
+        ticked = self.browser.text("summary code").split()[:2]
+        for _ in ticked:
+            self.browser.click("#conflicts input:not(:checked)")
+        self.click("#conflicts button", "Discard selected")
+        self.confirm("Losing versions to discard: 2", "good", "Discarded 2 losing versions")
+        for node in self.farm.nodes:
+            left = [f"uploads/{conflict['path']}" for conflict in node.conflicts()]
+            self.assertCountEqual(set(shown) - set(ticked), left)
+        self.click("#conflicts button", "Discard all 4")
+        self.confirm("Folder\nuploads", "good", "Discarded 4 losing versions")
+        self.shows("#conflicts", "None of the 7 conflicts matches")
+        self.assert_disks({**files, "z-newest.txt": b"winner"})
+
+    def test_comparing(self):
+        first = self.farm.nodes[0]
+        document = b"%PDF-1.4\n\0" + os.urandom(5 << 20)  # more than one piece
+        lines = [b"line %d\n" % n for n in range(3000)]
+        edited = [b"edited\n" if n % 1000 == 500 else line for n, line in enumerate(lines)]
+        texts = {
+            "latin.txt": (b"M\xf6ller\n", b"M\xfcller\n", r"M\\xf6ller"),
+            "wide.txt": ("Möller\n".encode("utf-16"), "Müller\n".encode("utf-16"), "Möller"),
+            "crlf.txt": (b"a\r\nb\r\n", b"a\r\nc\r\n", "b"),
+            "many.txt": (b"".join(edited), b"".join(lines), "edited\nedited\nedited"),
+            "long.txt": (b"x" * 3000 + b"LOSER\n", b"x" * 3000 + b"winner\n", ".*LOSER"),
+        }
+        self.make_conflicts(
+            {
+                **{path: sides[:2] for path, sides in texts.items()},
+                "offer.pdf": (document, document[::-1]),
+                "logo.dat": (picture(0, 0, 0), picture(200, 0, 0)),
+            }
+        )
+        self.open(first)
+        for path, (_, _, inserted) in texts.items():
+            self.click("summary", path)
+            self.shows("ins", rf"\A{inserted}\Z")
+            self.click("summary", path)
+        self.click("summary", "offer.pdf")
+        self.shows("details[open] .note", ".")
+        self.assertEqual(document, self.download(".sides > :last-child button", "offer-losing.pdf"))
+        self.assertEqual(
+            document[::-1], self.download(".sides > :first-child button", "offer-current.pdf")
+        )
+        self.click("summary", "logo.dat")
+        self.until_pictures(2)
+
+    def test_versions_and_events(self):
         first, second, _ = self.farm.nodes
-        self.upload(second, "terms.txt", b"the good text")
-        self.upload(second, "terms.txt", b"a mistake")
+        self.add_folder(first, "media")
+        old = picture(0, 0, 0)
+        self.upload(second, "my logo.png", old)
         for n in range(7):
             self.upload(second, f"syncline-check-0123abcd-{n}.bin")
-        self.open(first.command("ui"))
-        self.shows("#events", "terms.txt")
+        self.open(first)
+        self.shows("#events", "uploads/my logo.png")
         self.assertNotIn("syncline-check", self.browser.text("#events"))
-        self.browser.screenshot(SCREENSHOTS / "phone.png", 360)
-        self.assertGreater(self.box("path", "width"), 280, "a phone has room for a path")
-        self.browser.tab_to("Path in the folder")
-        self.browser.call("Input.insertText", text="terms.txt")
-        self.browser.press("Enter")
-        self.shows("#versions", "(?s)9 B.*current.*13 B.*replaced on web2.*Restore")
-        self.confirm("Restore")
-        self.until_everywhere("terms.txt", b"the good text")
-
-        self.restart(first, mass_change_files=10)
-        for n in range(20):
-            self.upload(second, f"{n}.jpg", b"picture %d" % n)
-        self.open(first.command("ui"))
-        for n in range(20):
-            (second.folder / f"{n}.jpg").unlink()
-        self.shows("#alarms", "web2 has deleted or rewritten")
-        self.shows("#problems", "mass change")
-        self.wait_equal()
-        self.shows("#events", "deleted")
-        self.browser.choose(".jpg")
-        self.shows("#versions", "deleted on web2")
-        self.browser.screenshot(SCREENSHOTS / "mass-change.png", 1280)
-        self.confirm("Bring the files back")
-        self.shows("#toast.good", "The files are back: 20 files restored")
-        for n in range(20):
-            self.until_everywhere(f"{n}.jpg", b"picture %d" % n)
-        self.shows("#verdict", "All is well")
-        self.assert_no_errors()
-
-    def test_undelete_and_rewind(self):
-        first, second, _ = self.farm.nodes
-        for name in ("2026/a.jpg", "2026/b.jpg", "terms.txt"):
-            self.upload(second, name, name.encode())
-        then = int(time.time()) + 1  # the form takes whole seconds
-        self.until(lambda: time.time() > then + 0.02, "the clock has moved on")
-        self.upload(second, "terms.txt", b"noise")
-        self.upload(second, "new.jpg")
-        self.open(first.command("ui"))
-        for name in ("2026/a.jpg", "2026/b.jpg"):
-            (second.folder / name).unlink()
-            self.shows("#deleted", rf"\A{name}\s+10 B · deleted on web2")
-        self.confirm("Undelete")
-        self.until_everywhere("2026/b.jpg", b"2026/b.jpg")
-        self.shows("#deleted", r"\A2026/a.jpg[^/]*\Z")
-
-        self.browser.value(
-            "document.getElementById('rewind-time').value = "
-            f"'{time.strftime('%FT%T', time.localtime(then))}'"
-        )
-        self.browser.choose("Preview")
-        self.shows(
-            "#preview",
-            r"(?s)To restore\n1.*To revert\n1.*stay\n1.*a.jpg\sback.*terms.txt\sreverted",
-        )
-        self.assertFalse((first.folder / "2026/a.jpg").exists())
+        self.browser.choose("uploads/my logo.png")
+        self.until_pictures(1)
+        self.upload(second, "my logo.png", picture(0, 90, 200))
+        self.shows("#versions", r"(?s)on web2\s+Download\s+current.*replaced on web2.*Restore")
+        self.until_pictures(2)
+        self.assertEqual(old, self.download("#versions li:last-child button", "my logo-*.png"))
+        self.screenshots("versions")
         for width in (360, 1280):
-            self.assertEqual(
-                width, self.browser.screenshot(SCREENSHOTS / f"rewind-{width}.png", width)
-            )
-            self.assertTrue(self.browser.value(PLACEHOLDER_FITS), width)
-        self.confirm("Rewind now")
-        self.shows("#toast.good", "1 file restored, 1 reverted")
-        for name in ("2026/a.jpg", "terms.txt"):
-            self.until_everywhere(name, name.encode())
-        self.assertTrue((first.folder / "new.jpg").exists())
-        self.assert_no_errors()
+            self.browser.resize(width, 900)
+            self.assertTrue(self.browser.value(FIELDS_FIT), width)
+            self.assertGreater(self.box("path", "width"), 230, "there is room for a path")
 
-    def test_a_button_confirms_its_plan_and_shows_the_verdict(self):
-        first, second, third = self.farm.nodes
-        self.upload(second, "a.jpg", b"old")
-        (second.folder / "a.jpg").unlink()
+        self.browser.enter("folder", "media")
+        self.assertNotIn("Restore", self.browser.text("#versions"))
+        self.browser.enter("folder", "uploads")
+        for typed, shown in (("my%20logo.png", "my%20logo.png"), ("my logo.png ", r"png\\x20")):
+            self.look_up(typed)
+            self.shows("#versions", rf"version of .*{shown}\.\s+did you mean my logo.png")
+
+        self.browser.tab_to("uploads/my logo.png")  # the events go on while a link has the focus
+        names = {
+            b"a b": "a b",
+            b"a  b": r"a \x20b",
+            b"a\xc2\xa0b": r"a\u{a0}b",
+            b"\xc3\xa9\xfc": r"é\xfc",
+            b"\xc3\xa9\\xfc": r"é\\xfc",
+            b"e\xcc\x81": r"e\u{301}",
+        }
+        for name in names:
+            (second.folder / os.fsdecode(name)).write_bytes(name)
+        self.until(
+            lambda: set(self.browser.text("#events code").split("\n"))
+            == {f"uploads/{shown}" for shown in names.values()},
+            lambda: self.browser.text("#events"),
+        )
+        (second.folder / os.fsdecode(b"\xc3\xa9\xfc")).write_bytes(b"another text")
         self.wait_equal()
-        self.open(first.command("ui"))
-        self.shows("#deleted", "a.jpg")
-        self.browser.choose("Undelete")
-        self.shows("dialog", "Bring back a.jpg")
-        self.upload(second, "a.jpg", b"new")
-        third.command("folder", "pause")
-        self.browser.choose("Undelete")
-        self.shows("dialog", "replaces a newer file.*out of date")
-        self.assertEqual(b"new", (first.folder / "a.jpg").read_bytes())
-        self.browser.choose("Undelete")
-        self.shows("#toast.bad", "Incomplete.*web3.*paused")
-        self.assertEqual(b"old", (second.folder / "a.jpg").read_bytes())
+        self.click("#events button", r"é\xfc")
+        self.shows("#versions", "Restore")
+        self.assertEqual(b"\xc3\xa9\xfc", self.download("#versions li:last-child button", "é*"))
+        self.click("#versions button", "Restore")
+        self.confirm(r"Restore uploads/é\\xfc as of", "good", r"Reverted\n1 file")
+        for node in self.farm.nodes:
+            for name in names:
+                self.assertEqual(name, (node.folder / os.fsdecode(name)).read_bytes())
 
     def test_names_and_uploads_never_run(self):
         first = self.farm.nodes[0]
@@ -315,23 +338,114 @@ class Page(WatchingTest):
             f"<script>{ATTACK}</script></svg>"
         ).encode()
         self.make_conflicts({name: (html, b"other"), "a.svg": (svg, svg + b"\n")})
-        self.open(first.command("ui"))
+        self.open(first)
+        self.shows("#conflicts", "a.svg")
         self.browser.choose(f"uploads/{name}")
         self.shows("ins", "<script>")
+        self.assertEqual(html, self.download(".sides > :last-child button", "*-losing*.html"))
         self.browser.choose("uploads/a.svg")
         self.until_pictures(2)
         self.assertEqual(
             [2, 1], self.browser.value("[document.images.length, document.scripts.length]")
         )
-        self.assert_no_errors()
+        self.assertEqual([], self.browser.reported("Log.entryAdded"))
         # Even a slip in the page's own code could not load another script.
+        self.expect_error("Content Security Policy")
         self.assertEqual(
             "refused",
             self.browser.value(
                 "import('data:text/javascript,').then(() => 'run', () => 'refused')"
             ),
         )
-        self.assertEqual([], self.browser.reported("Runtime.consoleAPICalled"))
+
+
+class Circumstances(PageTest):
+    nodes = 2
+
+    def set_clocks(self, seconds_ahead):
+        """Needs restart_days_ahead()."""
+        for node in self.farm.nodes:
+            os.truncate(self.farm.directory / str(node.process.pid), int(seconds_ahead))
+
+    def test_an_old_conflict_and_the_end_of_a_token(self):
+        first = self.farm.nodes[0]
+        self.make_conflicts({"secret.txt": (b"private loser", b"private winner")})
+        self.open(first)
+        self.shows("#verdict", "There are conflicts to resolve")
+        self.browser.open("about:blank")
+        self.restart_days_ahead(8, self.farm.nodes)
+        self.farm.wait_linked(self.deadline(30))
+        self.open(first)
+        self.shows("#verdict", "(?s)All is well.*1 conflict")
+
+        self.set_clocks((8 * 24 + 11) * HOUR)
+        self.look_up("secret.txt")
+        self.shows("#versions", "current")
+        self.click("summary", "secret.txt")
+        self.shows("ins", "private loser")
+        self.click("#conflicts button", "Restore losing version")
+        self.plan("secret.txt")
+        self.expect_error("status of 401")
+        self.set_clocks((8 * 24 + 12) * HOUR)
+        self.shows("#locked", "syncline ui")
+        self.assertEqual("", self.browser.text("dialog"))
+        self.assert_page_is_without("secret|private (loser|winner)")
+
+        self.browser.call("Page.navigate", url=self.address(first))
+        self.click("summary", "secret.txt")
+        self.shows("ins", "private loser")
+        self.click("#conflicts button", "Restore losing version")
+        self.confirm("secret.txt", "good", "Restored as secret.txt")
+        self.assert_disks({"secret.txt": b"private loser"})
+
+    def test_a_visitor_from_another_machine(self):
+        first, second = self.farm.nodes
+        self.restart(first, http=f"0.0.0.0:{first.http_port}")
+        self.write(second, {"secret.txt": b"text"})
+        (second.folder / "secret.txt").unlink()
+        server = socketserver.ThreadingTCPServer(("127.0.0.1", 0), FromElsewhere)
+        server.daemon_threads, server.node = True, ("127.0.0.1", first.http_port)
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.addCleanup(server.server_close)
+        self.addCleanup(server.shutdown)
+        page = f"http://127.0.0.1:{server.server_address[1]}/"
+
+        self.expect_error("status of 401")
+        self.browser.open(page)
+        self.shows("#verdict", "This page needs a token")
+        self.assert_page_is_without("web1|web2|uploads|secret")
+        self.browser.call("Page.navigate", url=f"{page}#{self.address(first).partition('#')[2]}")
+        self.click("#deleted button", "Undelete")
+        self.confirm("uploads/secret.txt", "good", r"Restored\n1 file")
+        self.assert_disks({"secret.txt": b"text"})
+
+    def test_the_repeated_hour_of_daylight_saving(self):
+        first, second = self.farm.nodes
+        # In Berlin, 02:00 to 03:00 occurs twice on the last Sunday of October.
+        year = time.gmtime().tm_year + 1
+        day = max(week[calendar.SUNDAY] for week in calendar.monthcalendar(year, 10))
+        first_two_oclock = calendar.timegm((year, 10, day, 0, 0, 0))
+        self.restart_days_ahead(int(first_two_oclock - time.time()) // 86400, self.farm.nodes)
+        self.farm.wait_linked(self.deadline(30))
+        for minutes, text in ((10, b"summer"), (70, b"winter time"), (130, b"a later mistake")):
+            self.set_clocks(first_two_oclock + 60 * minutes - time.time())
+            self.upload(second, "terms.txt", text)
+        self.use_zone("Europe/Berlin")
+        self.open(first)
+        self.look_up("terms.txt")
+        self.shows(
+            "#versions", r"(?s)02:\d\d:\d\d UTC\+01:00 · 11 B.*02:\d\d:\d\d UTC\+02:00 · 6 B"
+        )
+
+        self.browser.enter("rewind-time", f"{year}-10-{day}T03:30")
+        self.assertEqual("", self.browser.text("#rewind-repeat"))
+        self.browser.enter("rewind-time", f"{year}-10-{day}T02:30")
+        self.shows("#rewind-repeat", r"Before the clock change \(UTC\+02:00\)\s+After")
+        for hours, offset, text in ((1.5, "01", b"winter time"), (0.5, "02", b"summer")):
+            self.browser.enter("rewind-repeat", str(int(first_two_oclock + hours * HOUR) * 1000))
+            self.click("#rewind button", "Preview")
+            self.confirm(rf"02:30:00 UTC\+{offset}:00\?", "good", r"Reverted\n1 file")
+            self.assert_disks({"terms.txt": text})
 
 
 if __name__ == "__main__":

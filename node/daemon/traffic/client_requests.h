@@ -14,7 +14,7 @@ class ClientRequests final : public FileSource {
 
   void wait(const WaitRequest& request, ControlAnswer answer);
   Result<std::unique_ptr<File>> open(const std::string& folder, std::string& path) override;
-  Result<Bytes> read_kept(const std::string& folder, const Hash128& hash,
+  Result<Bytes> read_kept(const std::string& folder, const Hash128& hash, std::uint64_t offset,
                           std::size_t size) override;
   void find(const std::string& folder, const std::string& path, FindAnswer answer) override;
   // These answer the clients, after the effects WaitOver and FindOver.

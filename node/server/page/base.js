@@ -19,25 +19,39 @@ const visible = (text) =>
   String(text).replace(/[\0-\x08\n-\x1f\x7f\u202a-\u202e\u2066-\u2069]/g,
                        (c) => `\\u{${c.charCodeAt(0).toString(16)}}`);
 
-// Replaces the children of an element, and hides its section if there are none. A child that is
-// the same as before stays, with its focus and its selected text.
-function show(id, children) {
-  const parent = $(id);
-  const wanted = children.filter(Boolean);
-  const old = new Map([...parent.children].map((child) => [child.identity, child]));
-  const kept = wanted.map((child) => {
-    child.identity ??= child.outerHTML;
-    const same = old.get(child.identity);
+// Replaces the children of an element. A child with the same `identity` as before, by default its
+// HTML, stays with its focus and its selected text. If that child has `follows`, its own children
+// are replaced in the same way. A new child's `onshown` is called once it is on the page.
+function fill(parent, children) {
+  const identityOf = (child) => (child.identity ??= child.outerHTML);
+  const old = new Map([...parent.children].map((child) => [identityOf(child), child]));
+  const kept = children.flat().filter(Boolean).map((child) => {
+    const same = old.get(identityOf(child));
     old.delete(child.identity);
+    if (same && child.follows) fill(same, [...child.children]);
     return same ?? child;
   });
   for (const child of [...parent.children]) if (!kept.includes(child)) child.remove();
   kept.forEach((child, i) => {
-    if (parent.children[i] !== child) parent.insertBefore(child, parent.children[i] ?? null);
+    if (parent.children[i] === child) return;
+    const isNew = !child.parentElement?.isConnected;
+    parent.insertBefore(child, parent.children[i] ?? null);
+    if (isNew) child.onshown?.();
   });
-  parent.closest("section").hidden = wanted.length === 0;
 }
 
+// The ids of all elements that show() has filled.
+const shownIds = new Set();
+
+// Fills an element, and hides its section if that leaves it empty.
+function show(id, children) {
+  shownIds.add(id);
+  fill($(id), children);
+  $(id).closest("section").hidden = $(id).children.length === 0;
+}
+
+const withCommands = (text) =>
+  text.split(/`([^`]+)`/).map((part, i) => (i % 2 ? el("code", part) : part));
 const pill = (mood, text) => el(`span.pill.${mood}`, text);
 const facts = (named) =>
   el("dl", Object.entries(named).map(([name, v]) => v && el("div", el("dt", name), el("dd", v))));
@@ -45,7 +59,8 @@ const facts = (named) =>
 const number = (n) => n.toLocaleString("en");
 const counted = (n, noun) => `${number(n)} ${noun}${n === 1 ? "" : "s"}`;
 const rounded = (value) => value.toFixed(value < 9.95 ? 1 : 0);
-const latency = (us) => (us < 1e6 ? `${rounded(us / 1e3)} ms` : `${rounded(us / 1e6)} s`);
+const latency = (us) =>
+  us < 1e6 ? `${rounded(us / 1e3)} ms` : us < 1e7 ? `${rounded(us / 1e6)} s` : duration(us / 1e6);
 
 function size(bytes) {
   if (bytes < 1024) return `${bytes} B`;
@@ -59,50 +74,29 @@ function duration(seconds) {
   return `${Math.round(seconds / unit)} ${name}`;
 }
 
-// Returns the local time, with the date unless it is today.
-function moment(time) {
-  const date = new Date(time);
-  const today = date.toDateString() === new Date().toDateString();
-  const dateStyle = today ? undefined : "medium";
-  return date.toLocaleString("en-GB", {dateStyle, timeStyle: "medium"});
-}
-
 // The token is no cookie: a browser would send that to every port of the host.
 const hasToken = () => Boolean(sessionStorage.token);
 
-// Returns the response. Throws the node's error, with the HTTP status in `status`.
-async function call(path, options = {}) {
+// Returns the body, as JSON or as what the Response's method `read` makes of it. Throws the node's
+// error, with the HTTP status in `status`. That is 0 if no answer has come.
+async function call(path, options = {}, read = "json") {
+  const failure = (status, message) => Object.assign(new Error(message), {status});
   const token = sessionStorage.token;
   const headers = token ? {Authorization: `Bearer ${token}`} : {};
-  const response = await fetch(path, {...options, headers, signal: AbortSignal.timeout(35000)});
-  if (response.ok) return response;
-  if (response.status === 401 && token === sessionStorage.token) delete sessionStorage.token;
-  const {error, time} = await response.json();
-  const message = time ? `${error} ${moment(time)}` : error;
-  throw Object.assign(new Error(message), {status: response.status});
+  let response, body;
+  try {
+    response = await fetch(path, {...options, headers, signal: AbortSignal.timeout(35000)});
+    body = await response[response.ok ? read : "json"]();
+  } catch {
+    throw failure(0, "this server does not answer");
+  }
+  if (response.status === 401 && token && token === sessionStorage.token) dropToken();
+  // A late answer must not put names back on a page that has been cleared.
+  if (token && !hasToken()) throw failure(401, "the page's token has ended");
+  if (response.ok) return body;
+  throw failure(response.status, body.error + (body.time ? ` ${exactMoment(body.time)}` : ""));
 }
 
 // Sends a request of protocol/CONTROL.md.
-const ask = async (request, fields) =>
-  (await call("ui/ask", {method: "POST", body: JSON.stringify({request, ...fields})})).json();
-
-let toastTimer;
-function toast(mood, text) {
-  $("toast").className = mood;
-  $("toast").textContent = visible(text);
-  clearTimeout(toastTimer);
-  toastTimer = setTimeout(() => ($("toast").textContent = ""), 10000);
-}
-
-// Makes a button that asks before it calls `act`. That returns the words for its success.
-function action(kind, label, {question, consequence, act}) {
-  const onclick = () => {
-    $("question").textContent = visible(question);
-    $("consequence").textContent = visible(consequence);
-    $("yes").textContent = label;
-    $("yes").onclick = () =>
-      act().then((text) => toast("good", text), (error) => toast("bad", error.message));
-    $("dialog").showModal();
-  };
-  return el(kind, {onclick}, label);
-}
+const ask = (request, fields = {}) =>
+  call("ui/ask", {method: "POST", body: JSON.stringify({request, ...fields})});

@@ -6,8 +6,7 @@ const MOODS = new Map([
   ["down", "bad"], ["stopped", "bad"], ["cut off", "bad"],
 ]);
 const moodOf = (state) => MOODS.get(state) ?? "warn";
-const withCommands = (text) => text.split("`").map((part, i) => (i % 2 ? el("code", part) : part));
-const fileName = (path) => (path ? el("code", path) : el("span.quiet", "a file"));
+const fileName = (file) => (file.path ? el("code", nameOf(file)) : el("span.quiet", "a file"));
 
 // Returns this server and its peers in one form, by name.
 function serversOf(status) {
@@ -83,7 +82,7 @@ function problemRows(servers) {
   };
   for (const {name, problems, problem_count} of servers) {
     const listed = hasToken() ? problems.slice(0, MAX_ROWS) : [];
-    for (const p of listed) add(name, [p.folder, p.path].filter(Boolean).join("/"), p.problem);
+    for (const p of listed) add(name, [p.folder, nameOf(p)].filter(Boolean).join("/"), p.problem);
     const rest = problem_count - listed.length;
     if (rest > 0) add(name, "", `${counted(rest, "problem")} not shown: see \`syncline status\``);
   }
@@ -114,15 +113,17 @@ function transferRows(status, servers) {
   return [
     ...catchingUp.map(catchingUpRow),
     ...status.transfers.slice(0, MAX_ROWS).map((t) =>
-      progressRow(fileName(t.path), t.done, t.size,
+      progressRow(fileName(t), t.done, t.size,
                   `${size(t.done)} of ${size(t.size)}${t.peer && " from " + t.peer} · ` +
                     `${size(t.rate_bytes_s)}/s`,
                   t.rate_bytes_s && (t.size - t.done) / t.rate_bytes_s)),
+    status.transfers.length > MAX_ROWS && noteRow(`Only the first ${MAX_ROWS} are shown.`),
   ];
 }
 
-// Draws a bar for each minute: the field `solid` in front of the field `pale`.
-function chart({title, mood, figures, minutes, solid, pale, format}) {
+// Draws a bar for each minute: the field `solid` in front of the field `pale`. `period` says since
+// when the figures count.
+function chart({title, mood, figures, minutes, period, solid, pale, format}) {
   const top = Math.max(...minutes.map((m) => m[pale]));
   const bar = (kind, value) => {
     const element = el(`i.${kind}`);
@@ -130,12 +131,14 @@ function chart({title, mood, figures, minutes, solid, pale, format}) {
     return element;
   };
   const range = (m) => [...new Set([m[solid], m[pale]])].map(format).join(" to ");
-  const column = (m) =>
-    el("div", {title: `${moment(m.start)}: ${range(m)}`},
-       bar("pale", m[pale]), m[solid] > 0 && bar("solid", m[solid]));
-  return el(`figure.card.stack.${mood}`, el("h3", title), facts(figures),
+  const column = (m) => (m.uncounted
+    ? el("div.uncounted", {title: `${moment(m.start)}: not counted`})
+    : el("div", {title: `${moment(m.start)}: ${range(m)}`},
+         bar("pale", m[pale]), m[solid] > 0 && bar("solid", m[solid])));
+  return el(`figure.card.stack.${mood}`,
+    el("div", el("h3", title), el("p.quiet", period)), facts(figures),
     el("div", {ariaHidden: "true"},
-      el("p.quiet", top ? format(top) : "none yet"),
+      el("p.quiet", top ? format(top) : "none"),
       el("div.bars", minutes.map(column)),
       el("p.axis.quiet", ["60 min ago", "30 min", "now"].map((text) => el("span", text)))));
 }
@@ -143,24 +146,29 @@ function chart({title, mood, figures, minutes, solid, pale, format}) {
 function charts(status) {
   const MINUTE = 60000;
   const present = Math.floor(Date.parse(status.now) / MINUTE) * MINUTE;
+  // The uptime has whole seconds, so the start is only shown to the minute.
+  const started = Date.parse(status.now) - status.uptime_seconds * 1000;
+  const period = status.uptime_seconds >= 3600 ? "In the last 60 minutes"
+    : `Since ${clockMinute(started)}, when Syncline started on ${status.node}`;
   const minutes = Array.from({length: 60}, (_, i) => present - (59 - i) * MINUTE).map((start) =>
     status.minutes.find((m) => Date.parse(m.start) === start) ??
-      {start, uploads: 0, bytes: 0, median_us: 0, slowest_us: 0});
+      {start, uploads: 0, bytes: 0, median_us: 0, slowest_us: 0,
+       uncounted: start + MINUTE <= started});
   const sum = (field) => minutes.reduce((total, m) => total + m[field], 0);
   const measured = (us) => (us ? latency(us) : "–");
   return [
     chart({
       title: "Uploads per minute", mood: "info", minutes, solid: "uploads", pale: "uploads",
-      format: number,
+      format: number, period,
       figures: {
         "This minute": number(minutes.at(-1).uploads),
-        "In the hour": number(sum("uploads")),
+        Total: number(sum("uploads")),
         Size: size(sum("bytes")),
       },
     }),
     chart({
       title: "Time to reach every server", mood: "good", minutes, solid: "median_us",
-      pale: "slowest_us", format: measured,
+      pale: "slowest_us", format: measured, period,
       figures: {
         Typical: measured(status.median_us),
         Slowest: measured(Math.max(...minutes.map((m) => m.slowest_us))),
@@ -202,6 +210,7 @@ function barrierRow({current, stale, refused, waited_ms, last_failure, last_dela
 function showOverview(status) {
   const servers = serversOf(status);
   $("about").textContent = `on ${status.node} · version ${status.version}`;
+  $("zone").textContent = `Times are in this browser's time zone, ${zoneName()}.`;
   const absent = status.absent.length ? `: ${status.absent.slice(0, MAX_ROWS).join(", ")}` : "";
   showVerdict(...judge(status, servers), status.summary + absent);
   show("servers", servers.map(serverCard));

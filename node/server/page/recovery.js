@@ -1,94 +1,99 @@
-// The ways back for those who know no path: recently deleted files, and a rewind.
+// The ways back for those who know no path: alarms, recently deleted files, and a rewind.
 
-const DELETED_SHOWN = 8;
+const DELETED_PER_FOLDER = 100;  // the node lists no more
 
-function deletedRow({folder, path, path_hex, id, size: bytes, time, server}, namesFolder) {
-  return el("li.line", {identity: id},
-    el("div.grow", el("code", namesFolder ? `${folder}/${path}` : path),
-       el("p.quiet", `${size(bytes)} · deleted on ${server} at ${moment(time)}`)),
-    plannedAction("button", "Undelete", {
-      question: `Bring back ${path}?`,
-      consequence: "The file is restored on all servers.",
-      run: (fields) => followRewind({folder, path, path_hex, action: "restore", version: id, ...fields}),
-      planned: (plan) => (plan.reverted > 0 ? "It replaces a newer file of that name." : ""),
-      done: () => `Restored ${path}`,
-    }));
-}
-
-let deletedAsOf;
-async function showDeleted(folders) {
-  const asOf = JSON.stringify(folders.map((f) => [f.name, f.files, f.history.versions]));
-  if (asOf === deletedAsOf || $("deleted").querySelector("button:hover")) return;
-  const pages = await Promise.all(folders.map(({name}) => ask("deleted", {folder: name, recent: true})));
-  const files = pages.flatMap((page) => page.files).filter((file) => !file.replaced)
-    .sort((a, b) => b.time.localeCompare(a.time));
-  const note = (text) => el("li.quiet", withCommands(text));
-  show("deleted", [
-    ...files.slice(0, DELETED_SHOWN).map((file) => deletedRow(file, folders.length > 1)),
-    files.length === 0 &&
-      note("No file was deleted recently. `syncline deleted` lists older deletions."),
-    files.length > DELETED_SHOWN && note("There are more: `syncline deleted` lists all."),
-  ]);
-  deletedAsOf = asOf;
-}
-
-function rewindPreview(order, reply) {
-  const {restored, reverted, kept, directories, failed, changes, failures, absent} = reply;
-  const what = `${order.path === "." ? order.folder : order.path} to ${moment(order.to)}`;
-  const unlisted = restored + reverted + failed - changes.length - failures.length;
-  const line = (mood) => ({path, what}) =>
-    el("li.line", el("code.grow", path), pill(mood, what));
-  const button = plannedAction("button.primary", "Rewind now", {
-    question: `Rewind ${what}?`,
-    consequence: "This happens on all servers. Newer files stay. First stop the program that made the changes.",
-    shown: reply,
-    run: (fields) => {
-      show("preview", [el("p.quiet", `Rewinding ${what}…`)]);
-      return followRewind({...order, ...fields})
-        .finally(() => show("preview", [el("p.quiet", "The preview changes nothing.")]));
-    },
-    planned: rewindPlan,
-    done: rewindCounts,
-  });
-  button.identity = JSON.stringify([order, reply.plan]);
-  return [
-    facts({
-      "To restore": number(restored), "To revert": number(reverted),
-      "Newer files that stay": number(kept), "Cannot be restored": failed > 0 && number(failed),
-    }),
-    absent.length > 0 &&
-      el("p.note.warn", `No answer from ${absent.join(", ")}, which may have more versions.`),
-    ...(reply.space ?? []).filter((disk) => disk.needed_bytes > disk.free_bytes).map((disk) =>
-      el("p.note.warn", `${disk.server} may run out of disk space: it needs up to ${size(disk.needed_bytes)}, ` +
-                        `and has ${size(disk.free_bytes)} free.`)),
-    changes.length + failures.length > 0 &&
-      el("ul.rows.lines", {tabIndex: 0}, failures.map(line("bad")), changes.map(line("info")),
-         unlisted > 0 && el("li.quiet", withCommands(
-           `And ${number(unlisted)} more: \`syncline rewind --dry-run\` lists all.`))),
-    restored + reverted + directories > 0 ? el("div.buttons", button)
-                                          : el("p.quiet", "There is nothing to restore."),
-  ];
-}
-
-// A preview is only shown while it is about what the form says.
-let previewedOrder;
-$("rewind").oninput = () => {
-  previewedOrder = undefined;
-  show("preview", [el("p.quiet", "The preview changes nothing.")]);
-};
-$("rewind").onsubmit = async (event) => {
-  event.preventDefault();
-  const order = previewedOrder = {
-    action: "rewind", folder: $("rewind-folder").value, path: $("rewind-path").value || ".",
-    to: new Date($("rewind-time").value).toISOString(),
+function alarmButtons(folder, server, hasHistory) {
+  const approve = {
+    label: "Approve the changes",
+    title: `Approve the changes of ${server} in ${folder}`,
+    consequence: "The alarm ends, and the previous versions may be deleted when space is needed.",
+    run: (fields) => ask("approve", {folder, server, ...fields}),
+    describe: (reply) =>
+      [facts({Folder: reply.folder, Files: number(reply.files), Since: exactMoment(reply.since)})],
   };
-  show("preview", [el("p.quiet", "Comparing…")]);
-  const parts = await followRewind({...order, dry_run: true}).then(
-    (reply) => rewindPreview(order, reply),
-    (error) => [el("p.note.bad", withCommands(error.message))]);
-  if (previewedOrder === order) show("preview", parts);
+  const reject = rewindAction({
+    label: "Bring the files back",
+    title: `Undo the changes of ${server} in ${folder}`,
+    consequence: "This happens on all servers. First stop the program that made the changes.",
+  }, {action: "reject", folder, server});
+  return el("div.buttons.private",
+    actionButton("button", approve), hasHistory && actionButton("button.primary", reject));
+}
+
+function alarmCard({name, history}, {node: server, since, files, bytes, over_quota, held_on}) {
+  const identity = JSON.stringify([name, server]);
+  return el("article.card.stack.alarm.bad", {identity, follows: true},
+    el("div",
+      el("h3", `${server} has deleted or rewritten ${counted(files, "file")} in ${name}`),
+      el("p", `${size(bytes)} since ${moment(since)}. `,
+         held_on.length ? `Its changes are held on ${held_on.join(", ")} until you decide. ` : "",
+         over_quota ? "The history is over its quota. " : "",
+         !history.since && withCommands(
+           "The history is off, so this server cannot undo the changes. " +
+           "`syncline reject --dry-run` tells whether another server has the previous versions."))),
+    alarmButtons(name, server, history.since));
+}
+
+const showAlarms = (folders) =>
+  show("alarms", folders.flatMap((folder) => folder.alarms.map((each) => alarmCard(folder, each))));
+
+function deletedRow(file) {
+  const {id, size: bytes, time, server, directory, files} = file;
+  const name = placeName(file) + (directory ? "/" : "");
+  return el("li.line", {identity: JSON.stringify(file)},
+    el("div.grow", el("code", name),
+       el("p.quiet", directory && `${counted(files, "file")} · `,
+          `${size(bytes)} · deleted on ${server} at ${moment(time)}`)),
+    actionButton("button", versionAction(
+      {label: "Undelete", title: `Bring back ${name}`, consequence: "This happens on all servers."},
+      file, id)));
+}
+
+// A search without wildcards or slashes is for a part of a name.
+const deletedPattern = (search) =>
+  (/^$|[*?/]/.test(search) ? search : `*${search.replace(/[[\\]/g, "\\$&")}*`);
+
+const deletedList = new PagedList("deleted", async (offset) => {
+  const pattern = deletedPattern($("deleted-search").value.trim());
+  const pages = await Promise.all(
+    latestStatus.folders.map(({name}) => ask("deleted", {folder: name, pattern, recent: true})));
+  const files = pages.flatMap((page) => page.files).sort((a, b) => b.time.localeCompare(a.time));
+  const since = pages.map((page) => page.since).filter(Boolean).sort().at(-1);
+  const nothing = since ? `No ${pattern ? "such " : ""}file was deleted since ${moment(since)}.`
+                        : "The history is off, so deleted files are not kept.";
+  const isLastPage = offset + ROWS_PER_PAGE >= files.length;
+  return {
+    rows: files.slice(offset, offset + ROWS_PER_PAGE).map(deletedRow), total: files.length,
+    below: [
+      files.length === 0 && noteRow(nothing),
+      isLastPage && pages.some((page) => page.files.length >= DELETED_PER_FOLDER) &&
+        noteRow("For older deletions, search by name, or run `syncline deleted`."),
+    ],
+  };
+});
+deletedList.searchWith($("deleted-form"));
+
+// When daylight saving time ends, the user has to say which of two times they mean.
+function showRewindReadings() {
+  const readings = $("rewind-time").value ? readingsOf($("rewind-time").value) : [];
+  fill($("rewind-repeat"), readings.map((ms, i) =>
+    el("option", {value: ms}, `${i ? "After" : "Before"} the clock change (${offsetName(ms)})`)));
+  $("rewind-repeat").hidden = readings.length < 2;
+}
+$("rewind-time").oninput = showRewindReadings;
+
+$("rewind").onsubmit = (event) => {
+  event.preventDefault();
+  showRewindReadings();
+  const folder = $("rewind-folder").value, path = $("rewind-path").value;
+  const to = new Date(Number($("rewind-repeat").value)).toISOString();
+  const what = path ? `${nameOf({path})} in ${folder}` : `the whole folder ${folder}`;
+  propose(rewindAction({
+    label: "Rewind now",
+    title: `Rewind ${what} to ${exactMoment(to)}`,
+    consequence: "This happens on all servers. First stop the program that made the changes.",
+  }, {action: "rewind", folder, path: path || "./", to}));
 };
 
-// Suggests an hour ago. The field takes local time.
-$("rewind-time").value =
-  new Date(Date.now() - (60 + new Date().getTimezoneOffset()) * 60000).toISOString().slice(0, 16);
+$("rewind-time").defaultValue = fieldTime(Math.floor(Date.now() / 60000 - 60) * 60000);
+showRewindReadings();

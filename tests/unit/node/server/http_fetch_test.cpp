@@ -26,7 +26,7 @@ constexpr std::int64_t kMtimeNs = 784'111'777'250'000'000;
 class FakeSource : public FileSource {
  public:
   void put(const std::string& path, const std::string& bytes) { disk.app_replace(path, bytes); }
-  Result<Bytes> read_kept(const std::string&, const Hash128&, std::size_t) override {
+  Result<Bytes> read_kept(const std::string&, const Hash128&, std::uint64_t, std::size_t) override {
     return fail(Error::Code::not_found, "nothing is kept");
   }
   Result<std::unique_ptr<File>> open(const std::string& folder, std::string& path) override {
