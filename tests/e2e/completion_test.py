@@ -30,7 +30,9 @@ class Completion(unittest.TestCase):
         self.assertEqual(["--home"], offers("folder", "add", "--json", "--ho"))
         self.assertEqual(["send-only", "send-receive"], offers("folder", "add", "--mode", "s"))
         self.assertEqual([], offers("init", ""))
-        self.assertEqual(["bootstrap"], offers("b"))
+        self.assertEqual(["backlog", "bootstrap"], offers("b"))
+        self.assertEqual(["test"], offers("hook", ""))
+        self.assertEqual(["usage"], offers("history", "u"))
 
     def test_help_names_every_command_and_begins_with_those_for_newcomers(self):
         def help_of(*words):
@@ -40,7 +42,7 @@ class Completion(unittest.TestCase):
 
         text = help_of()
         first = (
-            "init invite join import lb status ui explain doctor conflicts deleted "
+            "init invite join import lb status ui explain backlog doctor conflicts deleted "
             "restore rewind"
         ).split()
         self.assertEqual(first, re.findall(r"(?m)^  (\w+) ", text)[: len(first)])
