@@ -11,8 +11,8 @@ std::string render_ready(const ReadyReply& r) {
          "\n";
 }
 
-int check_ready(const Context& context) {
-  const auto reply = ask(context.home, ReadyRequest{});
+int check_ready(const Context& context, const ReadyRequest& request) {
+  const auto reply = ask(context.home, request);
   if (!reply) return failed(reply.error());
   tell(context, *reply, render_ready(*reply));
   return reply->ready ? kDone : kFailed;
@@ -38,7 +38,10 @@ void add_ready_command(Command above) {
           .add("ready",
                "exit with status 0 if this server is ready for requests, and with 1 otherwise")
           .with_json();
-  command.runs(check_ready);
+  auto& request = command.values<ReadyRequest>();
+  command.repeated("--folder", request.folders, "judge only this folder; may be repeated")
+      .value_name("NAME");
+  command.runs([&request](const Context& context) { return check_ready(context, request); });
 }
 
 void add_resume_command(Command above) {

@@ -19,8 +19,11 @@ CheckResult check_result(int exit_status, const std::string& text) {
   return {exit_status, fmt::format("SYNCLINE {} - {}\n", kNames[exit_status], line)};
 }
 
-std::string problem_on(const std::string& server, const ProblemStatus& p) {
-  return fmt::format("on {}: {}{}{}", server, p.path, p.path.empty() ? "" : ": ", p.problem);
+std::string problem_on(const StatusReply& s, const std::string& server, const ProblemStatus& p) {
+  std::string text = "on " + server;
+  for (const std::string& part : {s.folders.size() > 1 ? p.folder : "", p.path, p.problem})
+    if (!part.empty()) text += ": " + part;
+  return text;
 }
 
 std::string own_state(const StatusReply& s) {
@@ -34,7 +37,7 @@ std::string critical_cause(const StatusReply& s) {
     return own_state(s);
   if (!s.healthy) return fmt::format("{} is unhealthy: {}", s.node, s.unhealthy);
   for (const ProblemStatus& p : s.problems)
-    if (traits_of(p.kind).severity == Severity::bad) return problem_on(s.node, p);
+    if (traits_of(p.kind).severity == Severity::bad) return problem_on(s, s.node, p);
   return "";
 }
 
@@ -43,9 +46,9 @@ std::string warning_cause(const StatusReply& s) {
   if (s.state != NodeState::ready) return own_state(s);
   for (const PeerStatus& peer : s.peers)
     if (!peer.ready) return fmt::format("{} is {}", peer.name, state_text(peer.state, peer.reason));
-  if (!s.problems.empty()) return problem_on(s.node, s.problems.front());
+  if (!s.problems.empty()) return problem_on(s, s.node, s.problems.front());
   for (const PeerStatus& peer : s.peers)
-    if (!peer.problems.empty()) return problem_on(peer.name, peer.problems.front());
+    if (!peer.problems.empty()) return problem_on(s, peer.name, peer.problems.front());
   // With --folder, the listed problems may all have been those of other folders.
   const auto has_problems = [](const PeerStatus& peer) { return peer.problem_count > 0; };
   if (s.totals.problems > 0 || std::ranges::any_of(s.peers, has_problems))
@@ -86,6 +89,13 @@ Result<StatusReply> only_folder(StatusReply s, const std::string& folder) {
 Result<StatusReply> ask_status(const std::string& home, const std::string& folder) {
   auto status = ask(home, StatusRequest{});
   if (!status || folder.empty()) return status;
+  const auto own = ask(home, ReadyRequest{{folder}});
+  if (!own) return tl::unexpected(own.error());
+  status->ready = own->ready;
+  status->state = own->state;
+  status->reason = own->reason;
+  status->healthy = own->healthy;
+  status->unhealthy = own->unhealthy;
   return only_folder(*std::move(status), folder);
 }
 

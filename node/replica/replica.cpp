@@ -339,9 +339,16 @@ void Replica::hold_bootstrap(bool held) { core_->health.hold_bootstrap(held); }
 const NodeRole& Replica::role() const { return core_->gossip.announcer.role; }
 
 const Readiness& Replica::readiness() const { return core_->health.readiness(); }
+
+Readiness Replica::readiness_of(FolderId folder) const {
+  return core_->health.readiness_of(folder);
+}
 std::vector<PeerView> Replica::peers() const { return core_->gossip.views(); }
 std::optional<std::uint64_t> Replica::behind_of_absent(const NodeId& node) const {
   return core_->gossip.behind_of_absent(node);
+}
+const VersionVector* Replica::held_by(const NodeId& node) const {
+  return core_->gossip.held_by(node);
 }
 NodeId Replica::node_of(const ActorId& actor) const { return core_->ledger.members.node_of(actor); }
 std::string Replica::name_of(const NodeId& node) const {

@@ -257,10 +257,15 @@ class Replica {
   const NodeRole& role() const;
 
   const Readiness& readiness() const;  // as of the last step
+  // The state and the reason that would hold if this node had no other folder.
+  Readiness readiness_of(FolderId folder) const;
   std::vector<PeerView> peers() const;
   // Returns how many log entries a disconnected member is behind this node. Nullopt if it has not
   // been connected since this node started.
   std::optional<std::uint64_t> behind_of_absent(const NodeId& node) const;
+  // Returns how much of each log a member is known to have, or had when it was last connected. Null
+  // if that is unknown, as after a restart of this node. Valid until the next step.
+  const VersionVector* held_by(const NodeId& node) const;
   std::vector<TransferView> transfers() const;
   std::vector<ProblemView> problems() const;
   // Returns why the folder is not synced, or "".

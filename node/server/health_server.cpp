@@ -10,6 +10,7 @@ constexpr std::chrono::milliseconds kHealthTimeout{3'000};
 constexpr std::size_t kHealthOpenFiles = 65536;
 // A check stays in memory until it has its verdict, even if its client has hung up.
 constexpr std::size_t kMaxWaitingChecks = 4608;
+constexpr std::size_t kMaxRememberedChecks = 1024;
 
 // HttpServer may use half of the process's descriptors, so this port gets a quarter. It trusts
 // nobody, so all of them are for strangers. One address may have half, because nginx's subrequest
@@ -49,11 +50,14 @@ struct HealthServer::Impl final : HttpListener::Site {
     exchange.response.set_content(text, "text/plain; charset=utf-8");
   }
 
-  enum class Verdict : std::uint8_t { passed, failed, no_web_server };
+  enum class Verdict : std::uint8_t { passed, failed, no_web_server, no_such_folder };
+  using Check = std::pair<bool, std::vector<std::string>>;  // is it /readyz, and its folders
 
   // Runs on the node's loop.
-  void judge(const std::string& host, bool ReadyReply::*wanted, std::function<void(Verdict)> done) {
-    node.handle(ReadyRequest{}, [=, this](const Result<ControlReply>& reply) {
+  void judge(const std::string& host, const ReadyRequest& question, bool ReadyReply::*wanted,
+             std::function<void(Verdict)> done) {
+    node.handle(question, [=, this](const Result<ControlReply>& reply) {
+      if (is_no_such_folder(reply)) return done(Verdict::no_such_folder);
       const auto* state = reply ? std::get_if<ReadyReply>(&*reply) : nullptr;
       if (!state || !(state->*wanted)) return done(Verdict::failed);
       if (web_check.port == 0) return done(Verdict::passed);
@@ -70,21 +74,30 @@ struct HealthServer::Impl final : HttpListener::Site {
   // Beyond the quota a check gets the latest verdict, so that a flood does not fail an honest one.
   void check(HttpExchange& exchange, bool ReadyReply::*wanted) {
     const bool is_readyz = wanted == &ReadyReply::ready;
-    std::optional<Verdict>& last = is_readyz ? last_ready : last_healthy;
-    if (!exchange.hold(waiting)) return tell(exchange, is_readyz, last);
+    const ReadyRequest question = ready_request_of(exchange.request);
+    const Check key{is_readyz, question.folders};
+    if (!exchange.hold(waiting))
+      return tell(exchange, is_readyz, last.contains(key) ? last.at(key) : std::nullopt);
     exchange.ask<Verdict>(
-        [this, wanted, host = exchange.request.server](std::function<void(Verdict)> done) {
-          judge(host, wanted, std::move(done));
-        },
+        [this, question, wanted, host = exchange.request.server](
+            std::function<void(Verdict)> done) { judge(host, question, wanted, std::move(done)); },
         kHealthTimeout,
-        [this, is_readyz, &last, &exchange](std::optional<Verdict> verdict) {
-          last = verdict;
-          tell(exchange, is_readyz, verdict);
+        [this, key, &exchange](std::optional<Verdict> verdict) {
+          remember(key, verdict);
+          tell(exchange, key.first, verdict);
         });
+  }
+
+  // Anybody can invent names, but only those of real folders pass.
+  void remember(const Check& key, std::optional<Verdict> verdict) {
+    const bool is_worth_it = verdict == Verdict::passed && last.size() < kMaxRememberedChecks;
+    if (is_worth_it || key.second.empty() || last.contains(key)) last[key] = verdict;
   }
 
   void tell(HttpExchange& exchange, bool is_readyz, std::optional<Verdict> verdict) {
     if (!verdict) return reply(exchange, 503, "Syncline does not answer\n");
+    if (verdict == Verdict::no_such_folder)
+      return reply(exchange, kNoSuchFolderStatus, kNoSuchFolderText);
     if (verdict == Verdict::no_web_server)
       return reply(exchange, 503, "the web server does not answer\n");
     if (verdict == Verdict::failed)
@@ -96,10 +109,10 @@ struct HealthServer::Impl final : HttpListener::Site {
   const Options options;
   ControlHandler& node;
   HttpQuota waiting{kMaxWaitingChecks};
-  std::optional<Verdict> last_ready, last_healthy;  // listener's thread only
-  WebCheck web_check;                               // node's loop only
-  WebProbe& web_server;                             // likewise
-  HttpListener listener;  // last, because its thread uses the other members
+  std::map<Check, std::optional<Verdict>> last;  // listener's thread only
+  WebCheck web_check;                            // node's loop only
+  WebProbe& web_server;                          // likewise
+  HttpListener listener;                         // last, because its thread uses the other members
 };
 
 HealthServer::HealthServer(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}

@@ -176,8 +176,8 @@ const llhttp_settings_t& RequestParser::callbacks() {
 }
 
 int RequestParser::keep_piece(std::string& text, const char* piece, std::size_t size) const {
-  return append_piece(text, piece,
-                      keep_ == Keep::all ? size : std::min(size, kKeptBytes - text.size()));
+  const std::size_t kept = &text == &request_.target ? kKeptTargetBytes : kKeptBytes;
+  return append_piece(text, piece, keep_ == Keep::all ? size : std::min(size, kept - text.size()));
 }
 
 RequestParser::RequestParser(std::size_t body_bytes, Keep keep)

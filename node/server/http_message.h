@@ -22,8 +22,9 @@ struct Request {
 
   // Returns the target without its query, still percent-encoded.
   std::string_view path() const;
-  // True for the query "peek", by which a script that asks /readyz says that it is no balancer.
-  bool is_peek() const { return target.ends_with("?peek"); }
+  // True if the query ends with "peek", by which a script that asks /readyz says that it is no
+  // balancer.
+  bool is_peek() const { return target.ends_with("?peek") || target.ends_with("&peek"); }
   // Returns the value of a header, or "". `name` must be in lower case.
   std::string header(const std::string& name) const;
   // Returns a decoded value of the query. Returns nullopt if it is missing or malformed.
@@ -54,9 +55,10 @@ class RequestParser {
   static constexpr std::size_t kMaxHeaders = 1024;
 
   // What the Request gets. With `request_line` it has no body, no header but those that steer the
-  // connection, and at most kKeptBytes of each text. So a client cannot make it large.
+  // connection, and only the beginning of each text. So a client cannot make it large.
   enum class Keep : std::uint8_t { all, request_line };
   static constexpr std::size_t kKeptBytes = 30;
+  static constexpr std::size_t kKeptTargetBytes = 512;  // a health check may name folders
 
   // Takes requests whose head has up to kHeadBytes, and whose body has up to `body_bytes`.
   explicit RequestParser(std::size_t body_bytes, Keep keep = Keep::all);

@@ -51,13 +51,17 @@ static std::string retired_folder_text(const std::string& name) {
       shell_word(name), printable(name));
 }
 
+static bool asks_about(const ReadyRequest& request, const std::string& folder) {
+  return request.folders.empty() || std::ranges::count(request.folders, folder) > 0;
+}
+
 // Returns a problem that needs an administrator, or an empty string.
-std::string Availability::unhealthy() const {
+std::string Availability::unhealthy(const ReadyRequest& request) const {
   if (!driver_.problem().empty()) return driver_.problem();
   if (std::string refusal = links_.clone_refusal(); !refusal.empty()) return refusal;
   if (members_.gives_way()) return members_.rivalry();
   for (const auto& f : folders_.all()) {
-    if (!f->runner || f->runner->paused()) continue;
+    if (!f->runner || f->runner->paused() || !asks_about(request, f->home.name)) continue;
     // The server took the name for the old folder, because it had not heard of the new one yet.
     if (const ClusterFolder latest = folders_.latest_generation(f->home.name);
         latest.generation > 0 && latest.id != f->id())
@@ -69,18 +73,43 @@ std::string Availability::unhealthy() const {
   return "";
 }
 
-ReadyReply Availability::ready() const {
-  const Readiness& r = driver_.replica().readiness();
+// A stop outweighs the other states, because it also decides whether the node is healthy.
+Readiness Availability::readiness(const ReadyRequest& request) const {
+  Readiness worst = driver_.replica().readiness();
+  bool is_first = true;
+  for (const std::string& name : request.folders) {
+    Readiness own = driver_.replica().readiness_of(folders_.id_of(name).value());
+    if (!std::exchange(is_first, false) && !worst.takes_readers() &&
+        own.state != Readiness::State::stopped)
+      continue;
+    worst.state = own.state;
+    worst.reason = std::move(own.reason);
+  }
+  return worst;
+}
+
+Result<ControlReply> Availability::ready(const ReadyRequest& request) const {
+  for (const std::string& name : request.folders) {
+    if (name.empty()) return fail(Error::Code::not_found, "the name of a folder is missing");
+    if (const auto folder = folders_.named(name); !folder) return tl::unexpected(folder.error());
+  }
+  return judge(request);
+}
+
+ReadyReply Availability::judge(const ReadyRequest& request) const {
+  const Readiness r = readiness(request);
   ReadyReply reply;
-  reply.unhealthy = unhealthy();
+  reply.unhealthy = unhealthy(request);
   if (reply.unhealthy.empty() && r.state == Readiness::State::stopped) reply.unhealthy = r.reason;
   reply.healthy = reply.unhealthy.empty();
   reply.ready = reply.healthy && r.takes_readers();
   reply.state = reply.healthy ? state_of(r.state) : NodeState::stopped;
   reply.reason = reply.healthy ? r.reason : reply.unhealthy;
   reply.missing = r.missing;
-  for (const FolderLag& f : r.folders)
-    reply.folders.push_back({folders_.name_of(f.folder), f.changes, f.behind_ms / 1000});
+  for (const FolderLag& f : r.folders) {
+    if (std::string name = folders_.name_of(f.folder); asks_about(request, name))
+      reply.folders.push_back({std::move(name), f.changes, f.behind_ms / 1000});
+  }
   return reply;
 }
 
@@ -167,9 +196,11 @@ std::string Availability::missing_folders() const {
       return !f->home.paused && !f->home.removing && !std::ranges::count(report->folders, f->id());
     });
     if (missing == folders_.all().end()) return "";
-    if (lacks.size() < kMaxNamed)
-      lacks.push_back(members_.name_of(peer) + " does not sync the folder " +
-                      (*missing)->home.name);
+    lacks.push_back(members_.name_of(peer) + " does not sync the folder " + (*missing)->home.name);
+  }
+  if (const std::size_t count = lacks.size(); count > kMaxNamed) {
+    lacks.resize(kMaxNamed);
+    lacks.push_back(fmt::format("and {} more", count - kMaxNamed));
   }
   return fmt::format("{}", fmt::join(lacks, ", "));
 }
@@ -179,10 +210,11 @@ void Availability::refuse_drain(const std::string& why) {
     driver_.replica().resume(current_time());
   driver_.post(Tick{});
   const auto refusal = [&]() -> Result<ControlReply> {
-    return fail(Error::Code::refused,
-                "no other server can take over: " + why +
-                    "; run `syncline folder add` on that server, or `syncline folder pause` on "
-                    "this one to continue without that folder");
+    return fail(
+        Error::Code::refused,
+        "no other server can take over: " + why +
+            "; run `syncline folder add` on that server, or `syncline folder pause NAME` on "
+            "this one to continue without that folder");
   };
   drains_.answer(true, refusal);
   leaves_.answer(true, refusal);

@@ -15,7 +15,9 @@ class Availability {
   Availability(Loop& loop, ReplicaDriver& driver, MemberDriver& members, const Folders& folders,
                Links& links);
 
-  ReadyReply ready() const;
+  ReadyReply ready() const { return judge({}); }
+  // Fails with Error::not_found for a folder that this node does not sync.
+  Result<ControlReply> ready(const ReadyRequest& request) const;
   // Call when a balancer has been told that this server is ready. Thread-safe.
   void note_balancer() { balancer_seen_at_ = Clock::now(); }
   // True if that has happened so recently that the balancer may still send requests here.
@@ -30,7 +32,9 @@ class Availability {
   void poll();  // call every turn
 
  private:
-  std::string unhealthy() const;
+  ReadyReply judge(const ReadyRequest& request) const;
+  std::string unhealthy(const ReadyRequest& request) const;
+  Readiness readiness(const ReadyRequest& request) const;
   std::string missing_folders() const;
   void refuse_drain(const std::string& why);
   Status check_promise(Promise promise) const;

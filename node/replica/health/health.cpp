@@ -67,6 +67,7 @@ void Health::tick(DrainView::Phase drain) {
   if (caught_up != was_caught_up) set_caught_up(caught_up);
   tell_lag();
   if (caught_up && !ready_) confirm();
+  judge_folders(drain, was_ready);
   tell_role();
   if (ready_ != was_ready)
     env_.info(ready_ ? "this server is ready" : "this server is not ready: " + readiness_.reason);
@@ -75,16 +76,14 @@ void Health::tick(DrainView::Phase drain) {
 bool Health::judge_caught_up(DrainView::Phase drain) {
   using Phase = DrainView::Phase;
   readiness_ = lag_.figures();
-  std::optional<Verdict> verdict = find_stop();
+  std::optional<Verdict> verdict = find_stop(readiness_.folders);
   const auto needs_scan = [](const Tree& tree) { return tree.folder().has_unfinished_index(); };
   const bool scans = any_tree(trees_, needs_scan);
   const bool awaits_rules =
       any_tree(trees_, [](const Tree& t) { return !t.folder().is_syncing(); });
   NodeRole& role = gossip_.announcer.role;
   role.halted = verdict || scans || (awaits_rules && role.fully_synced);
-  if (!verdict && is_stopping_) verdict = {State::drained, "Syncline is stopping"};
-  if (!verdict && drain >= Phase::leaving)
-    verdict = {State::drained, "out of service until you run `syncline resume`"};
+  if (!verdict) verdict = find_withdrawal(drain);
   // The scan of a new folder waits for the other servers, so they are the better explanation.
   if (!verdict && scans && !awaits_rules) verdict = {State::starting, "first scan in progress"};
   if (!verdict) verdict = find_isolation();
@@ -97,26 +96,87 @@ bool Health::judge_caught_up(DrainView::Phase drain) {
   return readiness_.takes_readers();
 }
 
-std::optional<Health::Verdict> Health::find_stop() const {
+void Health::judge_folders(DrainView::Phase drain, bool was_ready) {
+  if (ready_ || trees_.size() < 2) return folders_.clear();
+  std::erase_if(folders_, [this](const auto& entry) { return !trees_.contains(entry.first); });
+  std::optional<Verdict> of_node = find_withdrawal(drain);
+  if (!of_node) of_node = find_isolation();
+  // A new node, and one that is about to be ready as a whole, first hears from its peers.
+  const bool may_admit =
+      gossip_.announcer.role.fully_synced && !gossip_.announcer.caught_up && !lag_.is_stale();
+  for (const FolderLag& lag : readiness_.folders) {
+    const Tree& tree = trees_.at(lag.folder);
+    FolderHealth& health = folders_[lag.folder];
+    const bool is_ready = was_ready || health.verdict.first == State::ready;
+    std::optional<Verdict> obstacle = find_stop({&lag, 1});
+    if (!obstacle) obstacle = of_node;
+    if (!obstacle) obstacle = find_obstacle(tree, lag, is_ready);
+    if (obstacle) {
+      health = {*std::move(obstacle), std::nullopt};
+      continue;
+    }
+    if (!is_ready && !health.goal) health.goal = env_.index.vector();
+    if (is_ready || (may_admit && !tree.has_pending(*health.goal)))
+      health = {{State::ready, ""}, std::nullopt};
+    else
+      health.verdict = {State::catching_up, "fetching the last changes"};
+  }
+}
+
+// Log entries that have not arrived yet may belong to any folder, so they count for each.
+std::optional<Health::Verdict> Health::find_obstacle(const Tree& tree, const FolderLag& lag,
+                                                     bool is_ready) const {
+  if (!tree.folder().is_syncing())
+    return Verdict{State::starting, "waiting for the cluster's .synclineignore"};
+  if (tree.folder().has_unfinished_index())
+    return Verdict{State::starting, "first scan in progress"};
+  const auto is_ahead = [this](const Peer& peer) {
+    return is_catching_up_with(peer) || gossip_.roll_calls.awaits(peer);
+  };
+  if (!is_ready && gossip_.peers.any(is_ahead))
+    return Verdict{State::catching_up, "catching up with the other servers"};
+  const std::uint64_t behind_ms = std::max(readiness_.missing_ms, lag.behind_ms);
+  if (behind_ms > env_.options.limits.behind_ms && are_others_better())
+    return Verdict{State::catching_up, fmt::format("{} s behind", behind_ms / 1000)};
+  return std::nullopt;
+}
+
+Readiness Health::readiness_of(FolderId folder) const {
+  const auto found = folders_.find(folder);
+  if (found == folders_.end()) return {.state = readiness_.state, .reason = readiness_.reason};
+  return {.state = found->second.verdict.first, .reason = found->second.verdict.second};
+}
+
+std::optional<Health::Verdict> Health::find_withdrawal(DrainView::Phase drain) const {
+  if (is_stopping_) return Verdict{State::drained, "Syncline is stopping"};
+  if (drain >= DrainView::Phase::leaving)
+    return Verdict{State::drained, "out of service until you run `syncline resume`"};
+  return std::nullopt;
+}
+
+// Returns what stops the whole node or one of these folders.
+std::optional<Health::Verdict> Health::find_stop(std::span<const FolderLag> folders) const {
   if (!members_.departure().empty()) return Verdict{State::stopped, members_.departure()};
   if (!exclusion_.empty()) return Verdict{State::stopped, exclusion_};
-  for (const auto& [id, tree] : trees_) {
-    if (tree.folder().stopped() && !tree.folder().paused)
-      return Verdict{State::stopped, "stopped: " + tree.folder().stop_reason};
+  for (const FolderLag& lag : folders) {
+    const FolderScope& folder = trees_.at(lag.folder).folder();
+    if (folder.stopped() && !folder.paused)
+      return Verdict{State::stopped, "stopped: " + folder.stop_reason};
   }
   if (!gossip_.clock.problem().empty()) return Verdict{State::stopped, gossip_.clock.problem()};
-  for (const auto& [id, tree] : trees_) {
-    if (tree.folder().paused) return Verdict{State::paused, tree.folder().stop_reason};
+  for (const FolderLag& lag : folders) {
+    const FolderScope& folder = trees_.at(lag.folder).folder();
+    if (folder.paused) return Verdict{State::paused, folder.stop_reason};
   }
-  for (const auto& [id, tree] : trees_) {
-    const std::set<std::string>& paths = tree.folder().problems.locked_out();
+  for (const FolderLag& lag : folders) {
+    const std::set<std::string>& paths = trees_.at(lag.folder).folder().problems.locked_out();
     if (paths.empty()) continue;
     return Verdict{State::stopped,
                    fmt::format("Syncline's user may not write to the directory of {}; give the "
                                "folder to that user with `chown -R`, or see `syncline explain`",
-                               env_.shown(id, *paths.begin()))};
+                               env_.shown(lag.folder, *paths.begin()))};
   }
-  for (const FolderLag& lag : readiness_.folders) {
+  for (const FolderLag& lag : folders) {
     if (lag.full == 0) continue;
     const std::string refusal = trees_.at(lag.folder).disk_refusal();
     if (!refusal.empty())

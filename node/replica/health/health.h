@@ -1,5 +1,6 @@
 #pragma once
 #include <map>
+#include <span>
 
 #include "node/replica/health/lag.h"
 
@@ -22,12 +23,19 @@ namespace syncline::core {
 // A node that lags behind goes out of service only if enough other members are up to date. A burst
 // of files makes all its receivers lag, and the server that wrote it could not serve all users
 // alone.
+//
+// While the node is not ready, each folder is also judged as if it were the only one, so that one
+// site's folder does not take another site out of service. The peers do not hear of that verdict,
+// so their `syncline wait` leaves this node out meanwhile.
 class Health {
  public:
   Health(Env& env, const MemberIds& members, Gossip& gossip, Trees& trees);
 
   // Returns the result of the last tick().
   const Readiness& readiness() const { return readiness_; }
+
+  // The same with the state and the reason of one folder, and without figures.
+  Readiness readiness_of(FolderId folder) const;
 
   // Returns the age of the oldest change that this node lacks.
   std::uint64_t lag_ms() const;
@@ -48,9 +56,17 @@ class Health {
 
  private:
   using Verdict = std::pair<Readiness::State, std::string>;
+  struct FolderHealth {
+    Verdict verdict{Readiness::State::starting, "first scan in progress"};
+    // What the node knew when the last obstacle ended. The folder is ready once that is on disk.
+    std::optional<VersionVector> goal;
+  };
 
   bool judge_caught_up(DrainView::Phase drain);
-  std::optional<Verdict> find_stop() const;
+  void judge_folders(DrainView::Phase drain, bool was_ready);
+  std::optional<Verdict> find_obstacle(const Tree& tree, const FolderLag& lag, bool is_ready) const;
+  std::optional<Verdict> find_withdrawal(DrainView::Phase drain) const;
+  std::optional<Verdict> find_stop(std::span<const FolderLag> folders) const;
   std::optional<Verdict> find_isolation();
   std::optional<Verdict> find_lag() const;
   bool is_catching_up_with(const Peer& peer) const;
@@ -69,6 +85,7 @@ class Health {
   Trees& trees_;
   LagMeter lag_;
   Readiness readiness_{.reason = "first scan in progress"};
+  std::map<FolderId, FolderHealth> folders_;  // empty while the node is ready, or has one folder
   // The peers that have yet to confirm our announcement that we have caught up.
   std::map<NodeId, Request> offers_;
   // Can be true only while Announcer::caught_up is true.
