@@ -285,6 +285,7 @@ Result<JoinRequest> decode_join_request(BytesView bytes) {
 }
 
 constexpr std::uint8_t kBusyRefusal = 1;  // the code that may follow a refusal
+constexpr std::uint64_t kMoreFoldersTag = 1;
 
 Bytes encode_join_reply(const JoinReply& reply) {
   Writer w;
@@ -298,6 +299,12 @@ Bytes encode_join_reply(const JoinReply& reply) {
   w.varint(reply.members.size());
   for (const auto& m : reply.members) write(w, m);
   write(w, reply.owner);
+  Writer fields;
+  if (!reply.more_folders.empty()) {
+    fields.varint(kMoreFoldersTag);
+    fields.bytes(encode_folder_places(reply.more_folders));
+  }
+  write_extensions(w, fields.data());
   return w.take();
 }
 
@@ -317,7 +324,11 @@ Result<JoinReply> decode_join_reply(BytesView bytes) {
   for (std::size_t n = r.count(limits::join_members); n > 0 && r.ok(); --n)
     reply.members.push_back(read_member(r));
   reply.owner = read_folder_owner(r);
-  read_trailing_extensions(r);
+  for (Reader fields(read_trailing_extensions(r)); fields.ok() && fields.left() > 0;) {
+    const std::uint64_t tag = fields.varint();
+    const BytesView field = fields.bytes(limits::extension_bytes);
+    if (tag == kMoreFoldersTag) reply.more_folders = decode_folder_places(field);
+  }
   if (!r.done()) return tl::unexpected(malformed("answer to the join request").error());
   for (const Member& m : reply.members)
     if (const Status good = check(m); !good) return tl::unexpected(good.error());

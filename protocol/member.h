@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "protocol/error.h"
+#include "protocol/folder_place.h"
 #include "protocol/ids.h"
 #include "protocol/negotiation.h"
 
@@ -123,6 +124,7 @@ struct JoinReply {
   FolderOwner owner{};              // of the inviter's first folder
   // The refusal will pass. Set it only for PreviewQuery::reads_busy, as 1.7.1 cannot decode it.
   bool is_busy = false;
+  std::vector<FolderPlace> more_folders{};  // those not in `folders`; see places_that_fit()
   bool operator==(const JoinReply&) const = default;
 };
 Bytes encode_join_request(const JoinRequest& request);

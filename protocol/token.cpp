@@ -27,8 +27,8 @@ Bytes checksum(BytesView body) {
 }
 
 std::string_view trimmed(std::string_view text) {
-  constexpr std::string_view blanks =
-      " \t\r\n\xef\xbb\xbf";  // PowerShell may pipe a byte order mark
+  // PowerShell may pipe a byte order mark, and the `echo` of cmd.exe passes its quotes on.
+  constexpr std::string_view blanks = " \t\r\n\xef\xbb\xbf'\"";
   const std::size_t first = text.find_first_not_of(blanks);
   if (first == std::string_view::npos) return {};
   return text.substr(first, text.find_last_not_of(blanks) - first + 1);

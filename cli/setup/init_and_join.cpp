@@ -5,6 +5,7 @@
 
 #include "cli/ask.h"
 #include "cli/commands.h"
+#include "cli/folders/ignore_review.h"
 #include "cli/output.h"
 #include "cli/process.h"
 #include "cli/progress.h"
@@ -32,6 +33,15 @@ struct SetupOptions {
   bool archive = false, dry_run = false, yes = false;
 };
 
+void print_lacking_folders(const std::vector<FolderPlace>& folders, const std::string& options) {
+  if (folders.empty()) return;
+  fmt::print(
+      "! This server still lacks the cluster's other folders. Once Syncline runs, add them before\n"
+      "  you start the application. Check each path first, because another server has named "
+      "it:\n{}",
+      folder_add_lines(folders, options));
+}
+
 void print_manual_start(const SetupReport& node) {
   const bool usual =
       node.home == default_home(user_is_root(), std::getenv("XDG_STATE_HOME"), std::getenv("HOME"));
@@ -46,6 +56,7 @@ void print_manual_start(const SetupReport& node) {
   if (node.inviter.empty())
     fmt::print("Then create an invitation for each additional server:\n  syncline invite{}\n",
                option);
+  print_lacking_folders(node.more_folders, option);
 }
 
 void print_scans(const StatusReply& status) {
@@ -85,11 +96,12 @@ void print_joined(const SetupReport& node, const StatusReply& status) {
       fmt::print(
           "! No connection to {}. Check that it is running, and that UDP traffic can reach {}.\n",
           printable(peer.name), printable(peer.address));
-  for (const std::string& name : status.elsewhere)
-    fmt::print(
-        "The cluster has another folder. To sync it here, run: syncline folder add PATH --name "
-        "{}\n",
-        shell_word(printable(name)));
+  std::vector<FolderPlace> lacking = node.more_folders;
+  std::erase(lacking, FolderPlace{});  // the running node knows the rest of a list that was cut
+  for (const std::string& name : status.elsewhere) {
+    if (std::ranges::count(lacking, name, &FolderPlace::name) == 0) lacking.push_back({name, ""});
+  }
+  print_lacking_folders(lacking, "");
 }
 
 Result<StatusReply> start_and_await_sync(const Context& context, const SetupReport& node) {
@@ -125,7 +137,7 @@ std::vector<std::string> synclined_words(const std::string& home, const SetupOpt
   if (!setup.owner.empty()) words.push_back("--owner=" + setup.owner);
   if (setup.archive) words.push_back("--archive");
   if (setup.dry_run) words.push_back("--dry-run");
-  if (setup.yes) words.push_back("--yes");
+  if (setup.yes && setup.joins) words.push_back("--yes");
   words.push_back("--");  // the remaining words are not options
   words.push_back(setup.folder);
   return words;
@@ -145,6 +157,9 @@ int set_up_node(const Context& context, SetupOptions setup) {
   setup.folder = path_across_releases(setup.folder);
   const std::string folder = absolute_path(setup.folder);
   if (setup.joins) warn_of_rsync_jobs(folder);
+  // A script may go on, because a new cluster has no other server that could get a file.
+  const bool asks = !setup.joins && !setup.yes && stream_for_questions();
+  if (const Status meant = review_ignore_rules(folder, asks); !meant) return failed(meant.error());
   if (setup.token == "-") {
     const Status asked = prompt_for_secret_input("Token from `syncline invite` (not shown): ");
     if (!asked) return failed(asked.error());
@@ -212,7 +227,9 @@ void declare_setup(Command command, SetupOptions& setup) {
 
 void add_init_command(Command above) {
   Command init = above.add("init", "create a new cluster from a folder, and start the service");
-  declare_setup(init, init.values<SetupOptions>());
+  auto& setup = init.values<SetupOptions>();
+  declare_setup(init, setup);
+  init.flag("--yes", setup.yes, "do not ask about ignore rules that can never match");
 }
 
 void add_join_command(Command above) {

@@ -10,26 +10,21 @@
 namespace syncline {
 namespace {
 
-// Returns the commands for the folders after the first. A folder that only other servers sync has
-// no path here, so its line has a placeholder.
-std::string more_folder_lines(const StatusReply& status) {
-  std::string lines;
-  const auto add = [&](const std::string& path, const std::string& name) {
-    lines += fmt::format("  syncline folder add {} --name {}\n", path, shell_word(printable(name)));
-  };
-  for (std::size_t i = 1; i < status.folders.size(); ++i)
-    add(shell_word(printable(status.folders[i].path)), status.folders[i].name);
-  for (const std::string& name : status.elsewhere) add("PATH", name);
-  if (lines.empty()) return "";
-  return "Then add the cluster's other folders there, before you start the application:\n" + lines;
+std::string more_folder_lines(const InviteReply& invite) {
+  if (invite.more_folders.empty()) return "";
+  return "Then add the cluster's other folders there, before you start the application:\n" +
+         folder_add_lines(invite.more_folders);
 }
 
 int run_invite(const Context& context, const InviteRequest& request) {
   const auto reply = ask(context.home, request);
   if (!reply) return failed(reply.error());
   // The token alone on standard output, so that it can be piped.
-  if (context.json || !writes_to_terminal())
+  if (context.json || !writes_to_terminal()) {
+    if (!context.json && !reply->more_folders.empty())
+      fmt::print(stderr, "Join the new server with this token. {}", more_folder_lines(*reply));
     return tell(context, *reply, printable(reply->token) + "\n");
+  }
   const auto status = ask(context.home, StatusRequest{});
   const std::string folder =
       status && !status->folders.empty() ? status->folders.front().path : "FOLDER";
@@ -38,7 +33,7 @@ int run_invite(const Context& context, const InviteRequest& request) {
                   "to the cluster.\n"
                   "  {}\n",
                   join_command(reply->token, folder)));
-  if (status) print(more_folder_lines(*status));
+  print(more_folder_lines(*reply));
   return kDone;
 }
 

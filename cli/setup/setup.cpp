@@ -35,6 +35,15 @@ std::string join_command(const std::string& token, const std::string& folder) {
   return with_secret_input("syncline join - " + shell_word(printable(folder)), printable(token));
 }
 
+std::string folder_add_lines(const std::vector<FolderPlace>& folders, std::string_view options) {
+  std::string lines;
+  for (const FolderPlace& folder : folders) {
+    lines += folder.name.empty() ? "  ... and more, which `syncline status` lists\n"
+                                 : fmt::format("  {}{}\n", folder_add_command(folder), options);
+  }
+  return lines;
+}
+
 void warn_of_rsync_jobs(const std::string& folder) {
   std::fflush(stdout);
   const auto jobs = find_rsync_jobs(folder);

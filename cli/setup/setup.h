@@ -11,6 +11,10 @@ namespace syncline {
 // Returns the line to paste on a new server. It keeps the token out of the list of processes.
 std::string join_command(const std::string& token, const std::string& folder);
 
+// Returns an indented `folder add` command for each folder. `options` is appended to each.
+std::string folder_add_lines(const std::vector<FolderPlace>& folders,
+                             std::string_view options = "");
+
 // Names the rsync jobs that touch this absolute folder, on standard error.
 void warn_of_rsync_jobs(const std::string& folder);
 

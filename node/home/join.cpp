@@ -157,11 +157,10 @@ Result<PreviewReply> preview_join(const std::string& text, const SetupOptions& o
     const auto ask_inviter = [&] {
       return ask(*token, make_identity(), query, setup->config(), factory, times);
     };
-    auto bytes = ask_inviter();
-    if (adopts_times && preview->has_only_directories() && is_index_unfinished(bytes)) continue;
-    for (const auto until = Clock::now() + kUnfinishedIndexTimeout;
-         is_index_unfinished(bytes) && Clock::now() < until; bytes = ask_inviter())
-      std::this_thread::sleep_for(kUnfinishedIndexPause);
+    const bool needs_answer = !adopts_times || !preview->has_only_directories();
+    const auto bytes = ask_until_index_is_finished(
+        ask_inviter, [&](const auto& each) { return needs_answer && is_index_unfinished(each); });
+    if (!needs_answer && is_index_unfinished(bytes)) continue;
     if (!bytes) return tl::unexpected(bytes.error());
     const auto answer = read_preview_answer(*bytes, paths->size());
     if (!answer) return tl::unexpected(answer.error());
@@ -172,7 +171,8 @@ Result<PreviewReply> preview_join(const std::string& text, const SetupOptions& o
 }
 
 Result<Home> join_cluster(const std::string& text, const SetupOptions& options,
-                          const TransportFactory& factory, const JoinTimes& times) {
+                          const TransportFactory& factory, const JoinTimes& times,
+                          std::vector<FolderPlace>* more_folders) {
   const auto token = unexpired_token(text);
   if (!token) return tl::unexpected(token.error());
   // Runs all local checks before the token is used up.
@@ -196,6 +196,7 @@ Result<Home> join_cluster(const std::string& text, const SetupOptions& options,
   if (is_behind_nat(setup->config(), reply->you)) setup->advertise(reply->you.addresses);
   if (const Status done = setup->finish(identity, cluster, *members); !done)
     return tl::unexpected(done.error());
+  if (more_folders) *more_folders = reply->more_folders;
   auto home = load_home(options.home);
   if (home) adopt_folder_owner(*home, home->folders.front(), reply->owner);
   return home;

@@ -22,9 +22,11 @@ struct JoinTimes {
 
 // Asks a member for admission, and creates the home and a missing folder. Blocks. Fails if the
 // token is malformed, the member refuses, or nobody answers. No home is left behind then. The
-// member that has answered comes first in Home::members.
+// member that has answered comes first in Home::members. `more_folders`, if given, gets the
+// cluster's folders that the new home lacks.
 Result<Home> join_cluster(const std::string& token, const SetupOptions& options,
-                          const TransportFactory& transport, const JoinTimes& times = {});
+                          const TransportFactory& transport, const JoinTimes& times = {},
+                          std::vector<FolderPlace>* more_folders = nullptr);
 
 // Tells what join_cluster() would do with the folder's files, and fails where that would fail.
 // Leaves nothing behind, and does not use up the token. Blocks. Set `adopts_times` if the join will

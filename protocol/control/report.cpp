@@ -7,7 +7,7 @@ namespace syncline {
 
 constexpr std::size_t kMaxReportNumber = std::size_t{1} << 48;  // so that sums cannot overflow
 
-constexpr std::uint64_t kProblemKindsTag = 1, kDeclinedTag = 2;
+constexpr std::uint64_t kProblemKindsTag = 1, kDeclinedTag = 2, kPlacesTag = 3;
 
 static Bytes extensions_of(const Report& report) {
   const std::span<const ProblemStatus> problems = report.problems;
@@ -28,13 +28,19 @@ static Bytes extensions_of(const Report& report) {
     fields.varint(kDeclinedTag);
     fields.bytes(ids.data());
   }
+  if (!report.places.empty()) {
+    fields.varint(kPlacesTag);
+    fields.bytes(encode_folder_places(report.places));
+  }
   return fields.take();
 }
 
 static void read_extensions_of(Report& report, BytesView extensions) {
   for (Reader fields(extensions); fields.left() > 0;) {
     const std::uint64_t tag = fields.varint();
-    Reader field(fields.bytes(limits::extension_bytes));
+    const BytesView bytes = fields.bytes(limits::extension_bytes);
+    if (tag == kPlacesTag) report.places = decode_folder_places(bytes);
+    Reader field(bytes);
     if (tag == kProblemKindsTag) {
       for (ProblemStatus& p : report.problems)
         p.kind = problem_kind_named(field.bytes(limits::name_bytes));

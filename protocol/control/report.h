@@ -1,5 +1,6 @@
 #pragma once
 #include "protocol/control/status.h"
+#include "protocol/folder_place.h"
 
 namespace syncline {
 
@@ -26,6 +27,8 @@ struct Report {
   WallTime sent{};  // by the sender's clock
   // The cluster's folders that the node is not meant to sync; see Folders::declined().
   std::vector<FolderId> declined{};
+  // The node's folders that a peer still lacks; see places_that_fit().
+  std::vector<FolderPlace> places{};
   bool operator==(const Report&) const = default;
 };
 

@@ -146,7 +146,8 @@ class Folders(e2e_case.ClusterTest):
                 "it is reported",
                 self.deadline(30),
             )
-        self.assertIn("syncline folder add PATH --name media", second.command("status"))
+        advice = f"syncline folder add {self.media(first)} --name media"
+        e2e_case.wait_until(lambda: advice in second.command("status"), advice, self.deadline(30))
         self.assertEqual(1, second.cli("verify").returncode)
 
         created = second.folder.with_name("not") / "there/yet"

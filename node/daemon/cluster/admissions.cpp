@@ -39,7 +39,8 @@ void Admissions::invite(const InviteRequest& request, ControlAnswer answer) {
   key.uses = request.uses;
   sign(key, home_.cluster.cluster, home_.identity.signing);
   members_.handle(IssueKey{key});
-  answer_when_stored(InviteReply{token_text(*token), key.expires, key.uses}, std::move(answer));
+  answer_when_stored(InviteReply{token_text(*token), key.expires, key.uses, more_folders_()},
+                     std::move(answer));
 }
 
 void Admissions::issue(ControlAnswer answer) {
@@ -110,6 +111,7 @@ Admissions::Answer Admissions::answer(const Caller& caller, BytesView message) {
   if (!admission.reply.folders.empty()) admission.reply.folders = {{folder.id, folder.name}};
   if (const auto& member = admission.admitted) {
     admission.reply.owner = read_folder_owner(home_, folder);
+    admission.reply.more_folders = places_that_fit(more_folders_());
     if (admission.requester.is_zero())
       members_.handle(Admitted{*member});
     else

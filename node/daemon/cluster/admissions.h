@@ -18,10 +18,16 @@ class Admissions {
     NodeId requester{};  // as in Admission
     bool reads_proof = false;
   };
-  // `first_folder` returns the folder that a new member gets.
+  // `first_folder` returns the folder that a new member gets, and `more_folders` those that its
+  // administrator must add.
   Admissions(const Home& home, ReplicaDriver& driver, MemberDriver& members,
-             std::function<HomeFolder()> first_folder)
-      : home_(home), driver_(driver), members_(members), first_folder_(std::move(first_folder)) {}
+             std::function<HomeFolder()> first_folder,
+             std::function<std::vector<FolderPlace>()> more_folders)
+      : home_(home),
+        driver_(driver),
+        members_(members),
+        first_folder_(std::move(first_folder)),
+        more_folders_(std::move(more_folders)) {}
 
   void invite(const InviteRequest& request, ControlAnswer answer);
   void issue(ControlAnswer answer);
@@ -45,6 +51,7 @@ class Admissions {
   ReplicaDriver& driver_;
   MemberDriver& members_;
   const std::function<HomeFolder()> first_folder_;
+  const std::function<std::vector<FolderPlace>()> more_folders_;
   std::string last_refusal_;  // a refused node asks again every second
 };
 

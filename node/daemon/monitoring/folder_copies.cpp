@@ -47,6 +47,46 @@ std::vector<std::string> missing_folders(const Folders& folders, const Members& 
   return names;
 }
 
+FolderPlace place_on_peers(const std::string& name, const Members& members, const Links& links) {
+  for (const NodeId& peer : members.peers()) {
+    const Report* report = links.report_of(peer);
+    if (!report) continue;
+    const auto place = std::ranges::find(report->places, name, &FolderPlace::name);
+    if (place != report->places.end()) return *place;
+  }
+  return {name, ""};
+}
+
+std::vector<FolderPlace> places_for_peers(const StatusReply& status, const Folders& folders,
+                                          const Links& links) {
+  std::vector<FolderPlace> places;
+  for (const auto& folder : folders.all()) {
+    const auto misses_it = [&](const PeerStatus& peer) {
+      const Report* report = links.report_of(peer.id);
+      return report && std::ranges::count(report->folders, folder->id()) == 0 &&
+             std::ranges::count(report->declined, folder->id()) == 0;
+    };
+    if (!folder->home.removing && std::ranges::any_of(status.peers, misses_it))
+      places.push_back({folder->home.name, folder->path()});
+  }
+  return places_that_fit(std::move(places));
+}
+
+std::vector<FolderPlace> folders_after_the_first(const Folders& folders, const Members& members,
+                                                 const Links& links) {
+  std::vector<FolderPlace> places;
+  for (const auto& folder : folders.all()) {
+    if (folder != folders.all().front() && !folder->home.removing)
+      places.push_back({folder->home.name, folder->path()});
+  }
+  for (const ClusterFolder& folder : folders.cluster_folders()) {
+    const auto syncs_it = [&](const NodeId& peer) { return syncs_folder(links, peer, folder.id); };
+    if (!folders.id_of(folder.name) && std::ranges::any_of(members.peers(), syncs_it))
+      places.push_back(place_on_peers(folder.name, members, links));
+  }
+  return places;
+}
+
 void count_copies(StatusReply& s, const Folders& folders, const Links& links) {
   const auto count = [&](bool is_synced_here, const auto& syncs_it) {
     std::uint64_t copies = is_synced_here && s.fully_synced;

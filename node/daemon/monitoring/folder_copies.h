@@ -23,6 +23,17 @@ std::vector<NodeId> members_declining(FolderId folder, const Members& members, c
 std::vector<std::string> missing_folders(const Folders& folders, const Members& members,
                                          const Links& links);
 
+// Returns the folder with the path that the first peer has reported for it, if any.
+FolderPlace place_on_peers(const std::string& name, const Members& members, const Links& links);
+
+// Returns those of this node's folders that one of the peers in `status` is missing.
+std::vector<FolderPlace> places_for_peers(const StatusReply& status, const Folders& folders,
+                                          const Links& links);
+
+// Returns the folders that a server must add after it has joined through this one.
+std::vector<FolderPlace> folders_after_the_first(const Folders& folders, const Members& members,
+                                                 const Links& links);
+
 // Sets `fully_synced_copies` and `persistent_copies` to those of the folder that has the fewest.
 // The peers of `status` must be filled in.
 void count_copies(StatusReply& status, const Folders& folders, const Links& links);

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "node/daemon/monitoring/folder_copies.h"
+
 namespace syncline {
 
 // Everybody reports to everybody. The pauses grow with the cluster, so that a node's cost does not.
@@ -34,6 +36,7 @@ Report ServerWatch::report_of(const StatusReply& s) const {
   for (const auto& folder : folders_.all())
     if (!folder->home.removing) report.folders.push_back(folder->id());
   report.declined = folders_.declined();
+  report.places = places_for_peers(s, folders_, links_);
   report.pending = s.totals.pending;
   report.progress = s.progress;
   report.disk = s.disk;

@@ -26,8 +26,8 @@ static std::string held_text(const FolderStatus& f) {
   if (f.unpublished > 0)
     return fmt::format(
         "receive-only, and paths that were changed on this server differ from the other servers: "
-        "{}; see `syncline folder list` and `syncline folder revert` on this server",
-        f.unpublished);
+        "{}; see `syncline folder list` and `syncline folder revert --folder {}` on this server",
+        f.unpublished, shell_word(f.name));
   if (f.unapplied == 0 || f.mode != mode_name(FolderMode::send_only)) return "";
   return fmt::format(
       "send-only, and paths that were changed on other servers differ from this one: {}; see "
@@ -35,12 +35,11 @@ static std::string held_text(const FolderStatus& f) {
       f.unapplied);
 }
 
-static std::string missing_folder_text(const std::string& name) {
+static std::string missing_folder_text(const FolderPlace& place) {
   return fmt::format(
-      "this server does not sync the cluster's folder {1}; on this server, run `syncline folder "
-      "add "
-      "PATH --name {0}`, or `syncline folder remove {0}` if it does not need that folder",
-      shell_word(name), printable(name));
+      "this server does not sync the cluster's folder {}; on this server, run `{}`, or `syncline "
+      "folder remove {}` if it does not need that folder",
+      printable(place.name), folder_add_command(place), shell_word(place.name));
 }
 
 static std::string old_files_advice(const std::string& name) {
@@ -106,7 +105,8 @@ StatusReply StatusReporter::report(const ReadyReply& ready, std::string http,
       s.problems.push_back({f.name, "", std::move(held), s.now, ProblemKind::one_way});
   }
   for (const std::string& name : missing_folders(folders_, members_, links_))
-    s.problems.push_back({name, "", missing_folder_text(name), s.now, ProblemKind::missing_folder});
+    s.problems.push_back({name, "", missing_folder_text(place_on_peers(name, members_, links_)),
+                          s.now, ProblemKind::missing_folder});
   s.progress = activity_.progress();
   activity_.add_to(s);
   add_peers(s);
@@ -329,7 +329,8 @@ void StatusReporter::add_folder_problems(StatusReply& s, LocalFolder& folder, bo
   for (UnsetOwners::Problem& unset : owners_.problems(folder.id()))
     add(ProblemKind::unknown_owner, std::move(unset.path), std::move(unset.text));
   const std::uint64_t now_ms = current_time().mono_ms;
-  for (LongWait& wait : driver_.replica().long_waits(folder.id(), now_ms, to_ms(kLongWait))) {
+  auto long_waits = driver_.replica().long_waits(folder.id(), now_ms, to_ms(kLongWait));
+  for (LongWait& wait : long_waits) {
     add(ProblemKind::unread_file, std::move(wait.path),
         wait.is_open
             ? "the file has been open for writing for over a minute, and will be synced when it is "
@@ -337,6 +338,10 @@ void StatusReporter::add_folder_problems(StatusReply& s, LocalFolder& folder, bo
             : "the file changed over a minute ago, but this server has been too busy to read it");
     s.problems.back().since = {(s.now.ms / 1000 - (now_ms - wait.since_ms) / 1000) * 1000};
   }
+  if (long_waits.size() == LongWait::kMaxListed)
+    add(ProblemKind::unread_file, "",
+        fmt::format("only the first {} files that wait to be read are listed; there may be more",
+                    long_waits.size()));
   for (const auto& [path, problem] : runner.unscanned()) {
     if (!problem.unreadable) add(problem.kind, path, problem.reason);  // the replica has the others
   }
@@ -359,7 +364,7 @@ void StatusReporter::add_conflict_findings(StatusReply& s) {
     s.totals.old_conflicts += found.old;
     for (const std::string& path : found.repeated)
       s.problems.push_back({folders_.all().size() > 1 ? f.name : "", path,
-                            repeated_conflicts_text(f.path, path), s.now,
+                            repeated_conflicts_text(f.name, f.path, path), s.now,
                             ProblemKind::repeated_conflicts});
   }
 }
