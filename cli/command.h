@@ -21,6 +21,7 @@ class Parser;
 struct Context {
   std::string home;  // the node's home directory
   bool json = false;
+  std::vector<std::string> words{};  // the arguments as typed, but with secrets wiped
 };
 
 // Refers to a declared option, and is valid as long as the Parser. Calls can be chained.

@@ -108,6 +108,7 @@ int parse_and_run(int argc, char** argv, int usage_status) {
     return usage_status;
   }
   wipe_secrets(parser, arguments);
+  parser.context.words.assign(arguments.begin(), arguments.end());
   return run_parsed(parser, usage_status);
 }
 

@@ -269,7 +269,9 @@ class Printed(e2e_case.ClusterTest):
         ]
         node.command(*command, "--output-dir", out)
         text = node.command(*command, "--part", "balancer")
-        self.assertEqual(text, (out / "balancer/etc/haproxy/haproxy.cfg").read_text())
+        written = (out / "balancer/etc/haproxy/haproxy.cfg").read_text()
+        # The first line has the command.
+        self.assertEqual(text.splitlines()[1:], written.splitlines()[1:])
         self.assertIn("user haproxy", text)
         self.assert_accepted("haproxy", "part", [{"file": "haproxy.cfg", "text": text}])
         for each in self.farm.nodes:

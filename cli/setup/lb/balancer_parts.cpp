@@ -6,6 +6,7 @@
 #include <sstream>
 
 #include "cli/setup/lb/affinity.h"
+#include "cli/setup/lb/check.h"
 #include "cli/setup/lb/parts.h"
 #include "protocol/check.h"
 #include "protocol/text/text.h"
@@ -36,6 +37,29 @@ std::string quoted_for_regex(std::string_view text) {
     out += c;
   }
   return out;
+}
+
+std::string site_query(const LbPlan& plan) {
+  std::string query;
+  for (const std::string& name : plan.site_folders)
+    query += (query.empty() ? "?folder=" : ",") + percent_encoded(name);
+  return query;
+}
+
+// Returns why the health check cannot be limited to the site's folders, or "".
+std::string obstacle_to_site_check(const LbPlan& plan) {
+  const LbOptions& o = plan.options;
+  // While one folder is stopped, the barrier refuses the uploads of users who change servers.
+  if (o.no_affinity) return "the barrier waits for all of them";
+  // Apache limits the whole URL of a check, and the health port reads about 500 bytes of it.
+  constexpr std::size_t kLongestQuery = 400;
+  constexpr std::size_t kLongestUrlOfApache = 63;
+  const std::size_t size = site_query(plan).size();
+  const std::string url =
+      fmt::format("http://{}{}", common_values(o)["check_host"].get<std::string>(), kLbReadyPath);
+  const bool fits = o.balancer == LbProgram::apache ? url.size() + size <= kLongestUrlOfApache
+                                                    : size <= kLongestQuery;
+  return fits ? "" : "the names of the site's folders are too long for its URL";
 }
 
 // Syncline's step of HAProxy's check, as a request for `http-check` and as bytes for `tcp-check`.
@@ -169,7 +193,8 @@ LbValues balancer_values(const LbPlan& plan) {
                  {"direct", o.checks == LbChecks::node},
                  {"check_port", plan.servers.front().check.port}});
   if (!o.backend.empty()) values["backend"] = o.backend;
-  if (o.checks == LbChecks::node) values["ready_path"] = "/readyz";
+  values["ready_path"] = (o.checks == LbChecks::node ? "/readyz" : kLbReadyPath) +
+                         (obstacle_to_site_check(plan).empty() ? site_query(plan) : "");
   add_upload_values(plan, values);
   for (const LbServer& server : plan.servers)
     values["servers"].push_back({{"name", server.name},
@@ -260,6 +285,22 @@ void advise_on_dead_application(const LbPlan& plan, std::vector<std::string>& li
   }
 }
 
+void advise_on_sites(const LbPlan& plan, std::vector<std::string>& lines) {
+  if (plan.may_have_several_sites) {
+    lines.emplace_back(
+        "The health check fails while any folder is stopped. If you have several sites,");
+    lines.emplace_back(
+        "generate the lines for each site, with --folder NAME for each of its folders.");
+  }
+  if (plan.site_folders.empty()) return;
+  if (const std::string why = obstacle_to_site_check(plan); !why.empty())
+    lines.push_back(fmt::format("The health check covers all folders, because {}.", why));
+  else
+    lines.push_back(printable(
+        fmt::format("Use these lines for no other site, because the health check covers only: {}",
+                    fmt::join(plan.site_folders, ", "))));
+}
+
 void advise_on_checks(const LbPlan& plan, std::vector<std::string>& lines) {
   if (plan.options.ignores_readiness()) {
     lines.push_back(
@@ -276,6 +317,7 @@ void advise_on_checks(const LbPlan& plan, std::vector<std::string>& lines) {
         "The load balancer checks Syncline through the web servers, so install the part");
     lines.push_back("`checks` on each of them first.");
   }
+  advise_on_sites(plan, lines);
   advise_on_health_port(plan, lines);
   advise_on_dead_application(plan, lines);
 }

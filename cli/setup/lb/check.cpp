@@ -9,6 +9,7 @@
 
 #include "cli/setup/lb/check_verdict.h"
 #include "cli/setup/lb/site.h"
+#include "protocol/text/plural.h"
 #include "protocol/text/text.h"
 
 namespace syncline {
@@ -23,12 +24,21 @@ const char* plural(std::size_t n) { return n == 1 ? "" : "s"; }
 
 // Returns the path that all reads of uploads share, as a value for `syncline lb --uri`: a prefix,
 // or a script such as /lib/exe/fetch.php for /lib/exe/fetch.php?media={name}.
-std::string read_uri(const LbCheckOptions& o) {
+std::string read_uri(const LbCheckOptions& o, const LbObservation& seen) {
   const auto site = lb_site_of(o.url, {});
   std::string path = site.value_or(LbSite{"", "/"}).path_of(o.read_path, "{name}");
   const std::size_t name = path.find('{'), query = path.find('?');
   path.resize(query < name ? query : path.rfind('/', name) + 1);
-  return path == "/" ? "/PREFIX/" : path;  // `lb` refuses the whole site as a prefix
+  if (path == "/") path = "/PREFIX/";  // `lb` refuses the whole site as a prefix
+  const std::string folder = seen.probes.empty() ? "" : seen.probes.front().folder;
+  const bool needs_name = o.member && o.member->status.folders.size() > 1 && !folder.empty();
+  return needs_name ? shell_word(folder + '=' + path) : path;
+}
+
+std::string tried_folders(const LbMember& member) {
+  if (member.other_folders.empty()) return member.folder.path;
+  return fmt::format("{} or in {}", member.folder.path,
+                     counted(member.other_folders.size(), "other folder"));
 }
 
 // Fetch on miss takes the file's name from the URL's path, so it cannot serve such a site.
@@ -43,7 +53,7 @@ void judge_renamed(const LbCheckOptions& o, const LbProbe& probe, Diagnostics& o
   else if (o.member)
     out.push_back({bad, fmt::format("an upload ({}) got status {}, but the file did not appear in "
                                     "{}; check --upload-path, --form, --header and --folder",
-                                    o.method, probe.upload_status, o.member->folder.path)});
+                                    o.method, probe.upload_status, tried_folders(*o.member))});
   else
     out.push_back(
         {unknown,
@@ -116,7 +126,7 @@ void judge_pinning(const LbCheckOptions& o, const LbObservation& seen, Diagnosti
 void judge_unserved(const LbCheckOptions& o, const LbObservation& seen, Diagnostics& out) {
   const LbProbe& probe = seen.probes.front();
   const std::string fact = fmt::format("{} does not serve the test files in {} ({})", o.url,
-                                       o.member->folder.path, status_text(probe.first_read));
+                                       tried_folders(*o.member), status_text(probe.first_read));
   const auto is_on_a_server = [](const LbProbe& p) {
     return std::ranges::count(p.in_the_end, true) > 0;
   };
@@ -158,7 +168,7 @@ void judge_first_reads(const LbCheckOptions& o, const LbObservation& seen, Diagn
          fmt::format(
              "{} of {} uploads were not there when another client read them at once; run `syncline "
              "lb` with --uri {}, and add {}",
-             missing, asked, read_uri(o),
+             missing, asked, read_uri(o, seen),
              is_read_by_query(o) ? "its lines that retry a 404"
                                  : "--fetch-on-miss if the load balancer cannot retry a 404")});
   if (wrong > 0)
@@ -264,7 +274,7 @@ void judge_fetch_on_miss(const LbCheckOptions& o, const LbObservation& seen, Dia
     out.push_back(
         {bad, fmt::format("fetch on miss: no request for a missing file reached Syncline on this "
                           "server; run `syncline lb` with --fetch-on-miss --uri {}",
-                          read_uri(o))});
+                          read_uri(o, seen))});
 }
 
 // Some applications answer a missing file with a redirect or a page, which no balancer retries.
@@ -343,6 +353,10 @@ void judge_test_files(const LbCheckOptions& o, const LbObservation& seen, Diagno
   if (seen.renamed) judge_renamed(o, *seen.renamed, out);
   if (!seen.written_locally && !seen.renamed) judge_uploads(o, seen, out);
   if (seen.is_served) {
+    if (seen.written_locally && o.member && o.member->status.folders.size() > 1 &&
+        !seen.probes.empty())
+      out.push_back(
+          {good, fmt::format("{} serves the folder {}", o.url, seen.probes.front().folder)});
     judge_first_reads(o, seen, out);
     judge_servers(o, seen, out);
   } else {

@@ -30,8 +30,10 @@ inline constexpr const char* kLbKeyCookie = "syncline_key";
 // The running node of the server on which the check runs.
 struct LbMember {
   std::string home;
-  StatusReply status;   // before the check
-  FolderStatus folder;  // the one at the URL
+  StatusReply status;                         // before the check
+  FolderStatus folder;                        // the one that is most likely at the URL
+  std::vector<FolderStatus> other_folders{};  // to try if the URL does not serve `folder`
+  bool is_folder_ready = false;               // `folder` is ready, whatever the others are
 };
 
 struct LbCheckOptions {
@@ -61,7 +63,8 @@ struct LbProbe {
   int first_read = -1;           // status of the read through the balancer right after the upload
   bool first_right = false;      // that read gave 200 and the right bytes
   std::string read_from;         // the server that answered it; empty if unknown
-  std::string stored_as;         // its path in the member's folder, if that is known
+  std::string stored_as;         // its path in one of the member's folders, if that is known
+  std::string folder, root;      // the name and the path of that folder
   std::vector<bool> at_once;     // per server: the first read gave the right bytes
   std::vector<bool> in_the_end;  // per server: a read within the time-out did
   std::optional<bool> removed;   // nullopt: nothing to remove

@@ -121,43 +121,52 @@ class SiteProber {
     seen_.probes.clear();
   }
 
-  // Writes a probe into `directory` of the member's folder and reads it, unless it cannot be
+  // Writes a probe into `directory` of a folder of the member and reads it, unless it cannot be
   // written.
-  std::optional<LbProbe> write_probe(const std::string& directory, std::uint32_t number) {
+  std::optional<LbProbe> write_probe(const std::string& folder, const std::string& root,
+                                     const std::string& directory) {
     LbProbe probe;
     // The same names each time, because every node remembers a purged path for ever.
-    probe.name = fmt::format("syncline-check-{:.8}-{}.bin", to_hex(o_.member->status.id), number);
+    probe.name = fmt::format("syncline-check-{:.8}-{}.bin", to_hex(o_.member->status.id), written_);
     probe.stored_as = directory + probe.name;
-    remove_file_below(o_.member->folder.path, probe.stored_as);  // of a check that was killed
-    if (!create_public_file(o_.member->folder.path, probe.stored_as, bytes_of(probe)))
-      return std::nullopt;
+    probe.folder = folder;
+    probe.root = root;
+    remove_file_below(root, probe.stored_as);  // of a check that was killed
+    if (!create_public_file(root, probe.stored_as, bytes_of(probe))) return std::nullopt;
     probe.upload_status = 201;
-    read_back(probe, number);
+    read_back(probe, written_++);
     return probe;
   }
 
-  // Returns false if the folder cannot be written.
+  // Adds one probe to `trials` for each directory of `folders` that the URL may stand for. Their
+  // names differ, so that a read tells which directory is served. Returns that probe, or null.
+  const LbProbe* try_folders(std::span<const FolderStatus> folders, std::vector<LbProbe>& trials) {
+    const std::size_t earlier = trials.size();
+    const auto directories = directories_for(balancer_.path_of(o_.read_path, "{name}"));
+    for (const FolderStatus& folder : folders) {
+      for (const std::string& directory : directories) {
+        if (is_interrupted() || (!trials.empty() && trials.back().first_right)) break;
+        if (auto probe = write_probe(folder.name, folder.path, directory))
+          trials.push_back(*std::move(probe));
+      }
+    }
+    return trials.size() == earlier ? nullptr : first_served(std::span(trials).subspan(earlier));
+  }
+
+  // Returns false if no folder can be written.
   bool probe_by_writing() {
     say_step("Writing test files into the folder, and reading them through the load balancer.");
     seen_.written_locally = true;
-    // One probe in each directory that the URL may stand for. Their names differ, so that a read
-    // tells which directory is served.
     std::vector<LbProbe> trials;
-    for (const std::string& directory :
-         directories_for(balancer_.path_of(o_.read_path, "{name}"))) {
-      if (!trials.empty() && trials.back().first_right) break;
-      if (auto probe = write_probe(directory, static_cast<std::uint32_t>(trials.size())))
-        trials.push_back(*std::move(probe));
-    }
+    const LbProbe* served = try_folders({&o_.member->folder, 1}, trials);
+    if (!served) served = try_folders(o_.member->other_folders, trials);
     if (trials.empty()) return false;
-    const LbProbe* served = first_served(trials);
     seen_.is_served = served != nullptr;
     bool is_written = true;
     if (served) {
       seen_.probes.push_back(*served);
-      const auto next_number = static_cast<std::uint32_t>(trials.size());
       std::erase_if(trials, [&](const LbProbe& p) { return p.name == seen_.probes.front().name; });
-      is_written = write_further_probes(next_number);
+      is_written = write_further_probes();
       wait_for_all();
     } else {
       seen_.probes = std::exchange(trials, {});
@@ -168,11 +177,11 @@ class SiteProber {
   }
 
   // Writes them beside the first probe. Returns false on failure.
-  bool write_further_probes(std::uint32_t number) {
-    const LbProbe& first = seen_.probes.front();
+  bool write_further_probes() {
+    const LbProbe first = seen_.probes.front();
     const std::string directory = first.stored_as.substr(0, first.stored_as.rfind(first.name));
     while (seen_.probes.size() < o_.probes && !is_interrupted()) {
-      auto probe = write_probe(directory, number++);
+      auto probe = write_probe(first.folder, first.root, directory);
       if (!probe) return false;
       seen_.probes.push_back(*std::move(probe));
     }
@@ -316,11 +325,11 @@ class SiteProber {
     say_step("Removing the test files from all servers.");
     std::deque<std::future<void>> purges;
     const auto erase = [&](LbProbe& probe) {
-      probe.removed = remove_file_below(o_.member->folder.path, probe.stored_as);
+      probe.removed = remove_file_below(probe.root, probe.stored_as);
       if (!*probe.removed) return;
       if (purges.size() == kConcurrentPurges) purges.pop_front();  // waits for it
       purges.push_back(std::async(std::launch::async, [this, &probe] {
-        (void)ask(o_.member->home, PurgeRequest{o_.member->folder.name, probe.stored_as});
+        (void)ask(o_.member->home, PurgeRequest{probe.folder, probe.stored_as});
       }));
     };
     std::ranges::for_each(unserved_trials, erase);
@@ -336,14 +345,18 @@ class SiteProber {
     const auto is_pending = [](const LbProbe& p) {
       return is_taken(p.upload_status) && !p.removed;
     };
-    // Another server may have taken an upload, so it may not be here yet.
-    const auto erase_arrived = [&] {
-      for (const auto& [path, probe] : find_probes(o_.member->folder.path, seen_.probes)) {
+    const auto erase_in = [&](const FolderStatus& folder) {
+      for (const auto& [path, probe] : find_probes(folder.path, seen_.probes)) {
         probe->stored_as = path;
-        probe->removed =
-            remove_file_below(o_.member->folder.path, path) && probe->removed.value_or(true);
+        probe->folder = folder.name;
+        probe->root = folder.path;
+        probe->removed = remove_file_below(folder.path, path) && probe->removed.value_or(true);
       }
       return std::ranges::none_of(seen_.probes, is_pending);
+    };
+    // Another server may have taken an upload, so it may not be here yet.
+    const auto erase_arrived = [&] {
+      return erase_in(o_.member->folder) || std::ranges::any_of(o_.member->other_folders, erase_in);
     };
     if (o_.member) poll_site(o_.timeout_ms, erase_arrived);
     for (LbProbe& probe : seen_.probes) {
@@ -358,6 +371,7 @@ class SiteProber {
   std::vector<LbSite> servers_;
   std::mt19937 random_{std::random_device{}()};
   LbObservation seen_;
+  std::uint32_t written_ = 0;  // probes that went straight into a folder
 };
 
 }  // namespace

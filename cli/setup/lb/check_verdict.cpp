@@ -86,6 +86,10 @@ void judge_drain(const LbCheckOptions& o, const LbRotation& seen, Diagnostics& o
     out.push_back({unknown, fmt::format("health checks: cannot tell, because {} is not a web "
                                         "server; run this check on a web server",
                                         status.node)});
+  } else if (!status.ready && o.member->is_folder_ready && reaches_member(o, seen.gets)) {
+    out.push_back({unknown, fmt::format("health checks: cannot tell, because {} is ready for the "
+                                        "folder {}, but not for another one; see: syncline status",
+                                        status.node, o.member->folder.name)});
   } else if (!has_stand_in(o, seen.gets)) {
     out.push_back({unknown, fmt::format("health checks: cannot tell, because no other server is "
                                         "ready and in use, so {} cannot be "

@@ -21,9 +21,24 @@ struct PrintLb {
 };
 struct CheckLb {
   LbCheckOptions options;
-  std::string folder;  // name; empty: the node's first
+  std::string folder;  // name; empty: find it
   bool yes = false;
 };
+
+std::string typed_command(const Context& context) {
+  std::string command = "syncline";
+  for (const std::string& word : context.words) {
+    const std::size_t name_end = word.starts_with("--") ? word.find('=') : 0;
+    if (name_end == 0)
+      command += ' ' + shell_word(word);
+    else if (name_end == std::string::npos)
+      command += ' ' + printable(word);
+    else
+      command +=
+          ' ' + printable(word.substr(0, name_end)) + ' ' + shell_word(word.substr(name_end + 1));
+  }
+  return command;
+}
 
 int print_lb_parts(const Context& context, const PrintLb& print_lb) {
   const auto members = ask(context.home, MembersRequest{});
@@ -31,6 +46,7 @@ int print_lb_parts(const Context& context, const PrintLb& print_lb) {
   const auto status = ask(context.home, StatusRequest{});
   if (!status) return failed(status.error());
   LbOptions options = print_lb.options;
+  options.command = typed_command(context);
   const auto config =
       ask(context.home, ConfigRequest{.action = ConfigRequest::Action::get, .key = "health_port"});
   if (config && !config->settings.empty()) options.health_port = config->settings.front().value;
@@ -46,8 +62,8 @@ int print_lb_parts(const Context& context, const PrintLb& print_lb) {
   if (!print_lb.output_dir.empty()) {
     const auto written = write_lb_parts(parts, print_lb.output_dir);
     if (!written) return failed(written.error());
-    text = fmt::format("{}\nThe comment at the top of each file says how to install it.\n",
-                       fmt::join(*written, "\n"));
+    text = fmt::format("# {}\n{}\nThe comment at the top of each file says how to install it.\n",
+                       options.command, fmt::join(*written, "\n"));
     for (const std::string& line : lb_advice(*plan)) text += line + "\n";
   } else if (parts.size() > 1 && !context.json && writes_to_file()) {
     fmt::print(stderr,
@@ -70,14 +86,34 @@ bool accepts_drain(const StatusReply& status, bool asks) {
   return !asks || !stream_for_questions() || confirm("Include the drain?").has_value();
 }
 
+// Returns nullopt if this is no server of a cluster, or if it lacks the named folder.
+std::optional<LbMember> find_lb_member(const Context& context, const CheckLb& check) {
+  const auto status = ask(context.home, StatusRequest{});
+  if (!status) return std::nullopt;
+  const std::string url = check.options.url + '/' + check.options.read_path;
+  std::vector<FolderStatus> folders =
+      check.folder.empty() ? folders_for_url(status->folders, url) : status->folders;
+  std::erase_if(folders, [&](const FolderStatus& folder) {
+    return !check.folder.empty() && folder.name != check.folder;
+  });
+  if (folders.empty()) return std::nullopt;
+  // A test file in such a folder would not reach the other servers.
+  const auto is_unsynced = [](const FolderStatus& folder) {
+    return folder.state == FolderState::stopped || folder.state == FolderState::paused ||
+           folder.mode == "receive-only";
+  };
+  folders.erase(std::remove_if(folders.begin() + 1, folders.end(), is_unsynced), folders.end());
+  const auto own = ask(context.home, ReadyRequest{{folders.front().name}});
+  return LbMember{context.home,
+                  *status,
+                  folders.front(),
+                  {folders.begin() + 1, folders.end()},
+                  own && own->ready};
+}
+
 int check_lb(const Context& context, const CheckLb& check) {
   LbCheckOptions options = check.options;
-  if (const auto status = ask(context.home, StatusRequest{})) {  // else this is no member
-    const auto folder = check.folder.empty()
-                            ? first_upload_folder(status->folders)
-                            : std::ranges::find(status->folders, check.folder, &FolderStatus::name);
-    if (folder != status->folders.end()) options.member = LbMember{context.home, *status, *folder};
-  }
+  options.member = find_lb_member(context, check);
   if (!check.folder.empty() && !options.member)
     return failed(
         {Error::Code::not_found,
@@ -137,9 +173,11 @@ void declare_lb_print(Command command, LbProgram program) {
                 "without NAME, it selects only the first folder")
       .value_name("[NAME=]PREFIX");
   command
-      .repeated("--folder", o.paths,
-                "the folder's path on the web servers (default: the same as on this server)")
-      .value_name("[NAME=]PATH");
+      .repeated(
+          "--folder", o.paths,
+          "NAME: a folder of this site, whose health check then ignores other sites' folders; "
+          "PATH: the folder's path on the web servers (default: the same as on this server)")
+      .value_name("NAME|[NAME=]PATH");
   command.option("--site", o.site, "the site's host name, for health checks and complete files")
       .value_name("HOST");
   command
@@ -194,7 +232,7 @@ void declare_lb_check(Command command) {
       .value_name("URL");
   command.repeated("--header", o.headers, "a header to send with every request, such as a Cookie")
       .value_name("'NAME: VALUE'");
-  command.option("--folder", lb.folder, "the folder that is served at URL (default: the first)")
+  command.option("--folder", lb.folder, "the folder that is served at URL (default: try each)")
       .value_name("NAME");
   command
       .repeated("--except", o.not_web_servers,

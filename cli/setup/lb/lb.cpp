@@ -20,6 +20,8 @@ std::string without_dashes(std::string_view text) {
   std::string out(text);
   for (std::size_t at = out.find(" --"); at != out.npos; at = out.find(" --"))
     out.replace(at, 3, " the option ");
+  for (std::size_t at = out.find("--"); at != out.npos; at = out.find("--"))
+    out.insert(at + 1, " ");
   return out;
 }
 
@@ -103,6 +105,7 @@ std::vector<LbPart> make_lb_parts(const LbPlan& plan) {
   const std::vector<std::string> advice = lb_advice(plan);
   parts.front().notes.insert(parts.front().notes.begin(), advice.begin(), advice.end());
   std::ranges::move(web_server_parts(plan), std::back_inserter(parts));
+  for (LbPart& part : parts) part.command = plan.options.command;
   return parts;
 }
 
@@ -143,9 +146,13 @@ std::string render(const std::vector<LbPart>& parts) {
     const std::string rule(72, '=');
     // PHP would send a comment before its opening tag to the visitor.
     const std::string opening = part.text.starts_with("<?php\n") ? "<?php\n" : "";
-    out += (out.empty() ? "" : "\n") + opening + comment_of(part, rule) +
-           comment_of(part, "For " + part.title) + comment_of(part, "File: " + part.file) +
-           comment_of(part, "Part: " + part.name);
+    // Several parts together are no file of any program, so a plain comment can do for all.
+    std::string origin;
+    if (out.empty() && !part.command.empty())
+      origin = parts.size() > 1 ? "# " + part.command + '\n' : comment_of(part, part.command);
+    out += out.empty() ? "" : "\n";
+    out += opening + origin + comment_of(part, rule) + comment_of(part, "For " + part.title) +
+           comment_of(part, "File: " + part.file) + comment_of(part, "Part: " + part.name);
     for (const std::string& note : part.notes) out += comment_of(part, note);
     out += comment_of(part, rule) + part.text.substr(opening.size());
   }
@@ -154,7 +161,8 @@ std::string render(const std::vector<LbPart>& parts) {
 
 std::string lb_json(const LbPlan& plan, const std::vector<LbPart>& parts) {
   using Json = nlohmann::ordered_json;
-  Json out{{"balancer", program_name(plan.options.balancer)},
+  Json out{{"command", plan.options.command},
+           {"balancer", program_name(plan.options.balancer)},
            {"app_server", program_name(*plan.options.app_server)},
            {"servers", Json::array()},
            {"parts", Json::array()}};

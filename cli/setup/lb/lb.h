@@ -21,6 +21,7 @@ struct LbPart {
   std::string file;                // where it is installed; a bare name if it goes into a file
   std::vector<std::string> notes;  // lines for the administrator
   std::string text;
+  std::string command{};  // that has made it; empty if not known
 };
 
 // Returns the balancer's parts, then those of each group of app servers with equal settings.

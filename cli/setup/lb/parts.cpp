@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <cctype>
 #include <sstream>
 
 #include "cli/setup/lb/check.h"
@@ -25,6 +26,16 @@ std::string_view program_name(LbProgram program) {
 std::string prefix_regex(std::string_view uri) {
   std::string out;
   for (const char c : uri) out += c == '.' ? "[.]" : std::string(1, c);
+  return out;
+}
+
+std::string percent_encoded(std::string_view text) {
+  std::string out;
+  for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    out += std::isalnum(byte) || c == '-' || c == '_' ? std::string(1, c)
+                                                      : fmt::format("%{:02X}", byte);
+  }
   return out;
 }
 

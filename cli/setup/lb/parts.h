@@ -19,6 +19,9 @@ std::string_view program_name(LbProgram program);
 // Returns a regular expression for a valid URL prefix, without anchors.
 std::string prefix_regex(std::string_view uri);
 
+// Returns a folder's name as part of a URL.
+std::string percent_encoded(std::string_view text);
+
 // Returns the variables that the templates of balancers and of web servers share.
 LbValues common_values(const LbOptions& o);
 

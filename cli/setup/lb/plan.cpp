@@ -173,11 +173,31 @@ void add_folder(LbPlan& plan, const FolderStatus& folder, const std::vector<std:
   }
 }
 
+// Takes each bare NAME out of `paths`. Returns the folders of those names, in the order given.
+Result<std::vector<FolderStatus>> take_site_folders(std::vector<std::string>& paths,
+                                                    const StatusReply& status) {
+  std::vector<FolderStatus> site;
+  for (const std::string& value : std::exchange(paths, {})) {
+    const auto folder = std::ranges::find(status.folders, value, &FolderStatus::name);
+    if (folder != status.folders.end())
+      site.push_back(*folder);
+    else if (value.empty() || value.find_first_of("=/\\") != std::string::npos)
+      paths.push_back(value);
+    else
+      return invalid(fmt::format(
+          "--folder {}: expected an absolute path, or a name from: syncline folder list",
+          printable(value)));
+  }
+  return site;
+}
+
 Status choose_folders(LbPlan& plan, const StatusReply& status) {
   if (status.folders.empty())
     return invalid("this server has no folder; add one with: syncline folder add PATH");
   LbOptions& o = plan.options;
-  const std::string& first = first_upload_folder(status.folders)->name;
+  const auto site = take_site_folders(o.paths, status);
+  if (!site) return tl::unexpected(site.error());
+  const std::string& first = first_upload_folder(site->empty() ? status.folders : *site)->name;
   auto uris = named(o.uris, "--uri", first), paths = named(o.paths, "--folder", first);
   if (!uris) return tl::unexpected(uris.error());
   if (!paths) return tl::unexpected(paths.error());
@@ -188,13 +208,17 @@ Status choose_folders(LbPlan& plan, const StatusReply& status) {
     if (folder.disposable && is_named)
       return invalid(printable(folder.name) +
                      " is disposable, so its files are secret; give it no URL");
-    if (folder.disposable || ((uris->has_bare || paths->has_bare) && !is_named)) continue;
+    const bool is_of_site = is_named || std::ranges::count(*site, folder) > 0;
+    if (is_of_site && !site->empty()) plan.site_folders.push_back(folder.name);
+    const bool leaves_out_others = uris->has_bare || paths->has_bare || !site->empty();
+    if (folder.disposable || (leaves_out_others && !is_of_site)) continue;
     const std::vector<std::string> path = paths->take(folder.name, folder.path);
     if (path.size() > 1)
       return invalid(fmt::format("--folder {}: {} has the path {} already; give it only one",
                                  printable(path[1]), printable(folder.name), printable(path[0])));
     add_folder(plan, folder, uris->take(folder.name, ""), path[0]);
   }
+  plan.may_have_several_sites = site->empty() && status.folders.size() > 1;
   for (const Named* left : {&*uris, &*paths}) {
     if (!left->by_name.empty())
       return invalid(fmt::format("{}: this server has no such folder; see: syncline folder list",
@@ -360,6 +384,27 @@ std::vector<FolderStatus>::const_iterator first_upload_folder(
     return !folder.disposable && !seems_secret(folder);
   });
   return found == folders.end() ? folders.begin() : found;
+}
+
+std::vector<FolderStatus> folders_for_url(const std::vector<FolderStatus>& folders,
+                                          std::string_view url_path) {
+  // The length of the longest of the folder's likely names in the URL, or 0.
+  const auto likeness = [&](const FolderStatus& folder) {
+    std::size_t best = 0;
+    for (const std::string& piece :
+         {guess_uri({folder.name, "", folder.path}), '/' + folder.name + '/',
+          '/' + folder.path.substr(folder.path.rfind('/') + 1) + '/'}) {
+      if (url_path.find(piece) != std::string_view::npos) best = std::max(best, piece.size());
+    }
+    return best;
+  };
+  std::vector<FolderStatus> likely;
+  std::ranges::copy_if(folders, std::back_inserter(likely), [&](const FolderStatus& folder) {
+    return !folder.disposable && (!seems_secret(folder) || likeness(folder) > 0);
+  });
+  std::ranges::stable_sort(likely, std::greater{}, likeness);
+  if (likely.empty() && !folders.empty()) likely.push_back(folders.front());
+  return likely;
 }
 
 std::string LbServer::address() const { return Address{host, port}.text(); }

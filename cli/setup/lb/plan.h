@@ -45,13 +45,15 @@ struct LbOptions {
   std::string backend;         // the site's backend (HAProxy) or upstream (nginx); empty: not known
   std::string health_port;     // the current value of this setting; empty: not known
   // URL prefixes and paths of folders, each "NAME=VALUE". A bare VALUE is for the first folder, and
-  // leaves out every folder that is not named.
+  // leaves out every folder that is not named. A folder's NAME alone in `paths` does that, too, and
+  // also limits the health check to the named folders.
   std::vector<std::string> uris, paths;
   std::vector<LbFolder> folders;     // filled in by make_lb_plan()
   std::string site;                  // the site's host name; empty: any
   std::string app_backend;           // HOST:PORT of the application; empty: print no site block
   bool serve_files = false;          // the site block serves the folders to everybody
   std::vector<std::string> servers;  // NAME=HOST[:PORT] of members' web servers
+  std::string command;               // the command line that has these options; empty: not known
 
   // Whether the balancer gets a whole configuration instead of additions.
   bool is_whole() const { return listen != 0; }
@@ -86,12 +88,21 @@ struct LbPlan {
   std::vector<LbServer> servers;   // the members that run the site, sorted by name; never empty
   std::uint16_t assumed_port = 0;  // of the web servers for which no option names one; 0: none
   std::vector<std::string> secret_folders{};  // left out, because their names suggest secrets
+  // The site's folders, if the administrator has named them; otherwise empty.
+  std::vector<std::string> site_folders{};
+  bool may_have_several_sites = false;  // the server has several folders, and none was chosen
 };
 
 // Returns the folder that is meant where none is named: the first one that does not seem to hold
 // keys or sessions, or else the very first.
 std::vector<FolderStatus>::const_iterator first_upload_folder(
     const std::vector<FolderStatus>& folders);
+
+// Returns the folders that a site may serve at this path of a URL, the most likely first. Those
+// that seem to hold keys or sessions are left out, unless the URL names them or there are no
+// others.
+std::vector<FolderStatus> folders_for_url(const std::vector<FolderStatus>& folders,
+                                          std::string_view url_path);
 
 // Error::invalid: a malformed option, a member without a known address, or two members with the
 // same address. The message names the option to use.

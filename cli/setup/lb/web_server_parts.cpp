@@ -2,7 +2,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <cctype>
 
 #include "cli/setup/lb/check.h"
 #include "cli/setup/lb/parts.h"
@@ -18,16 +17,6 @@ namespace {
 constexpr const char* kUploadRegex =
     "(?:POST|PUT|PATCH)[|](?:[|]|[0-9]{6}|[7-9][0-9]{4}|6[6-9][0-9]{3}|65[6-9][0-9]{2}|"
     "655[4-9][0-9]|6553[6-9]|[0-9]*[|](?:(?:multipart|image|audio|video)/|[^|]*octet-stream))";
-
-std::string percent_encoded(std::string_view text) {
-  std::string out;
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    out += std::isalnum(byte) || c == '-' || c == '_' ? std::string(1, c)
-                                                      : fmt::format("%{:02X}", byte);
-  }
-  return out;
-}
 
 // True if lines inside the administrator's own Caddy site ask the node.
 bool needs_caddy_fallback(const LbOptions& o) {
