@@ -7,6 +7,8 @@
 #include <iostream>
 
 #include "cli/system.h"
+#include "cli/table.h"
+#include "protocol/limits.h"
 #include "protocol/text/local_time.h"
 
 namespace syncline {
@@ -55,10 +57,16 @@ std::string name_line(const char* head, const std::vector<std::string>& names) {
              : fmt::format("{}: {}\n", head, printable(fmt::format("{}", fmt::join(names, ", "))));
 }
 
-std::string order_line(const OrderReply& order) {
-  if (order.absent.empty()) return "sent to all servers\n";
+std::string cut_list_line(std::size_t listed, std::uint64_t total) {
+  if (total > listed) return fmt::format("and {} more\n", human_count(total - listed));
+  if (total != 0 || listed < limits::status_held) return "";
+  return fmt::format("only the first {} are listed; there may be more\n", human_count(listed));
+}
+
+std::string order_line(const std::vector<std::string>& absent) {
+  if (absent.empty()) return "sent to all servers\n";
   return printable(fmt::format("sent; {} will apply it after reconnecting",
-                               fmt::join(order.absent, ", "))) +
+                               fmt::join(absent, ", "))) +
          '\n';
 }
 

@@ -38,7 +38,10 @@ Status confirm(const std::string& question);
 
 // Returns "HEAD: a, b\n", or "" without names.
 std::string name_line(const char* head, const std::vector<std::string>& names);
+// Returns the line that follows a list of paths which the node may have cut at
+// limits::status_held, or "" for a shorter list. `total` is 0 if the node does not count them.
+std::string cut_list_line(std::size_t listed, std::uint64_t total = 0);
 // Says which servers have got an order.
-std::string order_line(const OrderReply& order);
+std::string order_line(const std::vector<std::string>& absent);
 
 }  // namespace syncline

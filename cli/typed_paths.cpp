@@ -5,6 +5,7 @@
 #include <filesystem>
 
 #include "cli/ask.h"
+#include "cli/output.h"
 #include "cli/process.h"
 #include "protocol/text/native_path.h"
 
@@ -61,6 +62,24 @@ Result<LocateReply> TypedPaths::pin(std::string& folder, std::string& path) {
 std::string TypedPaths::hint_line(const std::string& path) const {
   const auto place = ask(home_, LocateRequest{folder_, path});
   return place && !place->hint.empty() ? printable(place->hint) + '\n' : "";
+}
+
+int TypedPaths::search(const std::string& path, bool json,
+                       const std::function<int(const std::string& folder)>& show) const {
+  if (!folder_.empty() || !folders_ || folders_->size() < 2) return show(folder_);
+  const auto place = ask(home_, LocateRequest{"", path});
+  if (!place || place->known_in.empty()) return show("");
+  const std::vector<std::string>& known_in = place->known_in;
+  if (json && known_in.size() > 1)
+    fmt::print(stderr, "syncline: this is {}; for the other folders that have it, add --folder\n",
+               target_text(known_in.front(), path));
+  if (json) return show(known_in.front());
+  int worst = kDone;
+  for (const std::string& folder : known_in) {
+    print((folder == known_in.front() ? "" : "\n") + target_text(folder, path) + ":\n");
+    worst = std::max(worst, show(folder));
+  }
+  return worst;
 }
 
 std::string target_text(const std::string& folder, const std::string& path) {

@@ -34,6 +34,11 @@ class TypedPaths {
   // For a resolved path at which a command has found nothing: asks the node which one may have been
   // meant. Returns a line for printing, or "".
   std::string hint_line(const std::string& path) const;
+  // For a command that only reads: calls `show` with each folder in which the node knows a resolved
+  // path, below a heading, or else once with the name from --folder. JSON has room only for the
+  // first. Returns the worst exit status.
+  int search(const std::string& path, bool json,
+             const std::function<int(const std::string& folder)>& show) const;
 
  private:
   const FolderStatus* folder_around(const std::string& path) const;

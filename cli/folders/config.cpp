@@ -48,9 +48,10 @@ std::string render_config(const ConfigReply& reply, ConfigRequest::Action action
     return printable(settings[0].value) + '\n';
   Table table({{"KEY"}, {"FOLDER"}, {"VALUE"}, {"SET BY"}});
   for (const SettingEntry& entry : settings)
-    table.row({entry.key, entry.folder, entry.value, source_text(entry.source)});
+    table.row({entry.key, entry.folder, entry.value,
+               entry.is_default ? "default" : source_text(entry.source)});
   const bool is_change = action == Action::set || action == Action::unset;
-  std::string out = table.text() + (is_change ? order_line(OrderReply{reply.absent}) : "");
+  std::string out = table.text() + (is_change ? order_line(reply.absent) : "");
   for (const std::string& name : reply.archives)
     out += printable("the archive " + name) +
            " may keep its own value; to change that, run this command on the archive\n";

@@ -3,6 +3,7 @@
 #include <thread>
 
 #include "cli/ask.h"
+#include "cli/folders/ignore_review.h"
 #include "cli/output.h"
 #include "cli/process.h"
 #include "cli/recover/losses.h"
@@ -21,10 +22,11 @@
 namespace syncline {
 namespace {
 
-std::string held_table(const FolderStatus& f) {
+std::string held_table(const FolderStatus& f, bool names_folder) {
   Table table({{"held back", kLeft}, {"path", kLeft}});
   for (const HeldStatus& h : f.held)
-    table.row({h.here ? "changed here" : "changed elsewhere", h.path});
+    table.row({h.here ? "changed here" : "changed elsewhere",
+               names_folder ? f.name + '/' + h.path : h.path});
   std::string out = table.text();
   const std::uint64_t all = f.unpublished + f.unapplied;
   if (all > f.held.size()) out += fmt::format("and {} more\n", human_count(all - f.held.size()));
@@ -34,7 +36,7 @@ std::string held_table(const FolderStatus& f) {
 std::string render_folders(const StatusReply& s) {
   std::string out = render_folder_table(s);
   for (const FolderStatus& f : s.folders)
-    if (!f.held.empty()) out += "\n" + held_table(f);
+    if (!f.held.empty()) out += "\n" + held_table(f, s.folders.size() > 1);
   return out;
 }
 
@@ -81,12 +83,9 @@ Status confirm_first_sync(const Context& context, const Result<PreviewReply>& pr
 }
 
 Result<PreviewReply> await_preview(const Context& context, const FolderPreviewRequest& request) {
-  const auto until = std::chrono::steady_clock::now() + kUnfinishedIndexTimeout;
-  for (;; std::this_thread::sleep_for(kUnfinishedIndexPause)) {
-    auto preview = ask(context.home, request, kWalkMs);
-    const bool is_too_early = !preview && preview.error().code == Error::Code::busy;
-    if (!is_too_early || std::chrono::steady_clock::now() >= until) return preview;
-  }
+  return ask_until_index_is_finished(
+      [&] { return ask(context.home, request, kWalkMs); },
+      [](const auto& preview) { return !preview && preview.error().code == Error::Code::busy; });
 }
 
 // The node will open the directory, and it may have capabilities that its user's shell lacks.
@@ -103,6 +102,9 @@ int run_folder_add(const Context& context, FolderAddRequest request, const LossO
   request.path = absolute_path(path_across_releases(request.path));
   warn_of_release(request.path);
   warn_of_rsync_jobs(request.path);
+  if (const Status meant = review_ignore_rules(request.path, !options.yes && !options.dry_run);
+      !meant)
+    return failed(meant.error());
   const auto preview = await_preview(context, {request, !options.dry_run});
   if (!options.dry_run) {
     if (const Status meant = options.yes ? Status{} : confirm_first_sync(context, preview); !meant)
@@ -123,7 +125,8 @@ void declare_folder_add(Command add) {
   add.option("--owner", request.owner,
              "sync the folder although it is private, if it belongs to this user");
   add.flag("--dry-run", options.dry_run, "show what would happen to the files, but change nothing");
-  add.flag("--yes", options.yes, "do not ask before files on the other servers are replaced");
+  add.flag("--yes", options.yes,
+           "do not ask about useless ignore rules, or before files on other servers are replaced");
   add.option("--mode", request.mode,
              "the direction in which this server syncs (default: send-receive)")
       .one_of({"send-receive", "receive-only", "send-only"});

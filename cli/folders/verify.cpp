@@ -20,10 +20,13 @@ std::string render_verified(const VerifyReply& v) {
   if (v.pending > 0)
     out += fmt::format("not yet replicated to this server: {}\n", human_count(v.pending));
   for (const std::string& path : v.damaged) out += fmt::format("damaged: {}\n", printable(path));
+  out += cut_list_line(v.damaged.size(), v.damaged_count);
   for (const std::string& path : v.unreadable)
     out += fmt::format("cannot be read: {}\n", printable(path));
+  out += cut_list_line(v.unreadable.size(), v.unreadable_count);
   for (const std::string& path : v.unreplicated)
     out += fmt::format("not replicated: {}\n", printable(path));
+  out += cut_list_line(v.unreplicated.size());
   for (const std::string& directory : v.directories)
     out += fmt::format("copies of the damaged files are in {}\n", printable(directory));
   if (v.repair && v.damaged_count > 0)
@@ -32,7 +35,8 @@ std::string render_verified(const VerifyReply& v) {
   return out + name_line("servers with the same versions", v.agree) +
          name_line("servers that differ or are behind", v.differ) +
          name_line("not connected", v.absent) +
-         name_line("not compared, because the server does not sync the folder", v.declined);
+         name_line("not compared, because the server does not sync the folder", v.declined) +
+         cut_list_line(v.declined.size());
 }
 
 int judge_comparison(const VerifyReply& reply) {

@@ -19,7 +19,7 @@ std::string render_drained(const DrainReply& drain) {
   std::string left_out;
   for (const std::string& path : drain.left_out)
     left_out += "may exist only on this server: " + printable(path) + '\n';
-  return left_out + name_line(head.c_str(), drain.have) +
+  return left_out + cut_list_line(drain.left_out.size()) + name_line(head.c_str(), drain.have) +
          name_line("may be missing files", drain.lacking) +
          name_line("out of service", drain.absent);
 }

@@ -26,6 +26,7 @@ int tell_evicted(const Context& context, const EvictReply& reply) {
         "them, they\n"
         "are missing until you copy them from its disk:\n");
   for (const std::string& path : reply.awaited) print("  " + printable(path) + "\n");
+  print(cut_list_line(reply.awaited.size()));
   if (reply.admitted.empty()) return kDone;
   print(
       "It may have admitted the following servers. Remove any that you do not recognize: syncline "

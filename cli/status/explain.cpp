@@ -54,9 +54,12 @@ void add_explain_command(Command above) {
   command.option("PATH", request.path, kPathHelp).required();
   command.option("--folder", request.folder, "the folder that PATH is in");
   command.runs([&request](const Context& context) {
-    if (const Status read = TypedPaths(context, request.folder).resolve(request.path); !read)
-      return failed(read.error());
-    return ask_and_tell(context, request, render_explanation);
+    TypedPaths typed(context, request.folder);
+    if (const Status read = typed.resolve(request.path); !read) return failed(read.error());
+    return typed.search(request.path, context.json, [&](const std::string& folder) {
+      request.folder = folder;
+      return ask_and_tell(context, request, render_explanation);
+    });
   });
 }
 

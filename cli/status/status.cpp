@@ -76,8 +76,9 @@ std::string server_table(const std::vector<PeerStatus>& servers, const NodeId& s
 bool is_among(const std::vector<ProblemStatus>& problems, std::string_view state,
               std::string_view reason) {
   return std::ranges::any_of(problems, [&](const ProblemStatus& p) {
-    return state_text(state, p.problem)
-        .starts_with(state_text(state, reason));  // advice may follow
+    const std::string text = state_text(state, p.problem);  // advice may follow the reason
+    return text.starts_with(state_text(state, reason)) ||
+           (p.folder + ": " + text).starts_with(reason);
   });
 }
 
@@ -108,7 +109,7 @@ std::string link_table(const StatusReply& s) {
 
 // Returns "" if nothing is on its way.
 std::string progress_table(const std::vector<PeerStatus>& servers,
-                           const std::vector<TransferStatus>& transfers) {
+                           const std::vector<TransferStatus>& transfers, bool name_folders) {
   constexpr std::size_t kMaxTransfers = 10;  // so that --watch fits a screen
   const auto estimate = [](std::uint64_t seconds) {
     return seconds ? human_duration(seconds) : "?";
@@ -126,12 +127,13 @@ std::string progress_table(const std::vector<PeerStatus>& servers,
   }
   for (std::size_t i = 0; i < std::min(transfers.size(), kMaxTransfers); ++i) {
     const TransferStatus& t = transfers[i];
+    const std::string path = name_folders ? t.folder + '/' + t.path : t.path;
     const std::uint64_t missing = t.size - std::min(t.done, t.size);
     table.row({progress_bar(t.done, t.size), human_size(t.size),
                estimate(t.rate_bytes_s == 0 ? 0 : 1 + missing / t.rate_bytes_s),
                t.peer.empty()
-                   ? t.path
-                   : fmt::format("{} from {}, {}/s", t.path, t.peer, human_size(t.rate_bytes_s))});
+                   ? path
+                   : fmt::format("{} from {}, {}/s", path, t.peer, human_size(t.rate_bytes_s))});
   }
   if (transfers.size() <= kMaxTransfers) return any ? table.text() : "";
   return table.text() + fmt::format("and {} more\n", transfers.size() - kMaxTransfers);
@@ -305,7 +307,7 @@ std::string render_status(const StatusReply& s, bool verbose) {
   if (s.peers.empty() && !s.ephemeral && s.state != NodeState::stopped)
     out += "To add a server, run: syncline invite\n";
   for (const std::string& part :
-       {progress_table(servers, s.transfers),
+       {progress_table(servers, s.transfers, s.folders.size() > 1),
         folder_table(s, verbose) + folder_reasons(s, s.problems) +
             (verbose ? folder_details(s) : ""),
         barrier_lines(s.barriers),

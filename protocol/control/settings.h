@@ -13,6 +13,7 @@ struct SettingEntry {
   std::string key, value;
   std::string folder;  // empty for a key that is not set by folder
   Source source = Source::server;
+  bool is_default = false;  // the source is `server`, and the value is the built-in one
   bool operator==(const SettingEntry&) const = default;
 };
 struct ConfigReply {

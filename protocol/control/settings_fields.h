@@ -20,6 +20,7 @@ inline const auto& names(ConfigRequest::Action) {
 template <class Io, json::Is<SettingEntry> T>
 void fields(Io& io, T& v) {
   io("key", v.key), io("value", v.value), io("folder", v.folder), io("source", v.source);
+  io("default", v.is_default);
 }
 template <class Io, json::Is<ConfigReply> T>
 void fields(Io& io, T& v) {

@@ -142,8 +142,8 @@ class Machine(DoctorTest):
         self.run_node()
         self.node.command("folder", "pause")
         self.assertRegex(
-            self.findings(self.node.cli("doctor", "--json"), "service"),
-            "^note .*paused.* -> syncline folder resume",
+            self.findings(self.node.cli("doctor", "--json"), "problem"),
+            "^note .*paused.* -> .*syncline folder resume uploads",
         )
         for limit, line in ((5, "bad 10 of 5 .*max_inotify_watches=20 "), (11, "note 10 of 11")):
             done = self.shell(

@@ -77,7 +77,11 @@ class NothingFound(SearchTest):
         self.assertIn(
             "searched: docs/offer.pdf in the folder uploads\n"
             "did you mean docs/offer.pdf in the folder media?",
+            self.said("history", "docs/offer.pdf", "--folder", "uploads"),
+        )
+        self.assertRegex(
             self.said("history", "docs/offer.pdf"),
+            "(?s)docs/offer.pdf in the folder media:\nversion .* deleted ",
         )
         self.assertIn("add --folder", self.said("history", "unknown.pdf"))
 

@@ -272,12 +272,16 @@ Result<ConfigReply> ClusterSettings::carry_out(const ConfigRequest& request) {
     reply.absent = members_.names_of(absent);
     if (!is_attribute_key(keys.front())) reply.archives = members_.other_archives();
   }
+  const SettingValues defaults = setting_values(Config{}, FolderSettings{});
   for (const LocalFolder* folder : *folders) {
     InForce now = in_force(*folder, texts_);
     for (const SettingKey& key : keys) {
       if (!key.is_per_folder && folder != folders->back()) continue;
-      reply.settings.push_back({key.name, setting_text(now.values, key),
-                                key.is_per_folder ? folder->home.name : "", now.sources[key.name]});
+      SettingEntry entry{key.name, setting_text(now.values, key),
+                         key.is_per_folder ? folder->home.name : "", now.sources[key.name]};
+      entry.is_default =
+          entry.source == Source::server && entry.value == setting_text(defaults, key);
+      reply.settings.push_back(std::move(entry));
     }
   }
   return reply;

@@ -94,8 +94,13 @@ ShownVersion Explainer::deletion_of(FolderId folder, const std::string& path) co
 std::vector<std::string> Explainer::notes_on(FolderId folder, const std::string& path) const {
   constexpr std::size_t kMaxNotes = 10;
   std::vector<std::string> notes;
-  for (const Conflict& conflict : driver_.index().open_conflicts_of(folder, path)) {
-    if (notes.size() == kMaxNotes) break;
+  const auto conflicts = driver_.index().open_conflicts_of(folder, path);
+  for (const Conflict& conflict : conflicts) {
+    if (notes.size() == kMaxNotes) {
+      notes.push_back(
+          fmt::format("and {} more; see: syncline conflicts", conflicts.size() - kMaxNotes));
+      break;
+    }
     notes.push_back(
         fmt::format("a version from {} has lost a conflict; see: syncline conflicts show {}",
                     members_.writer_name(conflict.loser), conflict_id(conflict.loser)));

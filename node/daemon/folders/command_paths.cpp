@@ -166,6 +166,9 @@ Result<Target> CommandPaths::as_pattern(Target target, const std::string& given)
     const std::size_t slash = target.path.rfind('/', wildcard);
     target.path.resize(slash == typed.npos ? 0 : slash);
   }
+  // What follows a line break would be a second pattern, and might select every file.
+  if (target.pattern.find_first_of("\r\n") < target.pattern.find_last_not_of("\r\n"))
+    return fail(Error::Code::invalid, "bad pattern: it has a line break; write ? in its place");
   const IgnoreRules rules = IgnoreRules::parse("- " + target.pattern);
   if (rules.problems().empty()) return target;
   return fail(Error::Code::invalid, "bad pattern: " + rules.problems().front().text);
@@ -272,14 +275,29 @@ Error CommandPaths::with_hint(Error miss, const std::string& name, const std::st
   return miss;
 }
 
+std::vector<std::string> CommandPaths::folders_knowing(const std::string& name,
+                                                       const std::string& given) const {
+  std::vector<std::string> names;
+  if (names_folder(name, given)) return names;
+  for (const auto& f : folders_.all()) {
+    if (f->home.removing) continue;
+    const auto place = folders_.locate(f->home.name, given);
+    if (place && is_known(*place)) names.push_back(f->home.name);
+  }
+  return names;
+}
+
 Result<ControlReply> CommandPaths::describe(const LocateRequest& request) const {
   static constexpr std::array kReaches{"below", "named", "current_directory", "symlink", "implied"};
   const auto target = pin(request.folder, request.path);
   if (!target) return tl::unexpected(target.error());
   const bool is_miss = !is_known({target->folder, target->path});
-  return LocateReply{target->folder->home.name, target->folder->path(), target->path,
+  return LocateReply{target->folder->home.name,
+                     target->folder->path(),
+                     target->path,
                      kReaches.at(static_cast<std::size_t>(target->reach)),
-                     is_miss ? hint_for(request.folder, request.path) : ""};
+                     is_miss ? hint_for(request.folder, request.path) : "",
+                     folders_knowing(request.folder, request.path)};
 }
 
 }  // namespace syncline

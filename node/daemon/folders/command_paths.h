@@ -78,6 +78,7 @@ class CommandPaths {
   Result<Folders::Location> locate_with_slash(const std::string& name,
                                               const std::string& path) const;
   bool names_folder(const std::string& name, const std::string& given) const;
+  std::vector<std::string> folders_knowing(const std::string& name, const std::string& given) const;
   std::string known_form_of(LocalFolder* folder, const std::string& path) const;
   std::string hint_for(const std::string& name, const std::string& given) const;
   Result<Target> as_pattern(Target target, const std::string& given) const;

@@ -242,11 +242,14 @@ Status Folders::save(const HomeFolder* added) const {
   return save_folder_states(home_.path, list);
 }
 
+static std::string forgotten_key(FolderId id) { return "forgotten/" + std::to_string(id); }
+
 // Creates the folder's runner without starting it.
 LocalFolder& Folders::open_folder(HomeFolder home) {
   LocalFolder& f = *folders_.emplace_back(std::make_unique<LocalFolder>());
   f.home = std::move(home);
   if (f.home.removing) return f;
+  driver_.index().drop_meta(forgotten_key(f.id()));
   {
     const std::lock_guard lock(names_mutex_);
     names_[f.home.name] = f.id();
@@ -350,6 +353,16 @@ Result<HomeFolder> Folders::validate(const FolderAddRequest& request,
       .map([&] { return add; });
 }
 
+// Makes sure that the index has no file of the folder on the disk. It knows the cluster's paths
+// even without the folder, so it is read only if a power loss may have cut a removal short.
+static void forget_earlier_disk(ReplicaDriver& driver, FolderId id) {
+  Replica& replica = driver.replica();
+  const bool may_have_files = replica.has_had_folder(id) && !driver.index().meta(forgotten_key(id));
+  std::string at = replica.forget_disk(id, "");
+  while (may_have_files && !at.empty()) at = replica.forget_disk(id, at);
+  driver.index().put_meta(forgotten_key(id), "1");
+}
+
 Result<ControlReply> Folders::add(const FolderAddRequest& request, const ChooseGeneration& choose,
                                   const std::function<void()>& before_start) {
   NewFolder directory;
@@ -373,9 +386,7 @@ Result<ControlReply> Folders::add(const FolderAddRequest& request, const ChooseG
   if (const Status marked = create_marker(**files, {home_.cluster.cluster, add->id}); !marked)
     return fail(marked.error().code,
                 fmt::format("folder {}: {}", add->settings.path, marked.error().message));
-  // After a power loss the index may still hold entries from before an earlier removal.
-  for (std::string at = driver_.replica().forget_disk(add->id, ""); !at.empty();)
-    at = driver_.replica().forget_disk(add->id, at);
+  forget_earlier_disk(driver_, add->id);
   // The id is saved first, because without it the next start would take the name's first
   // generation.
   const Status saved = save(&*add).and_then(
@@ -485,7 +496,8 @@ Result<ControlReply> Folders::resume(const FolderResumeRequest& request) {
   const Status prepared = prepare_resume(**f, request);
   const auto refusal = [&](const Error& why) {
     return fail(Error::Code::refused,
-                fmt::format("folder {} stays stopped: {}", printable((*f)->path()), why.message));
+                fmt::format("folder {} stays stopped: {}", printable((*f)->path()),
+                            with_folder_in_advice(why.message, (*f)->home.name)));
   };
   // A restore that has left the marker alone would count as news if only the pause had ended.
   if (request.refill) {
@@ -560,6 +572,7 @@ void Folders::continue_removal() {
   f.removal_cursor = driver_.replica().forget_disk(f.id(), f.removal_cursor);
   driver_.post(Tick{});  // commits
   if (!f.removal_cursor.empty()) return;
+  driver_.index().put_meta(forgotten_key(f.id()), "1");
   spdlog::info("folder {}: {} is not synced any more", f.home.name, f.path());
   // After a failure folders.json still lists the removal, and the next start repeats it.
   const FolderReply reply{f.home.name, f.path(), false};

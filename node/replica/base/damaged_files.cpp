@@ -65,6 +65,12 @@ std::string DamagedFiles::locate(const Key& key, const File& file) const {
 }
 
 void DamagedFiles::append_to(std::vector<ProblemView>& views) const {
+  if (files_.size() >= kMaxDamagedFiles)
+    views.push_back({folder_, "",
+                     fmt::format("only the first {} damaged files are listed; to count all of "
+                                 "them, run `syncline verify`",
+                                 kMaxDamagedFiles),
+                     env_.now.wall_ms, ProblemKind::damaged_file});
   for (const auto& [key, file] : files_) {
     std::string path = locate(key, file);
     if (path.empty()) continue;
