@@ -38,13 +38,7 @@ file(CONFIGURE OUTPUT help_texts.inc CONTENT "@help@" @ONLY)
 syncline_embed(man_frame kManFrame syncline.1.in)
 file(CONFIGURE OUTPUT man_frame.inc CONTENT "@man_frame@" @ONLY)
 target_include_directories(syncline_cli PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
-target_include_directories(syncline_cli SYSTEM PRIVATE ${SYNCLINE_MUSTACHE} ${SYNCLINE_DTL})
-# dtl 1.20 has an error in a template that nobody uses. Since version 19, clang refuses that.
-if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  set_source_files_properties(status/diff_lines.cpp PROPERTIES
-    SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON
-    COMPILE_OPTIONS "-fdelayed-template-parsing;-Wno-delayed-template-parsing-in-cxx20")
-endif()
+target_include_directories(syncline_cli SYSTEM PRIVATE ${SYNCLINE_MUSTACHE})
 
 add_executable(syncline main.cpp)
 target_link_libraries(syncline PRIVATE syncline_cli)

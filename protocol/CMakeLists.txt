@@ -3,6 +3,13 @@ add_library(syncline_protocol STATIC ${sources})
 syncline_unity(syncline_protocol)
 syncline_precompile(syncline_protocol)
 target_include_directories(syncline_protocol PUBLIC ${CMAKE_SOURCE_DIR})
+target_include_directories(syncline_protocol SYSTEM PRIVATE ${SYNCLINE_DTL})
+# dtl 1.20 has an error in a template that nobody uses. Since version 19, clang refuses that.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  set_source_files_properties(text/diff_lines.cpp PROPERTIES
+    SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON
+    COMPILE_OPTIONS "-fdelayed-template-parsing;-Wno-delayed-template-parsing-in-cxx20")
+endif()
 if(SYNCLINE_XXHASH_DISPATCH)
   target_compile_definitions(syncline_protocol PRIVATE SYNCLINE_XXHASH_DISPATCH)
 endif()

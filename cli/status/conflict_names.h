@@ -7,16 +7,8 @@ namespace syncline {
 
 // Reads IDs, paths and patterns as they were typed. `folder` is the name from --folder, or "".
 // Error::invalid: they do not fit one request. Fails also if the node does not answer.
+// Leave the request's `id` empty: an older node then refuses it, and cannot ignore `dry_run`.
 Result<ConflictChoice> read_conflict_names(const Context& context, const std::string& folder,
                                            const std::vector<std::string>& words);
-
-// Sends a request with a `choice`. Leave its `id` empty: an older node then refuses the request,
-// where it would otherwise ignore `dry_run`, and act.
-template <class Request>
-Result<typename Request::Reply> ask_about_conflicts(const Context& context, const Request& request,
-                                                    std::uint64_t timeout_ms = kAnswerMs) {
-  auto reply = ask(context.home, request, timeout_ms);
-  return reply;
-}
 
 }  // namespace syncline

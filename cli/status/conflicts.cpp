@@ -29,7 +29,7 @@ std::string size_of(const ConflictSide& side) {
 std::string describe(const char* head, const ConflictSide& side, const std::string& file) {
   std::string out = fmt::format("{}\n  written   {} on {}\n  kind      {}\n", head,
                                 local_time(side.time), printable(side.node), kind_name(side.kind));
-  if (side.kind == Kind::symlink) out += fmt::format("  target    {}\n", printable(side.target));
+  if (side.kind == Kind::symlink) out += fmt::format("  target    {}\n", visible_path(side.target));
   if (side.kind == Kind::file) {
     out += fmt::format(
         "  size      {} ({} bytes)\n  mode      {:04o}\n  modified  {}\n  hash      {}\n",
@@ -50,16 +50,18 @@ std::string render_conflicts(const ConflictsReply& reply) {
                {"size", kRight},
                {"written", kLeft}});
   for (const ConflictEntry& c : reply.conflicts)
-    table.row({c.id, c.path, c.loser.node, size_of(c.loser), local_time(c.loser.time),
-               c.winner.node, size_of(c.winner), local_time(c.winner.time)});
+    table.row({c.id, visible_path(reply.folders.size() > 1 ? c.folder + '/' + c.path : c.path),
+               c.loser.node, size_of(c.loser), local_time(c.loser.time), c.winner.node,
+               size_of(c.winner), local_time(c.winner.time)});
   return table.text();
 }
 
 std::string render_conflict(const ConflictShowReply& reply) {
   const ConflictEntry& c = reply.conflict;
   return fmt::format("conflict {}\n  path      {}\n  folder    {}\n  detected  {}\n",
-                     printable(c.id), printable(c.path), printable(c.folder),
+                     printable(c.id), visible_path(c.path), printable(c.folder),
                      local_time(c.detected)) +
+         (c.origin.empty() ? "" : fmt::format("  origin    {}\n", printable(c.origin))) +
          describe("loser", c.loser, reply.loser_file) +
          describe("winner (current)", c.winner, reply.winner_file);
 }
@@ -80,11 +82,27 @@ Result<ConflictsReply> read_conflict_pages(const Context& context, const Conflic
   return all;
 }
 
+// Goes to standard error, so that a script finds only rows below the table's head.
+void explain_equal_servers(const std::vector<ConflictEntry>& conflicts) {
+  const auto odd = std::ranges::find_if(conflicts, [](const ConflictEntry& c) {
+    return c.loser.node == c.winner.node && !c.origin.empty();
+  });
+  if (odd == conflicts.end()) return;
+  fmt::print(stderr,
+             "the winner is the current version, so it can be from the loser's server: "
+             "{} was {}\n",
+             visible_path(odd->path), printable(odd->origin));
+}
+
 int list_conflicts(const Context& context, const ConflictOptions& options) {
   const auto reply = read_conflict_names(context, options.folder, options.words)
                          .and_then(std::bind_front(read_conflict_pages, context));
   if (!reply) return failed(reply.error());
-  if (!reply->conflicts.empty()) return tell(context, *reply, render_conflicts(*reply));
+  if (!reply->conflicts.empty()) {
+    const int status = tell(context, *reply, render_conflicts(*reply));
+    if (!context.json) explain_equal_servers(reply->conflicts);
+    return status;
+  }
   if (options.words.empty()) return tell(context, *reply, "no open conflicts\n");
   return tell(
       context, *reply,
@@ -94,24 +112,26 @@ int list_conflicts(const Context& context, const ConflictOptions& options) {
           '\n');
 }
 
-Result<ConflictShowReply> find_conflict(const Context& context, const ConflictOptions& options) {
+template <class Request>
+Result<typename Request::Reply> ask_about_one(const Context& context,
+                                              const ConflictOptions& options) {
+  constexpr std::uint64_t kComparisonMs = 60'000;
+  const ProgressDisplay progress(context, "reading the conflict");
   return read_conflict_names(context, options.folder, {options.word})
       .and_then([&](const ConflictChoice& choice) {
-        return ask_about_conflicts(context, ConflictShowRequest{"", choice});
+        return ask(context.home, Request{"", choice}, kComparisonMs);
       });
 }
 
 int show_conflict(const Context& context, const ConflictOptions& options) {
-  const auto reply = find_conflict(context, options);
+  const auto reply = ask_about_one<ConflictShowRequest>(context, options);
   return reply ? tell(context, *reply, render_conflict(*reply)) : failed(reply.error());
 }
 
 int show_diff(const Context& context, const ConflictOptions& options) {
-  const auto conflict = find_conflict(context, options);
-  if (!conflict) return failed(conflict.error());
-  const auto diff = diff_conflict(*conflict);
-  if (!diff) return failed(diff.error());
-  print(context.json ? diff_json(*conflict, *diff) + "\n" : diff->output);
+  const auto reply = ask_about_one<ConflictDiffRequest>(context, options);
+  if (!reply) return failed(reply.error());
+  print(context.json ? diff_json(*reply) + "\n" : render_diff(*reply));
   return kDone;
 }
 

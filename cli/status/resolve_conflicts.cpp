@@ -18,7 +18,7 @@ template <class Request>
 Result<typename Request::Reply> ask_with_progress(const Context& context, const char* activity,
                                                   const Request& request) {
   const ProgressDisplay progress(context, activity);
-  return ask_about_conflicts(context, request, limits::wait_timeout_ms + kAnswerMs);
+  return ask(context.home, request, limits::wait_timeout_ms + kAnswerMs);
 }
 
 void announce_conflict_warnings(const Context& context, const Plan& plan) {

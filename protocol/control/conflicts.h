@@ -6,6 +6,7 @@
 #include "protocol/control/losses.h"
 #include "protocol/control/recovery.h"
 #include "protocol/record.h"
+#include "protocol/text/diff.h"
 #include "protocol/text/text.h"
 
 // The requests and replies of `syncline conflicts`.
@@ -32,6 +33,9 @@ struct ConflictEntry {
   ConflictSide winner;  // the version that is live now
   ConflictSide loser;
   WallTime detected;
+  // Who has made the conflict, as a phrase: "changed on both web1 and web2". That need not be the
+  // writer of `winner`, because the file may have been changed again.
+  std::string origin{};
   bool operator==(const ConflictEntry&) const = default;
 };
 
@@ -56,6 +60,7 @@ struct ConflictsReply {
   std::uint64_t total = 0;               // all open conflicts of `folders`, whether listed or not
   std::vector<std::string> folders{};    // the names of those that were searched
   std::string next{};                    // for `after`; empty if no further conflict matches
+  std::uint64_t matching = 0;            // with `newest_first`: how many match, on all pages
   bool operator==(const ConflictsReply&) const = default;
 };
 struct ConflictsRequest {
@@ -65,6 +70,11 @@ struct ConflictsRequest {
   std::vector<ConflictName> names{};  // empty: all
   bool paged = false;                 // the client follows `next`, so the node may list fewer
   std::string after{};                // `next` of the previous reply
+  // Lists up to 1,000 by the time at which they arose, and takes `offset` in the place of `after`.
+  bool newest_first = false;
+  std::uint64_t offset = 0;
+  // With `newest_first`: a part of FOLDER/PATH, in any case of A to Z; or a whole ID.
+  std::string search{};
   bool operator==(const ConflictsRequest&) const = default;
 };
 
@@ -74,12 +84,26 @@ struct ConflictShowReply {
   std::string loser_file;   // absolute path of the kept bytes, empty when they are not on this node
   bool operator==(const ConflictShowReply&) const = default;
 };
-// Serves `conflicts show` and `conflicts diff`.
 struct ConflictShowRequest {
   using Reply = ConflictShowReply;
   std::string id;           // whole, or an unambiguous start
   ConflictChoice choice{};  // must name one conflict
   bool operator==(const ConflictShowRequest&) const = default;
+};
+
+struct DiffReply {
+  ConflictEntry conflict;
+  Difference difference;  // empty if a side is not a file
+  bool operator==(const DiffReply&) const = default;
+};
+// Compares the two versions. Error::not_found: also if their contents have not reached this node.
+// Error::busy: the file has just changed.
+struct ConflictDiffRequest {
+  using Reply = DiffReply;
+  std::string id;
+  ConflictChoice choice{};  // must name one conflict
+  bool brief = false;       // see compare_versions()
+  bool operator==(const ConflictDiffRequest&) const = default;
 };
 
 struct RestoreReply {

@@ -68,6 +68,48 @@ static std::string cleaned(std::string_view text, bool escape_controls) {
 std::string as_utf8(std::string_view text) { return cleaned(text, false); }
 std::string printable(std::string_view text) { return cleaned(text, true); }
 
+// C1 controls, spaces other than U+0020, and what has no width or changes the text's direction.
+static bool is_invisible_character(std::uint32_t c) {
+  return (c >= 0x80 && c <= 0xa0) || c == 0xad || c == 0x61c || c == 0x1680 || c == 0x180e ||
+         (c >= 0x2000 && c <= 0x200f) || (c >= 0x2028 && c <= 0x202f) ||
+         (c >= 0x205f && c <= 0x206f) || c == 0x3000 || c == 0x3164 || c == 0xfeff ||
+         (c >= 0xe0000 && c <= 0xe007f);
+}
+
+static bool looks_like_an_escape(std::string_view text) {
+  return text.starts_with("\\u{") ||
+         (text.starts_with("\\x") && text.size() >= 4 &&
+          text.substr(2, 2).find_first_not_of("0123456789abcdef") == std::string_view::npos);
+}
+
+static bool is_stray_space(std::string_view path, std::size_t at) {
+  return path[at] == ' ' && (at == 0 || at + 1 == path.size() || path[at - 1] == '/' ||
+                             path[at - 1] == ' ' || path[at + 1] == '/');
+}
+
+static std::string made_visible(std::string_view text, bool is_path) {
+  std::string out;
+  out.reserve(text.size());
+  for (std::size_t at = 0; at < text.size();) {
+    std::uint32_t c = 0;
+    const std::size_t size = sequence(text.substr(at), c);
+    const bool is_control = (c < 0x20 && (is_path || (c != '\t' && c != '\n'))) || c == 0x7f;
+    if (size == 0 || is_control || looks_like_an_escape(text.substr(at)) ||
+        (is_path && is_stray_space(text, at))) {
+      out += fmt::format("\\x{:02x}", static_cast<unsigned char>(text[at]));
+    } else if (is_invisible_character(c) || (is_path && c >= 0x300 && c <= 0x36f)) {
+      out += fmt::format("\\u{{{:04x}}}", c);
+    } else {
+      out += text.substr(at, size);
+    }
+    at += std::max<std::size_t>(size, 1);
+  }
+  return out;
+}
+
+std::string visible_text(std::string_view text) { return made_visible(text, false); }
+std::string visible_path(std::string_view path) { return made_visible(path, true); }
+
 static bool is_plain_in_shells(std::uint32_t c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '/' ||
          c == '.' || c == '_' || c == '-' || c == ':';

@@ -25,6 +25,12 @@ std::string as_utf8(std::string_view text);
 // Like as_utf8(), but also writes control characters as \xNN. Use it for terminals and logs:
 // strangers choose file names, and can put escape sequences into them.
 std::string printable(std::string_view text);
+// Like printable(), for lines that a person compares, so texts that differ also look different.
+// Bytes that are not UTF-8 become \xNN, and invisible characters \u{NNNN}. Tabs and newlines stay.
+std::string visible_text(std::string_view text);
+// The same for a path. Also escapes tabs, newlines, combining accents, and all spaces but a single
+// one inside a name.
+std::string visible_path(std::string_view path);
 
 // Returns the text as one word of an advised command, quoted if necessary. Nobody knows into which
 // shell that is pasted, so a text that is not harmless in all of them becomes PATH or NAME.

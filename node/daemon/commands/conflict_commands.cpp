@@ -1,5 +1,7 @@
 #include "node/daemon/commands/conflict_commands.h"
 
+#include <fmt/format.h>
+
 #include "protocol/arrival.h"
 #include "protocol/codec.h"
 #include "protocol/limits.h"
@@ -41,6 +43,20 @@ ConflictSide ConflictCommands::side_of(const Record& record) const {
   return side;
 }
 
+std::string ConflictCommands::origin_of_conflict(const Conflict& conflict,
+                                                 const ConflictEntry& entry) const {
+  const bool is_changed_since =
+      conflict.winner.seq > 0 && conflict.winner != winner_of(key_of_conflict(conflict));
+  const std::string rival = is_changed_since
+                                ? members_.name_of(driver_.replica().node_of(conflict.winner.actor))
+                                : entry.winner.node;
+  const std::string origin =
+      rival == entry.loser.node ? fmt::format("changed twice on {}, independently", rival)
+                                : fmt::format("changed on both {} and {}", rival, entry.loser.node);
+  const bool names_later = is_changed_since && !entry.winner.node.empty();
+  return names_later ? origin + ", and later again on " + entry.winner.node : origin;
+}
+
 ConflictEntry ConflictCommands::entry_of(const Conflict& conflict) const {
   ConflictEntry e;
   e.id = conflict_id(conflict.loser);
@@ -50,6 +66,7 @@ ConflictEntry ConflictCommands::entry_of(const Conflict& conflict) const {
   if (live && live->live) e.winner = side_of(*live->live);
   e.loser = side_of(conflict.loser);
   e.detected = WallTime{conflict.detected.ms()};
+  e.origin = origin_of_conflict(conflict, e);
   return e;
 }
 
@@ -79,14 +96,25 @@ static std::optional<ConflictKey> parse_conflict_cursor(const std::string& text)
   return r.done() ? std::optional(key) : std::nullopt;
 }
 
+void ConflictCommands::add_totals(const ConflictSelection& selection, ConflictsReply& reply) const {
+  for (const FolderId folder : selection.folders()) {
+    reply.total += driver_.index().counts(folder).open_conflicts;
+    reply.folders.push_back(folders_.name_of(folder));
+  }
+}
+
 void ConflictCommands::list(const ConflictsRequest& request, ControlAnswer answer) {
+  const std::size_t most =
+      request.paged || request.newest_first ? kConflictsOfAPage : limits::conflicts_listed;
+  const std::size_t limit = request.limit > 0 ? std::min<std::size_t>(request.limit, most) : most;
+  if (request.newest_first) return search(request, limit, std::move(answer));
+  if (!request.search.empty() || request.offset > 0)
+    return answer(fail(Error::Code::invalid, R"("search" and "offset" need "newest_first")"));
   const auto after = parse_conflict_cursor(request.after);
   if (!after) return answer(fail(Error::Code::invalid, "\"after\" is not from an earlier reply"));
   const auto selection = std::make_shared<ConflictSelection>(
       driver_, folders_, ids_, ConflictChoice{request.folder, request.names, request.names.empty()},
       ConflictSelection::Use::list, *after);
-  const std::size_t most = request.paged ? kConflictsOfAPage : limits::conflicts_listed;
-  const std::size_t limit = request.limit > 0 ? std::min<std::size_t>(request.limit, most) : most;
   work_.add([this, selection, limit, answer = std::move(answer), reply = ConflictsReply{},
              last = ConflictKey{}]() mutable -> std::optional<Clock::duration> {
     const auto found = selection->next();
@@ -103,10 +131,7 @@ void ConflictCommands::list(const ConflictsRequest& request, ControlAnswer answe
       last = key_of_conflict(conflict);
     }
     if (reply.next.empty() && !selection->is_done()) return SlicedWork::kSoon;
-    for (const FolderId folder : selection->folders()) {
-      reply.total += driver_.index().counts(folder).open_conflicts;
-      reply.folders.push_back(folders_.name_of(folder));
-    }
+    add_totals(*selection, reply);
     answer(std::move(reply));
     return std::nullopt;
   });

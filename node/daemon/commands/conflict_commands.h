@@ -14,17 +14,22 @@ class ConflictCommands {
 
   void list(const ConflictsRequest& request, ControlAnswer answer);
   void show(const ConflictShowRequest& request, ControlAnswer answer);
+  void diff(const ConflictDiffRequest& request, ControlAnswer answer);
   void restore(const ConflictRestoreRequest& request, ControlAnswer answer);
   void drop(const ConflictDropRequest& request, ControlAnswer answer);
 
  private:
   class Restore;  // in conflict_restore.cpp
   class Drop;     // in conflict_drop.cpp
+  class Search;   // in conflict_search.cpp
 
+  void search(const ConflictsRequest& request, std::size_t limit, ControlAnswer answer);
+  void add_totals(const ConflictSelection& selection, ConflictsReply& reply) const;
   static ConflictChoice choice_of(const std::string& id, ConflictChoice choice);
   // Calls `then` with the one conflict of `choice`, or `answer` with an error.
   void find_one(ConflictChoice choice, ControlAnswer answer, std::function<void(Conflict)> then);
   ConflictEntry entry_of(const Conflict& conflict) const;
+  std::string origin_of_conflict(const Conflict& conflict, const ConflictEntry& entry) const;
   ConflictSide side_of(const Record& record) const;
   ConflictShowReply details_of(const Conflict& conflict) const;
   // Returns the dot of the path's live version, or an empty one.

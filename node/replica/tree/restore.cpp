@@ -1,5 +1,7 @@
 #include "node/replica/tree/restore.h"
 
+#include "protocol/control/control.h"
+
 namespace syncline::core {
 
 // Returns why nothing can be restored at `target`, or "". A restore may replace only the version
@@ -10,12 +12,14 @@ static std::string find_obstacle(const Index& index, const Record& loser,
     const PathEntry entry = index.get(loser.folder, path).value_or(PathEntry{});
     return exists(entry) ? live_kind(entry) : disk_kind(entry);
   };
+  const std::string other_path =
+      "; choose another path: `syncline conflicts restore " + conflict_id(loser) + " --as PATH`";
   for (auto above = parent_of(target); !above.empty(); above = parent_of(above)) {
     if (kind_at(above) != Kind::deleted && kind_at(above) != Kind::directory)
-      return above + " is not a directory; choose another path with --as";
+      return above + " is not a directory" + other_path;
   }
   if (kind_at(target) == Kind::directory && index.has_live_child(loser.folder, target))
-    return target + " is a directory with files in it; choose another path with --as";
+    return target + " is a directory with files in it" + other_path;
   if (kind_at(target) != Kind::deleted && target != loser.path)
     return target + " already exists; choose another path";
   return {};

@@ -7,23 +7,22 @@
 #include <optional>
 #include <vector>
 
-#include "cli/status/diff.h"
-#include "cli/table.h"
+#include "protocol/text/diff.h"
 
 namespace syncline {
 namespace {
 
-using Lines = std::vector<std::string_view>;  // with their newlines
+using DiffLines = std::vector<std::string_view>;  // with their newlines
 
 // Each line costs about 200 bytes of memory, however short it is.
 constexpr std::size_t kMaxDiffLines = 1'000'000;
 // The search compares lines about as often as the square of the number of differences, up to a few
 // thousand of them, and from there in proportion. This many comparisons take about a second.
 constexpr std::uint64_t kMaxLineComparisons = 100'000'000;
-constexpr std::size_t kContext = 3;
+constexpr std::size_t kContextLines = 3;
 
-Lines split(std::string_view text) {
-  Lines lines;
+DiffLines split_for_diff(std::string_view text) {
+  DiffLines lines;
   while (!text.empty()) {
     const std::size_t end = std::min(text.find('\n'), text.size() - 1) + 1;
     lines.push_back(text.substr(0, end));
@@ -32,17 +31,17 @@ Lines split(std::string_view text) {
   return lines;
 }
 
-enum class Op : std::uint8_t { keep, remove, add };
+enum class EditOp : std::uint8_t { keep, remove, add };
 
 // The edits that turn `a` into `b`, in order.
-using Script = std::vector<Op>;
+using EditScript = std::vector<EditOp>;
 
 // The lines of a text that the other text has too, as numbers, and their positions. All other lines
 // are changed in any case, so a rewritten part costs the search nothing.
 struct SharedLines {
   std::vector<std::size_t> numbers, positions;
 };
-std::array<SharedLines, 2> shared_lines(const Lines& a, const Lines& b) {
+std::array<SharedLines, 2> shared_lines(const DiffLines& a, const DiffLines& b) {
   // Not a hash table, because the site chooses the lines, and could make them collide.
   std::map<std::string_view, std::size_t> first_in_a;
   std::vector<std::size_t> numbers_of_a;
@@ -73,18 +72,18 @@ struct LimitedComparison {
 
 // dtl finds the lines that stay. Its own printer is not used: that numbers empty sides wrongly, and
 // cannot mark a missing last newline. Returns nullopt if there are too many differences.
-std::optional<Script> compare(const Lines& a, const Lines& b) {
+std::optional<EditScript> compare_lines(const DiffLines& a, const DiffLines& b) {
   const auto [of_a, of_b] = shared_lines(a, b);
   std::uint64_t comparisons = 0;
   dtl::Diff<std::size_t, std::vector<std::size_t>, LimitedComparison> diff(
       of_a.numbers, of_b.numbers, LimitedComparison{&comparisons});
   diff.compose();
   if (comparisons > kMaxLineComparisons) return std::nullopt;
-  Script script;
+  EditScript script;
   std::size_t x = 0, y = 0;
   const auto change_up_to = [&](std::size_t next_x, std::size_t next_y) {
-    script.insert(script.end(), next_x - x, Op::remove);
-    script.insert(script.end(), next_y - y, Op::add);
+    script.insert(script.end(), next_x - x, EditOp::remove);
+    script.insert(script.end(), next_y - y, EditOp::add);
     x = next_x + 1;
     y = next_y + 1;
   };
@@ -92,7 +91,7 @@ std::optional<Script> compare(const Lines& a, const Lines& b) {
   for (const auto& [line, edit] : diff.getSes().getSequence()) {
     if (edit.type == dtl::SES_COMMON) {
       change_up_to(of_a.positions[i], of_b.positions[j]);
-      script.push_back(Op::keep);
+      script.push_back(EditOp::keep);
     }
     if (edit.type != dtl::SES_ADD) ++i;
     if (edit.type != dtl::SES_DELETE) ++j;
@@ -102,21 +101,21 @@ std::optional<Script> compare(const Lines& a, const Lines& b) {
 }
 
 // Both ends are mostly equal, and are kept out of the search.
-std::optional<Script> edits_between(const Lines& a, const Lines& b) {
+std::optional<EditScript> edits_between(const DiffLines& a, const DiffLines& b) {
   const auto ends = std::ranges::mismatch(a, b);
   const auto prefix = static_cast<std::size_t>(ends.in1 - a.begin());
   std::size_t suffix = 0;
   while (suffix < std::min(a.size(), b.size()) - prefix &&
          a[a.size() - 1 - suffix] == b[b.size() - 1 - suffix])
     ++suffix;
-  const auto middle = [&](const Lines& lines) {
-    return Lines(lines.begin() + static_cast<std::ptrdiff_t>(prefix),
-                 lines.end() - static_cast<std::ptrdiff_t>(suffix));
+  const auto middle = [&](const DiffLines& lines) {
+    return DiffLines(lines.begin() + static_cast<std::ptrdiff_t>(prefix),
+                     lines.end() - static_cast<std::ptrdiff_t>(suffix));
   };
-  auto script = compare(middle(a), middle(b));
+  auto script = compare_lines(middle(a), middle(b));
   if (!script) return script;
-  script->insert(script->begin(), prefix, Op::keep);
-  script->insert(script->end(), suffix, Op::keep);
+  script->insert(script->begin(), prefix, EditOp::keep);
+  script->insert(script->end(), suffix, EditOp::keep);
   return script;
 }
 
@@ -124,20 +123,18 @@ bool has_too_many_lines(std::string_view text) {
   return static_cast<std::size_t>(std::ranges::count(text, '\n')) > kMaxDiffLines;
 }
 
-tl::unexpected<Error> not_compared(const std::string& why) {
-  return fail(Error::Code::full,
-              "the versions differ, but their lines were not compared, because " + why +
-                  "; `syncline conflicts show` names both files for another program");
+tl::unexpected<std::string> not_compared(const std::string& why) {
+  return tl::unexpected("the versions differ, but their lines were not compared, because " + why);
 }
 
-void put(std::string& out, char sign, std::string_view line) {
+void put_diff_line(std::string& out, char sign, std::string_view line) {
   out += sign;
   out += line;
   if (!line.ends_with('\n')) out += "\n\\ No newline at end of file\n";
 }
 
 // "@@ -FROM,COUNT +FROM,COUNT @@": an empty side is named by the line before it.
-std::string head(std::size_t a, std::size_t a_count, std::size_t b, std::size_t b_count) {
+std::string hunk_head(std::size_t a, std::size_t a_count, std::size_t b, std::size_t b_count) {
   return fmt::format("@@ -{},{} +{},{} @@\n", a_count ? a + 1 : a, a_count, b_count ? b + 1 : b,
                      b_count);
 }
@@ -146,12 +143,12 @@ std::string head(std::size_t a, std::size_t a_count, std::size_t b, std::size_t 
 struct Hunk {
   std::size_t from, to;
 };
-std::vector<Hunk> hunks(const Script& script) {
+std::vector<Hunk> hunks_of_script(const EditScript& script) {
   std::vector<Hunk> out;
   for (std::size_t i = 0; i < script.size(); ++i) {
-    if (script[i] == Op::keep) continue;
-    const std::size_t from = i - std::min(i, kContext),
-                      to = std::min(i + kContext + 1, script.size());
+    if (script[i] == EditOp::keep) continue;
+    const std::size_t from = i - std::min(i, kContextLines),
+                      to = std::min(i + kContextLines + 1, script.size());
     if (!out.empty() && from <= out.back().to) {
       out.back().to = to;
     } else {
@@ -163,34 +160,34 @@ std::vector<Hunk> hunks(const Script& script) {
 
 }  // namespace
 
-Result<std::string> unified_diff(std::string_view old_text, std::string_view new_text,
-                                 std::string_view old_name, std::string_view new_name) {
+tl::expected<std::string, std::string> unified_hunks(std::string_view old_text,
+                                                     std::string_view new_text) {
   if (old_text == new_text) return "";
   if (has_too_many_lines(old_text) || has_too_many_lines(new_text))
-    return not_compared(fmt::format("one has more than {} lines", human_count(kMaxDiffLines)));
-  const Lines a = split(old_text), b = split(new_text);
+    return not_compared("one has more than a million lines");
+  const DiffLines a = split_for_diff(old_text), b = split_for_diff(new_text);
   const auto edits = edits_between(a, b);
   if (!edits) return not_compared("they have too many differences");
-  const Script& script = *edits;
+  const EditScript& script = *edits;
 
-  std::string out = fmt::format("--- {}\n+++ {}\n", old_name, new_name);
+  std::string out;
   std::size_t at = 0, x = 0, y = 0;
   const auto step = [&] {
-    if (script[at] != Op::add) ++x;
-    if (script[at] != Op::remove) ++y;
+    if (script[at] != EditOp::add) ++x;
+    if (script[at] != EditOp::remove) ++y;
     ++at;
   };
-  for (const Hunk& hunk : hunks(script)) {
+  for (const Hunk& hunk : hunks_of_script(script)) {
     while (at < hunk.from) step();
     const std::size_t x0 = x, y0 = y;
     std::string body;
     while (at < hunk.to) {
-      if (script[at] == Op::keep) put(body, ' ', a[x]);
-      if (script[at] == Op::remove) put(body, '-', a[x]);
-      if (script[at] == Op::add) put(body, '+', b[y]);
+      if (script[at] == EditOp::keep) put_diff_line(body, ' ', a[x]);
+      if (script[at] == EditOp::remove) put_diff_line(body, '-', a[x]);
+      if (script[at] == EditOp::add) put_diff_line(body, '+', b[y]);
       step();
     }
-    out += head(x0, x - x0, y0, y - y0) + body;
+    out += hunk_head(x0, x - x0, y0, y - y0) + body;
   }
   return out;
 }
