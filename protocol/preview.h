@@ -3,6 +3,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <thread>
 #include <vector>
 
 #include "protocol/error.h"
@@ -21,10 +22,17 @@ inline std::string unfinished_index_refusal(const std::string& server) {
          "folder would replace; try again when `syncline status` on " +
          server + " shows that it is ready and no longer scanning, or start with an empty folder";
 }
-// For how long, and how often, a command asks again after that refusal. A small folder is scanned
-// by then, so that a script can join right after `init`.
-inline constexpr std::chrono::milliseconds kUnfinishedIndexTimeout{20'000},
-    kUnfinishedIndexPause{500};
+// Calls `ask` until `is_unfinished` no longer takes its answer for that refusal, and returns the
+// last answer. Blocks for up to 20 seconds. A small folder is scanned by then, so that a script can
+// join right after `init`.
+template <class Ask, class IsUnfinished>
+auto ask_until_index_is_finished(const Ask& ask, const IsUnfinished& is_unfinished) {
+  const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(20);
+  for (;; std::this_thread::sleep_for(std::chrono::milliseconds(500))) {
+    auto answer = ask();
+    if (!is_unfinished(answer) || std::chrono::steady_clock::now() >= until) return answer;
+  }
+}
 
 struct PreviewQuery {
   std::string node;                // the name under which the server would join

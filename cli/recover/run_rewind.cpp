@@ -74,7 +74,7 @@ int report_incomplete(const RewindReply& reply) {
     return failed({Error::Code::refused, "some files may not have been restored; see above"});
   return failed({Error::Code::not_found,
                  "not everything was restored; for other versions see: syncline history " +
-                     shell_word(reply.failures.front().path)});
+                     shell_word(reply.folder + '/' + reply.failures.front().path)});
 }
 
 // Asks the user if the node says so. Returns the request that carries the plan out.

@@ -24,6 +24,7 @@ struct VersionEntry {
   std::string replaced_on{};
   Kind replaced_by = Kind::deleted;
   std::vector<std::string> kept_on{};  // the members that have the bytes of a past file
+  Hash128 hash{};                      // of a file's contents
   bool operator==(const VersionEntry&) const = default;
 };
 struct HistoryReply {
@@ -49,13 +50,15 @@ struct DeletedEntry {
   WallTime time;           // when it was deleted or replaced
   std::string server;      // where that happened
   bool replaced = false;   // false: deleted
-  bool directory = false;  // only after DeletedRequest::directories
+  bool directory = false;  // only after DeletedRequest::directories or `recent`
+  // After `recent`: how many files were deleted with a directory. `size` is their sum.
+  std::uint64_t files = 0;
   bool operator==(const DeletedEntry&) const = default;
 };
 struct DeletedReply {
   std::vector<DeletedEntry> files{};  // at most limits::history_listed
   Bytes next{};                       // `after` for the next request; empty at the end
-  WallTime since{};                   // how far back the longest history reaches
+  WallTime since{};                   // how far back the search reaches
   std::vector<std::string> absent{};  // members that did not answer
   // The folder of this page, followed by the others in which the pattern has a meaning, too.
   std::vector<std::string> folders{};
@@ -68,7 +71,9 @@ struct DeletedRequest {
   std::string folder{}, pattern{};  // as in .synclineignore, or a path; "" matches all
   WallTime since{};
   Bytes after{};
-  bool recent = false;       // lists one page of this node's latest instead, the newest first
+  // Lists the latest 100 deletions in this node's history instead, the newest first. A directory
+  // stands for the files that were deleted with it, and renamed files are left out.
+  bool recent = false;
   bool directories = false;  // also lists the deleted directories
   bool operator==(const DeletedRequest&) const = default;
 };
@@ -160,18 +165,14 @@ struct RewindRequest {
   bool operator==(const RewindRequest&) const = default;
 };
 
-// The reply to an order that all members carry out by themselves.
-struct OrderReply {
-  std::vector<std::string> absent;      // members that get the order when they are linked again
-  std::vector<std::string> archives{};  // other members that give up no version for this order
-  bool operator==(const OrderReply&) const = default;
-};
 // The reply to LocateRequest.
 struct LocateReply {
   std::string folder, root;  // the folder's name, and its configured path
   std::string path;          // relative to the folder; "" for the whole folder
   std::string reach{};       // how the path has led to the whole folder, or "below"
   std::string hint{};        // for an unknown path: which one may have been meant, as a sentence
+  // For a relative path that names no folder: the folders in which this node knows it.
+  std::vector<std::string> known_in{};
   bool operator==(const LocateReply&) const = default;
 };
 // Tells what a command would take `path` for, so that it can be shown before a confirmation.
@@ -180,10 +181,10 @@ struct LocateRequest {
   std::string folder, path;
   bool operator==(const LocateRequest&) const = default;
 };
-// The reply to ApproveRequest. `absent` and `archives` are as in OrderReply.
 struct ApproveReply {
-  std::vector<std::string> absent{}, archives{};
-  std::string folder{}, server{};  // of the alarm, like the next two
+  std::vector<std::string> absent{};    // members that get the order when they are linked again
+  std::vector<std::string> archives{};  // other members that give up no version for this order
+  std::string folder{}, server{};       // of the alarm, like the next two
   WallTime since{};
   std::uint64_t files = 0;
   bool dry_run = false;

@@ -20,7 +20,7 @@ void fields(Io& io, T& v) {
   io("id", v.id), io("node", v.node), io("time", v.time), io("kind", v.kind), io("size", v.size);
   io("live", v.live), io("conflict", v.conflict), io("restorable", v.restorable);
   io("replaced", v.replaced), io("replaced_on", v.replaced_on), io("replaced_by", v.replaced_by);
-  io("kept_on", v.kept_on, limits::members);
+  io("kept_on", v.kept_on, limits::members), io("hash", v.hash);
 }
 template <class Io, json::Is<HistoryReply> T>
 void fields(Io& io, T& v) {
@@ -37,6 +37,7 @@ template <class Io, json::Is<LocateReply> T>
 void fields(Io& io, T& v) {
   io("folder", v.folder), io("root", v.root, limits::control_path_bytes);
   io("reach", v.reach), io("hint", v.hint, limits::control_path_bytes);
+  io("known_in", v.known_in, limits::folders);
   io("path", v.path, limits::control_path_bytes);
 }
 
@@ -45,7 +46,7 @@ void fields(Io& io, T& v) {
   io("folder", v.folder), io("path", v.path, limits::path_bytes), io("id", v.id),
       io("size", v.size);
   io("time", v.time), io("server", v.server), io("replaced", v.replaced);
-  io("directory", v.directory);
+  io("directory", v.directory), io("files", v.files);
 }
 template <class Io, json::Is<DeletedReply> T>
 void fields(Io& io, T& v) {
@@ -108,11 +109,6 @@ void fields(Io& io, T& v) {
   io("until", v.until);
 }
 
-template <class Io, json::Is<OrderReply> T>
-void fields(Io& io, T& v) {
-  io("absent", v.absent, limits::members);
-  io("archives", v.archives, limits::members);
-}
 template <class Io, json::Is<ApproveRequest> T>
 void fields(Io& io, T& v) {
   io("folder", v.folder, limits::name_bytes), io("server", v.server, limits::name_bytes);

@@ -20,6 +20,10 @@ struct PlanWarning {
 inline constexpr const char* kPlanChanged = "plan_changed";
 inline constexpr const char *kNoSpaceWarning = "no_space", *kRulesChangeWarning = "rules_change";
 
+// The value of `what` in a line of RewindReply::changes that counts as `restored`. Programs go by
+// this value, so it is part of the control protocol, and not a message that may be reworded.
+inline constexpr const char* kChangeRestored = "back";
+
 struct Plan {
   static constexpr std::size_t kMaxTokenBytes = 128, kMaxWarnings = 64;
   static constexpr std::size_t kFewLines = 10;  // how many paths of a list a question shows

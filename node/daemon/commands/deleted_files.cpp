@@ -1,131 +1,94 @@
-#include "node/daemon/commands/deleted_files.h"
+#include "node/daemon/commands/history_commands.h"
 
 #include <set>
 #include <tuple>
 
-#include "protocol/attributes.h"
+#include "node/daemon/commands/recent_deletions.h"
 
 namespace syncline {
 
-// Returns the position in the order of age that precedes all rows stored at `ms`.
-static Bytes before_time(std::uint64_t ms) { return age_position({{}, ms}).substr(0, sizeof ms); }
-
-// The table can only be read forwards. So this goes back in slices of time that double. Of a slice
-// that does not fit, it takes the beginning.
-static std::vector<HistoryRow> recent_rows(const HistoryTable& table, std::uint64_t now_ms) {
-  constexpr std::size_t kStep = 20;
-  std::vector<HistoryRow> rows;
-  std::uint64_t end_ms = now_ms + 1;
-  for (std::uint64_t span_ms = 1000; end_ms > 0; span_ms *= 2) {
-    const std::uint64_t begin_ms = end_ms - std::min(end_ms, span_ms);
-    for (Bytes after = before_time(begin_ms); rows.size() + kStep <= limits::history_listed;) {
-      auto page = table.oldest(after, kStep);
-      std::erase_if(page, [&](const HistoryRow& row) { return row.stored_ms >= end_ms; });
-      rows.insert(rows.end(), page.begin(), page.end());
-      if (page.size() < kStep) break;
-      after = age_position(page.back());
-    }
-    end_ms = begin_ms;
-  }
-  std::ranges::stable_sort(rows, std::greater{}, &HistoryRow::until_ms);
-  return rows;
+DeletedEntry HistoryCommands::entry_of(const PastVersion& version) const {
+  const Record& record = version.record;
+  return {folders_.name_of(record.folder),
+          driver_.replica().shown(record.folder, record.path),
+          conflict_id(record),
+          record.content.size,
+          {version.until_ms},
+          members_.name_of(driver_.replica().node_of(version.replaced_on)),
+          version.replaced_by != Kind::deleted,
+          record.content.kind == Kind::directory};
 }
 
-// False for a version that has come back, or has only got other attributes.
-bool DeletedFiles::is_gone(const Record& version) const {
-  const Content& past = version.content;
-  if (past.kind == Kind::deleted) return false;
-  const PathEntry* entry = driver_.index().peek(version.folder, version.path);
-  return !entry || !entry->live || !same_data(entry->live->content, past);
+void HistoryCommands::list_recent(FolderId folder, const DeletedRequest& request,
+                                  DeletedReply reply, ControlAnswer answer) {
+  const auto search = std::make_shared<RecentDeletions>(driver_.index(), folder, request.pattern,
+                                                        request.since.ms, current_time().wall_ms);
+  work_.add([this, search, folder, reply = std::move(reply),
+             answer = std::move(answer)]() mutable -> std::optional<Clock::duration> {
+    if (!search->step()) return SlicedWork::kSoon;
+    for (const auto& [version, files, bytes] : search->result()) {
+      DeletedEntry& entry = reply.files.emplace_back(entry_of(version));
+      entry.files = files;
+      entry.size = bytes;
+    }
+    if (const auto since_ms = driver_.replica().history_summary(folder).since_ms)
+      reply.since = {std::max(*since_ms, search->searched_since_ms())};
+    answer(std::move(reply));
+    return std::nullopt;
+  });
 }
 
 // Leaves out each replaced version whose contents a later version of its path has, too. That is the
-// copy that a joining server has brought along, or the file before a chmod. `versions` has the
-// later ones first, and `previous` is the last version of the page before.
-template <class Version>
-DeletedReply DeletedFiles::reply_of(const Filter& filter, const std::vector<Version>& versions,
-                                    const std::optional<HistoryRow>& previous) const {
-  const IgnoreRules pattern = IgnoreRules::parse("- " + filter.pattern);
+// copy that a joining server has brought along, or the file before a chmod.
+DeletedReply HistoryCommands::page_of(const DeletedRequest& request, DeletedReply reply,
+                                      const HistoryView& view) const {
+  const IgnoreRules pattern = IgnoreRules::parse("- " + request.pattern);
   const std::string ignore_file = '/' + std::string(kIgnoreFile);  // no pattern matches that
   std::set<std::tuple<std::string, Hash128, std::string>> seen;
   const auto is_first = [&](const Record& record) {
     return seen.emplace(record.path, record.content.hash, record.content.target).second;
   };
-  if (previous) is_first(previous->record);
-  DeletedReply reply{.folders = filter.folders};
-  for (const PastVersion& version : versions) {
-    const Record& record = version.record;
-    const bool matches = filter.pattern == "*" || pattern.ignores(record.path, false) ||
-                         (filter.pattern == ignore_file && record.path == kIgnoreFile);
-    if (!matches || !(is_first(record) || version.replaced_by == Kind::deleted)) continue;
-    const bool is_directory = record.content.kind == Kind::directory;
-    if (is_directory && !filter.has_directories) continue;
-    if (version.until_ms < filter.since_ms || !is_gone(record)) continue;
-    reply.files.push_back({folders_.name_of(filter.folder),
-                           driver_.replica().shown(filter.folder, record.path),
-                           conflict_id(record),
-                           record.content.size,
-                           {version.until_ms},
-                           members_.name_of(driver_.replica().node_of(version.replaced_on)),
-                           version.replaced_by != Kind::deleted,
-                           is_directory});
+  if (!view.order.after.empty()) {  // the last version of the page before
+    const auto previous = HistoryTable(driver_.index(), view.order.folder).get(view.order.after);
+    if (previous) is_first(previous->record);
   }
-  return reply;
-}
-
-DeletedReply DeletedFiles::recent(const Filter& filter) const {
-  const HistoryTable table(driver_.index(), filter.folder);
-  DeletedReply reply = reply_of(filter, recent_rows(table, current_time().wall_ms), std::nullopt);
-  reply.since = {driver_.replica().history_summary(filter.folder).since_ms.value_or(0)};
-  return reply;
-}
-
-DeletedReply DeletedFiles::page_of(const Filter& filter, const HistoryView& view) const {
-  std::optional<HistoryRow> previous;
-  if (!view.order.after.empty())
-    previous = HistoryTable(driver_.index(), filter.folder).get(view.order.after);
-  DeletedReply reply = reply_of(filter, view.versions, previous);
+  for (const PastVersion& version : view.versions) {
+    const Record& record = version.record;
+    const bool matches = request.pattern == "*" || pattern.ignores(record.path, false) ||
+                         (request.pattern == ignore_file && record.path == kIgnoreFile);
+    if (!matches || !(is_first(record) || version.replaced_by == Kind::deleted)) continue;
+    if (record.content.kind == Kind::directory && !request.directories) continue;
+    if (version.until_ms >= request.since.ms && is_gone_from(driver_.index(), record))
+      reply.files.push_back(entry_of(version));
+  }
   reply.since = {view.since_ms.value_or(0)};
   reply.absent = members_.names_of(view.absent);
   if (view.more) reply.next = history_position(view.versions.back().record);
   return reply;
 }
 
-void DeletedFiles::list(const DeletedRequest& request, ControlAnswer answer) {
+void HistoryCommands::list(const DeletedRequest& request, ControlAnswer answer) {
   const auto targets =
-      paths_.pin_everywhere(request.folder, request.pattern.empty() ? "." : request.pattern,
-                            CommandPaths::Takes::pattern);
+      CommandPaths(driver_, folders_, CommandPaths::Aliases::any)
+          .pin_everywhere(request.folder, request.pattern.empty() ? "." : request.pattern,
+                          CommandPaths::Takes::pattern);
   if (!targets) return answer(tl::unexpected(targets.error()));
   if (request.since.ms > current_time().wall_ms)
     return answer(fail(Error::Code::invalid, "--since is in the future; give the date too"));
   if (request.after.size() > limits::history_position_bytes)
     return answer(fail(Error::Code::invalid, "\"after\" is not from an earlier reply"));
   const Target& target = targets->front();
-  Filter filter{target.folder->id(), target.pattern, request.since.ms, request.directories};
-  for (const Target& each : *targets) filter.folders.push_back(each.folder->home.name);
-  if (request.recent) return answer(recent(filter));
-  const HistoryOrder order{.what = HistoryOrder::What::past,
-                           .folder = filter.folder,
-                           .path = target.path,
-                           .at_ms = std::clamp<std::uint64_t>(filter.since_ms, 1, Hlc::kMaxMs) - 1,
-                           .after = request.after};
-  const auto run = driver_.replica().start_history(order, current_time());
-  if (!run) return answer(tl::unexpected(run.error()));
-  clients_.push_back({*run, filter, std::move(answer)});
-  driver_.post(Tick{});
-}
-
-void DeletedFiles::poll() {
-  for (Client& client : std::exchange(clients_, {})) {
-    const HistoryView* view = driver_.replica().history_state(client.run);
-    if (!view)
-      client.answer(
-          fail(Error::Code::not_found, "Syncline no longer knows this request; try again"));
-    else if (view->over)
-      client.answer(page_of(client.filter, *view));
-    else
-      clients_.push_back(std::move(client));
-  }
+  DeletedRequest pinned = request;
+  pinned.pattern = target.pattern;
+  DeletedReply reply;
+  for (const Target& each : *targets) reply.folders.push_back(each.folder->home.name);
+  if (request.recent) return list_recent(target.folder->id(), pinned, reply, std::move(answer));
+  start({.what = HistoryOrder::What::past,
+         .folder = target.folder->id(),
+         .path = target.path,
+         .at_ms = std::clamp<std::uint64_t>(request.since.ms, 1, Hlc::kMaxMs) - 1,
+         .after = request.after},
+        std::bind_front(&HistoryCommands::page_of, this, pinned, reply), std::move(answer));
 }
 
 }  // namespace syncline

@@ -1,27 +1,29 @@
 #include "node/daemon/commands/history_commands.h"
 
-#include <fmt/format.h>
-
 #include "protocol/arrival.h"
 
 namespace syncline {
 
 void HistoryCommands::list(const HistoryRequest& request, ControlAnswer answer) {
-  const auto place = paths_.locate(request.folder, request.path);
+  const auto place = CommandPaths(driver_, folders_).locate(request.folder, request.path);
   if (!place) return answer(tl::unexpected(place.error()));
   if (place->path.empty())
     return answer(fail(Error::Code::invalid,
                        "name a path in the folder; for the whole folder, see: syncline deleted " +
                            shell_word(request.path)));
-  const auto run = driver_.replica().start_history(
-      {.folder = place->folder->id(), .path = place->path}, current_time());
+  start({.folder = place->folder->id(), .path = place->path},
+        std::bind_front(&HistoryCommands::versions_of, this), std::move(answer));
+}
+
+void HistoryCommands::start(const HistoryOrder& order, ReplyOf reply_of, ControlAnswer answer) {
+  const auto run = driver_.replica().start_history(order, current_time());
   if (!run) return answer(tl::unexpected(run.error()));
-  clients_.push_back({*run, std::move(answer)});
+  clients_.push_back({*run, std::move(reply_of), std::move(answer)});
   driver_.post(Tick{});
 }
 
-HistoryReply HistoryCommands::versions_of(const HistoryOrder& order,
-                                          const HistoryView& view) const {
+HistoryReply HistoryCommands::versions_of(const HistoryView& view) const {
+  const HistoryOrder& order = view.order;
   HistoryReply reply{folders_.name_of(order.folder),
                      order.path,
                      {view.since_ms.value_or(0)},
@@ -35,6 +37,7 @@ HistoryReply HistoryCommands::versions_of(const HistoryOrder& order,
         VersionEntry{conflict_id(record), members_.writer_name(record), written,
                      record.content.kind, record.content.size, version.is_live(),
                      conflict && !conflict->resolved, version.is_restorable()});
+    entry.hash = record.content.hash;
     if (entry.live) continue;
     entry.replaced = {version.until_ms};
     entry.replaced_on = members_.name_of(driver_.replica().node_of(version.replaced_on));
@@ -55,7 +58,7 @@ void HistoryCommands::poll() {
     else if (view->error)
       client.answer(tl::unexpected(*view->error));
     else
-      client.answer(versions_of(view->order, *view));
+      client.answer(client.reply_of(*view));
   }
 }
 

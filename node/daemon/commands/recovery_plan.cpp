@@ -4,7 +4,9 @@
 
 #include <ranges>
 
+#include "node/replica/base/entries.h"
 #include "protocol/subtree.h"
+#include "storage/index/history_table.h"
 
 namespace syncline {
 
@@ -67,12 +69,39 @@ Result<PinnedRecovery> RecoveryPlanner::pin_alarm(const RewindRequest& request,
   (alarm->is_open ? order.noticed_ms : order.closed_ms) = alarm->change.period.last_ms;
   // A token covers the alarm's start, and a stale one gets the new plan.
   if (request.to.ms != 0 && request.to.ms != order.at_ms && request.plan.empty())
-    return fail(Error::Code::refused,
-                "the alarm has changed meanwhile; run `syncline reject` again");
+    return fail(Error::Code::refused, "the alarm has changed meanwhile; run the command again");
   PinnedRecovery pinned{{{order, {}, true}}, {}};
   pinned.reply.server = members_.name_of(order.writer);
   pinned.reply.since = {order.at_ms};
   return pinned;
+}
+
+// A directory that is back still counts, so that a repeated request checks all servers again.
+bool RecoveryPlanner::names_deleted_directory(const RewindRequest& request) const {
+  const auto target =
+      paths_.pin(request.folder, request.paths.empty() ? request.path : request.paths.front().path);
+  if (!target || target->path.empty()) return false;
+  const FolderId folder = target->folder->id();
+  const PathEntry entry = driver_.index().get(folder, target->path).value_or(PathEntry{});
+  const auto is_meant = [&](const HistoryRow& row) {
+    return row.record.content.kind == Kind::directory &&
+           (row.replaced_by == Kind::deleted || !core::exists(entry)) &&
+           conflict_id(row.record).starts_with(request.version);
+  };
+  return std::ranges::any_of(
+      HistoryTable(driver_.index(), folder).list(target->path, false, "", limits::history_listed),
+      is_meant);
+}
+
+RewindRequest RecoveryPlanner::interpret(RewindRequest request) const {
+  using Action = RewindRequest::Action;
+  if (request.action != Action::restore || request.version.empty() || !request.as.empty() ||
+      request.to.ms != 0 || request.paths.size() > 1 || !names_deleted_directory(request))
+    return request;
+  request.action = Action::undelete;
+  request.version.clear();
+  if (request.paths.empty()) request.paths = {{request.path}};
+  return request;
 }
 
 // Returns what the orders for all paths of the request have in common.

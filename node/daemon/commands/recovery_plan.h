@@ -35,6 +35,9 @@ class RecoveryPlanner {
   RecoveryPlanner(ReplicaDriver& driver, const Members& members, const Folders& folders)
       : driver_(driver), members_(members), folders_(folders) {}
 
+  // Returns the request as it is meant. The version of a deleted directory stands for the files
+  // that were deleted with it, because nobody wants an empty directory back.
+  RewindRequest interpret(RewindRequest request) const;
   // Fails if none of the request's paths can be used.
   Result<PinnedRecovery> pin(const RewindRequest& request) const;
   // Finds the one open alarm that fits; "" fits all. Without one, `or_rejected` takes the latest
@@ -43,6 +46,7 @@ class RecoveryPlanner {
                            bool or_rejected) const;
 
  private:
+  bool names_deleted_directory(const RewindRequest& request) const;
   Result<HistoryOrder> common_order(const RewindRequest& request) const;
   Result<PinnedRecovery> pin_alarm(const RewindRequest& request, HistoryOrder order) const;
   Status add_argument(const RewindRequest& request, const std::string& typed,

@@ -62,6 +62,11 @@ static void add_guidance(RewindReply& reply, const HistoryView& view, const std:
     add_warning(reply.plan, "surprises",
                 "the first files in the list were changed at another time or on another server "
                 "than most, so check that you mean them");
+  if (view.order.dry_run && view.order.as.empty() && view.reverted > 0 && !view.versions.empty() &&
+      view.versions.front().replaced_by == Kind::deleted)
+    add_warning(reply.plan, "replaces_new_file",
+                "this version was deleted, and a new file has got its name since; the restore "
+                "replaces that file");
   std::vector<std::string>& advice = reply.verdict.advice;
   if (view.has_newer_rules && view.changes_rules && !view.order.dry_run)
     advice.push_back(

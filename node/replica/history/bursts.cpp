@@ -1,7 +1,6 @@
 #include "node/replica/history/bursts.h"
 
 #include "protocol/control/recovery.h"
-#include "protocol/control/rewind_change.h"
 
 namespace syncline::core {
 

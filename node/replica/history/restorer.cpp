@@ -4,7 +4,7 @@
 
 #include "protocol/arrival.h"
 #include "protocol/content_hash.h"
-#include "protocol/control/rewind_change.h"
+#include "protocol/control/recovery.h"
 #include "protocol/rule.h"
 #include "storage/index/codec.h"
 
@@ -77,7 +77,8 @@ void Restorer::carry_out(const FoundVersion& version) {
   }
   if (!order_.dry_run && record.content.kind != Kind::deleted && !restore_parents(record.path))
     return report_failure(record.path,
-                          "this server never saw its directory; use another one, or --as");
+                          "this server never saw its directory; use another one, or run `syncline "
+                          "restore` with --as");
   count(version, entry);
   add_to_digest(record, entry);
   view_.changes_rules |= record.path == kIgnoreFile;

@@ -270,6 +270,7 @@ void Run::restore_choice() {
       version.from_ms > survey.since_ms().value_or(kNever))
     version.record.content = {};
   const bool existed = version.record.content.kind != Kind::deleted;
+  if (order.what == Action::version) view_.versions = {version};
   selection_.note_choice(version, history_.folder.get(path_).live.value_or(Record{}).content);
   // The history is allowed to drop short-lived versions, and trying again would not bring this one
   // back. So it is not counted as a failure, which would keep the alarm open.
