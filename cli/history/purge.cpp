@@ -58,7 +58,7 @@ std::string purge_list(const std::string& head, const std::vector<std::string>& 
   return out + (count > listed ? fmt::format("  and {} more\n", count - listed) : "");
 }
 
-// The related files are always listed in full, because a second run cannot find them any more.
+// The related files are always listed in full, because only this server remembers them.
 std::string render_purge_plan(const PurgeReply& plan, const std::string& root, bool lists_all) {
   std::vector<std::string> related;
   for (const auto& [path, why] : plan.related) related.push_back(path + ": " + why);
@@ -70,8 +70,6 @@ std::string render_purge_plan(const PurgeReply& plan, const std::string& root, b
   if (!related.empty())
     out += "check those files, and purge them too, for example: syncline history purge " +
            shell_word(root + '/' + plan.related.front().path) + '\n';
-  if (!plan.pattern.empty())
-    out += "a pattern does not find files that .synclineignore leaves out\n";
   if (plan.untraced) out += "there are too many files to search for all of their earlier names\n";
   return out;
 }
@@ -89,7 +87,7 @@ int report_purge(const Context& context, const PurgeReply& reply, const std::str
     return tell(context, reply, erased + current_files_line(reply) + plan);
   }
   const bool is_sent = reply.failure.empty();
-  tell(context, reply, (is_sent ? order_line(OrderReply{reply.absent}) : "") + plan);
+  tell(context, reply, (is_sent ? order_line(reply.absent) : "") + plan);
   if (!is_sent) return failed({Error::Code::refused, reply.failure});
   return failed({Error::Code::refused,
                  fmt::format("not erased yet on {}; start the servers that are down, or evict them",

@@ -88,7 +88,15 @@ bool PurgeRun::give_orders(Now now) {
     if (!ordered) return end(ordered.error());
     orders_.push_back({folder, path, *ordered});
   }
-  if (orders_.size() == planned_.size()) enter(PurgePhase::settling, now);
+  if (orders_.size() < planned_.size()) return true;
+  // Only the disks know ignored files. The pattern rides on the last order's query, because older
+  // releases answer no other. Nobody expects a purge of everything to remove the caches.
+  if (const std::string& pattern = selection_.target().pattern;
+      !pattern.empty() && pattern != "*" && pattern != "/*") {
+    if (orders_.empty()) orders_.push_back({folder, "", Hlc{}});
+    orders_.back().pattern = pattern;
+  }
+  enter(PurgePhase::settling, now);
   return true;
 }
 

@@ -9,8 +9,7 @@
 
 namespace syncline {
 
-// The two halves of a rename are published separately, and are dated this far apart at most.
-constexpr std::uint64_t kRenameSpreadMs = 2'000;
+constexpr std::uint64_t kRenameSpreadMs = RenameTargets::kSpreadMs;
 // A file that has stayed unchanged for longer is no upload under its temporary name.
 constexpr std::uint64_t kLongestTemporaryMs = 600'000;
 // These bound the memory and the time. Each pass follows a file back by at least one name.
@@ -23,6 +22,7 @@ PurgeSelection::PurgeSelection(const Index& index, PurgeTarget target)
       target_(std::move(target)),
       pattern_(target_.pattern.empty() ? IgnoreRules()
                                        : IgnoreRules::parse("- " + target_.pattern)) {
+  has_new_arrivals_ = !target_.named_before.empty();  // so that a pass looks for their versions
   if (!target_.pattern.empty()) return;
   paths_.insert(target_.path);
   if (!target_.path.empty()) return;
@@ -46,9 +46,7 @@ void PurgeSelection::add_arrival(const Arrival& arrival) {
   if (!needs_bytes(arrival.content)) return;
   is_untraced_ |= arrivals_.size() >= kMaxTracedArrivals;
   if (arrivals_.size() >= kMaxTracedArrivals) return;
-  has_new_arrivals_ |=
-      arrivals_.emplace(arrival.content.hash, arrival.content.mtime_ns, arrival.writer, arrival.ms)
-          .second;
+  has_new_arrivals_ |= arrivals_.add(arrival.content, arrival.writer, arrival.ms);
   std::uint64_t& size = sizes_[{arrival.writer, arrival.ms}];
   size = std::max(size, arrival.content.size);
 }
@@ -106,16 +104,6 @@ void PurgeSelection::take_own(const FoundVersion& version) {
   }
 }
 
-bool PurgeSelection::was_renamed(const PastVersion& version) const {
-  const auto key = [&](std::uint64_t ms) {
-    return std::tuple(version.record.content.hash, version.record.content.mtime_ns,
-                      version.replaced_on, ms);
-  };
-  const auto first =
-      arrivals_.lower_bound(key(version.until_ms - std::min(version.until_ms, kRenameSpreadMs)));
-  return first != arrivals_.end() && *first <= key(version.until_ms + kRenameSpreadMs);
-}
-
 // An upload that is appended to a temporary file may be renamed before its last part is published.
 bool PurgeSelection::was_deleted_beside(const PastVersion& version) const {
   constexpr std::size_t kArrivalsSearched = 64;
@@ -136,8 +124,9 @@ void PurgeSelection::take_other(const FoundVersion& version) {
   if (record.content.kind != Kind::file || is_selected(record.path)) return;
   Candidate& found = candidate_;
   const bool has_bytes = !version.holders.empty();
+  if (has_bytes && target_.named_before.contains(record.path)) still_kept_.insert(record.path);
   if (version.replaced_by == Kind::deleted) {
-    if (needs_bytes(record.content) && was_renamed(version)) {
+    if (needs_bytes(record.content) && arrivals_.has_target_of(version)) {
       found.renamed = found.renamed.value_or(record.hlc);
       found.may_be_victim |= version.until_ms > version.from_ms + kLongestTemporaryMs &&
                              overwritten_contents_.contains(record.content.hash);
@@ -197,6 +186,18 @@ void PurgeSelection::end_pass() {
   is_untraced_ |= goes_on;
   step_ = Step::done;
   for (const std::string& path : current_copies_) add_related(Relation::current_copy, path);
+  add_named_before();
+}
+
+// What has related them is erased by now, so they count for as long as they have any contents.
+void PurgeSelection::add_named_before() {
+  std::set<std::string> paths = target_.named_before;
+  for (const auto& [relation, path] : related_) paths.erase(path);
+  for (const std::string& path : paths) {
+    const bool has_contents = still_kept_.contains(path) ||
+                              core::exists(index_.get(target_.folder, path).value_or(PathEntry{}));
+    if (has_contents && !earlier_names_.contains(path)) add_related(Relation::named_before, path);
+  }
 }
 
 void PurgeSelection::take(const HistoryView& page) {

@@ -3,6 +3,7 @@
 #include <set>
 
 #include "node/replica/api/history.h"
+#include "node/replica/rename_targets.h"
 #include "protocol/ignore.h"
 #include "storage/index/index.h"
 
@@ -15,14 +16,15 @@ struct PurgeTarget {
   std::string pattern{};  // if not empty, selects only the matching paths at and below `path`
   // False if a rename may be an attacker's, who wants the purge to erase the original, too.
   bool trusts_renames = true;
+  // What an earlier purge of this target has found related; at most limits::history_listed.
+  std::set<std::string> named_before{};
 };
 
 // Finds the paths that a purge must cover, in this node's index and all members' histories. It
 // works a page at a time, and does no I/O. `index` must outlive it.
 //
-// No version records a rename. So a file counts as *renamed* into a purged one if one server has
-// deleted the first and written the second at the same moment, with the same contents and mtime.
-// Whatever is less certain is only *related*, because erasing another file's past cannot be undone.
+// A file that was renamed into a purged one is included. Whatever is less certain is only
+// *related*, because erasing another file's past cannot be undone.
 class PurgeSelection {
  public:
   // The most matches of a pattern, and the most earlier names. Each is recorded for ever.
@@ -34,6 +36,7 @@ class PurgeSelection {
     current_copy,    // a file that exists has the same contents
     past_copy,       // a past version has the same contents
     deleted_beside,  // a file that is not larger was deleted as the purged one was written
+    named_before,    // see PurgeTarget
   };
 
   PurgeSelection(const Index& index, PurgeTarget target);
@@ -83,10 +86,10 @@ class PurgeSelection {
   void take_own(const FoundVersion& version);
   void take_other(const FoundVersion& version);
   void add_arrival(const Arrival& arrival);
-  bool was_renamed(const PastVersion& version) const;
   bool was_deleted_beside(const PastVersion& version) const;
   void close_candidate();
   void add_related(Relation relation, const std::string& path);
+  void add_named_before();
   void end_pass();
 
   const Index& index_;
@@ -98,8 +101,9 @@ class PurgeSelection {
   std::map<std::string, Hlc> earlier_names_;
   std::set<std::pair<Relation, std::string>> related_;
   std::set<std::string> current_copies_;  // at most limits::history_listed
+  std::set<std::string> still_kept_;      // of PurgeTarget::named_before, with a past version
   // The arrivals by their contents, and the size of the largest one at each moment.
-  std::set<std::tuple<Hash128, std::int64_t, ActorId, std::uint64_t>> arrivals_;
+  RenameTargets arrivals_;
   std::map<std::pair<ActorId, std::uint64_t>, std::uint64_t> sizes_;
   std::set<Hash128> past_contents_, overwritten_contents_;
   Candidate candidate_;

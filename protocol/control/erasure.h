@@ -35,6 +35,10 @@ struct ErasureQuery {
   FolderId folder = 0;
   std::string path;  // "" for the whole folder
   Hlc ordered;       // the time of the purge, which also tells one purge from another
+  // Also asks for ignored files anywhere in the folder that match. If `ordered` is zero, it asks
+  // for nothing else.
+  std::string pattern{};
+  static constexpr std::size_t kMaxPatternBytes = 4'000;  // must fit limits::extension_bytes
   bool operator==(const ErasureQuery&) const = default;
 };
 struct ErasureAnswer {

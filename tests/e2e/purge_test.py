@@ -1,5 +1,6 @@
 """What `history purge` selects, and what it says of the contents that remain."""
 import os
+import re
 import shutil
 import subprocess
 import time
@@ -109,6 +110,19 @@ class Purge(e2e_case.ClusterTest):
         self.assert_erased("private/passport.pdf")
         self.assertEqual(set(), self.copies())
 
+    def test_a_pattern_finds_ignored_files_that_were_never_synced(self):
+        self.write(
+            {".synclineignore": b"/cache/\n*.webp\n", "d/face.jpg": SECRET, "d/cat.jpg": b"c"}
+        )
+        self.delete("d/face.jpg")
+        (self.two.folder / "cache/150").mkdir(parents=True)
+        for path in ("cache/150/face.jpg", "cache/other.jpg", "d/cat.webp"):
+            (self.two.folder / path).write_bytes(SECRET)
+        self.assert_refused(self.purge("face*"), 1, "web2 (an ignore rule keeps cache/150/face.jpg")
+        self.assert_refused(self.purge("d/cat*"), 1, "web2 (an ignore rule keeps d/cat.webp")
+        (self.two.folder / "cache/150/face.jpg").unlink()
+        self.assert_erased("face*")
+
     def test_a_file_that_nobody_has_deleted_is_not_called_erased(self):
         self.write({"d/passport": SECRET})
         self.write({"d/passport": b"blurred"})
@@ -158,6 +172,14 @@ class Purge(e2e_case.ClusterTest):
         self.assertIn("copy.jpg: exists, and has the same contents", said)
         self.assertRegex(said, "chunks: was deleted .* may be a part")
         self.assertEqual({"upload.tmp", "chunks"}, self.past_paths())
+
+        self.say("a second purge names those that are left, also after a restart")
+        self.assert_erased("chunks")
+        self.one.stop()
+        self.one.start()
+        self.farm.wait_linked(self.deadline(60))
+        said = self.assert_erased("passport.jpg")
+        self.assertEqual(["copy.jpg", "upload.tmp"], re.findall(r"(?m)^  (.*?): ", said))
 
     def test_the_files_of_ransomware_do_not_take_the_originals_along(self):
         self.one.command("config", "set", "mass_change_files", "10")

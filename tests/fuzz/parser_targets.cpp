@@ -50,6 +50,7 @@ Seeds control_seeds() {
           encode_explain_message(ExplainQuery{1, 1, "d/f"}),
           encode_explain_message(ExplainAnswer{1, {PathReason::transfer, "5 % done", {2}}}),
           encode_erasure_message(ErasureQuery{1, "d/f", {2}}),
+          encode_erasure_message(ErasureQuery{1, "d/f", {2}, "/d/f*"}),
           encode_erasure_message(ErasureAnswer{{2}, {Remainder::What::unapplied, "d/f"}}),
           encode_erasure_message(ErasureAnswer{{2}, {Remainder::What::unfinished, "", 1000}}),
           encode_reply(ControlReply(status)),

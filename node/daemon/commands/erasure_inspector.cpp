@@ -2,6 +2,7 @@
 
 #include <filesystem>
 
+#include "node/daemon/commands/ignored_matches.h"
 #include "node/replica/base/entries.h"
 #include "protocol/subtree.h"
 #include "storage/folder/names.h"
@@ -114,6 +115,44 @@ void ErasureInspector::inspect_former_store(FolderId folder, Done done) {
 }
 
 void ErasureInspector::inspect(const ErasureQuery& purge, Done done) {
+  if (purge.pattern.empty()) return inspect_path(purge, std::move(done));
+  if (purge.ordered == Hlc{}) return inspect_pattern(purge, std::move(done));
+  inspect_path(purge, [this, purge, done = std::move(done)](Remainder remainder) {
+    if (remainder.what != Remainder::What::nothing) return done(std::move(remainder));
+    inspect_pattern(purge, done);
+  });
+}
+
+// The search may read the whole disk. Meanwhile the asker repeats its query, and sees the progress.
+void ErasureInspector::inspect_pattern(const ErasureQuery& purge, Done done) {
+  using What = Remainder::What;
+  if (searched_) return done({What::unfinished, "", *searched_});
+  const LocalFolder* folder = folders_.find(purge.folder);
+  if (!folder || folder->home.removing) return inspect_former_store(purge.folder, std::move(done));
+  const auto open = folder->runner->open();
+  if (!open) return done({What::stopped});
+  searched_ = std::make_shared<std::atomic<std::uint64_t>>(0);
+  const auto search = [open, purge, searched = searched_, index = IndexReader(driver_.kv())] {
+    return find_unsynced_matches(*open->fs, index, purge.folder, purge.pattern, *searched);
+  };
+  // The other files are uploads that are not published yet.
+  const auto judge = [this, id = purge.folder, done](const std::vector<std::string>& found) {
+    searched_.reset();
+    const auto ignored = std::ranges::find_if(found, [&](const std::string& path) {
+      return !path.empty() && is_ignored_as(id, path, Kind::file);
+    });
+    if (ignored != found.end()) return done({What::ignored_copy, *ignored});
+    done({found.size() < kMaxUnsyncedMatches ? What::nothing : What::unfinished});
+  };
+  scheduler_.run("", Priority::ordinary, search, judge);
+}
+
+bool ErasureInspector::is_ignored_as(FolderId folder, const std::string& path, Kind kind) const {
+  return driver_.replica().explain(folder, path, kind, current_time()).reason ==
+         PathReason::ignored;
+}
+
+void ErasureInspector::inspect_path(const ErasureQuery& purge, Done done) {
   using What = Remainder::What;
   if (running_ >= kMaxErasureInspections) return done({What::unfinished});
   const LocalFolder* folder = folders_.find(purge.folder);
@@ -123,10 +162,6 @@ void ErasureInspector::inspect(const ErasureQuery& purge, Done done) {
   if (known.what != What::nothing) return done(known);
   const auto open = folder->runner->open();
   if (!open) return done({What::stopped});
-  const auto is_ignored_as = [&](Kind kind) {
-    return driver_.replica().explain(purge.folder, purge.path, kind, current_time()).reason ==
-           PathReason::ignored;
-  };
   // Nobody expects a purge of the whole folder to remove its caches and other ignored files.
   const bool is_part = !purge.path.empty();
   // A deleted directory stays on a disk on which it has ignored files.
@@ -134,7 +169,8 @@ void ErasureInspector::inspect(const ErasureQuery& purge, Done done) {
       is_part ? driver_.index().get(purge.folder, purge.path).value_or(PathEntry{}) : PathEntry{};
   const bool is_left_over = !core::exists(top) && core::disk_kind(top) == Kind::directory;
   const bool is_ignored =
-      is_part && (is_left_over || is_ignored_as(Kind::file) || is_ignored_as(Kind::directory));
+      is_part && (is_left_over || is_ignored_as(purge.folder, purge.path, Kind::file) ||
+                  is_ignored_as(purge.folder, purge.path, Kind::directory));
   const auto look = [open, root = folder->path(), purge, is_part, is_ignored,
                      index = IndexReader(driver_.kv()),
                      former = LostStore::former_places(driver_.index(), purge.folder),

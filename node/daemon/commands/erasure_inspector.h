@@ -1,4 +1,5 @@
 #pragma once
+#include <atomic>
 #include <functional>
 
 #include "node/daemon/folders/folders.h"
@@ -19,12 +20,17 @@ class ErasureInspector {
   void inspect(const ErasureQuery& purge, Done done);
 
  private:
+  void inspect_path(const ErasureQuery& purge, Done done);
+  void inspect_pattern(const ErasureQuery& purge, Done done);
+  bool is_ignored_as(FolderId folder, const std::string& path, Kind kind) const;
   void inspect_former_store(FolderId folder, Done done);
 
   WorkScheduler& scheduler_;
   ReplicaDriver& driver_;
   const Folders& folders_;
   std::size_t running_ = 0;  // tasks on workers
+  // The names that the search for a pattern has seen so far; null if none is running.
+  std::shared_ptr<std::atomic<std::uint64_t>> searched_;
 };
 
 }  // namespace syncline

@@ -5,6 +5,8 @@
 
 #include "node/daemon/monitoring/folder_copies.h"
 #include "node/replica/base/entries.h"
+#include "protocol/codec.h"
+#include "protocol/content_hash.h"
 #include "protocol/text/native_path.h"
 
 namespace syncline {
@@ -73,6 +75,8 @@ const char* relation_text(PurgeSelection::Relation relation) {
       return "exists, and has the same contents";
     case PurgeSelection::Relation::past_copy:
       return "has an old version with the same contents";
+    case PurgeSelection::Relation::named_before:
+      return "was named by an earlier run of this purge, and may still have some of the contents";
     case PurgeSelection::Relation::deleted_beside:
       break;
   }
@@ -94,6 +98,28 @@ void add_purge_plan(const PurgeSelection& found, PurgeReply& reply) {
   reply.related_count = found.related_count();
   reply.current = found.current();
   reply.untraced = found.is_untraced();
+}
+
+std::string related_paths_key(const PurgeTarget& target) {
+  const Hash128 hash = HashKey(Key32{}).hash(target.path + '\0' + target.pattern);
+  return fmt::format("related/{}/{}", target.folder, to_hex(hash));
+}
+
+// A purge erases what has shown that these paths are related, but is often run a second time.
+void save_related_paths(Index& index, const PurgeSelection& selection) {
+  const std::string key = related_paths_key(selection.target());
+  if (selection.related().empty()) return index.drop_meta(key);
+  Writer paths;
+  for (const auto& [relation, path] : selection.related()) paths.bytes(path);
+  index.put_meta(key, paths.data());
+}
+
+std::set<std::string> load_related_paths(const Index& index, const PurgeTarget& target) {
+  const Bytes saved = index.meta(related_paths_key(target)).value_or("");
+  std::set<std::string> paths;
+  for (Reader in(saved); in.ok() && in.left() > 0;) paths.emplace(in.bytes(limits::path_bytes));
+  paths.erase("");
+  return paths;
 }
 
 // Makes `*` the only wildcard. Uploads are often named like "scan[1].jpg", and a purge of such a
@@ -154,7 +180,11 @@ Result<PurgeTarget> Erasures::target_of(const PurgeRequest& request) const {
   // that a purge of its files would erase the originals.
   const bool trusts_renames = !traits_of(members_.all().front()).archive &&
                               driver_.replica().history_summary(folder.id()).alarms.empty();
-  return PurgeTarget{folder.id(), target.path, with_only_stars(target.pattern), trusts_renames};
+  PurgeTarget purged{folder.id(), target.path, with_only_stars(target.pattern), trusts_renames};
+  if (purged.pattern.size() > ErasureQuery::kMaxPatternBytes)
+    return fail(Error::Code::invalid, "the pattern is too long");
+  purged.named_before = load_related_paths(driver_.index(), purged);
+  return purged;
 }
 
 Result<std::uint64_t> Erasures::start(const PurgeRequest& request) {
@@ -236,6 +266,9 @@ void Erasures::poll() {
     Job& job = at->second;
     due_ms = std::min(due_ms, job.run->poll(now));
     const PurgePhase phase = job.run->phase();
+    if (phase >= PurgePhase::ordering && !job.run->error() &&
+        !std::exchange(job.has_saved_related, true))
+      save_related_paths(driver_.index(), job.run->selection());
     const bool is_over = phase == PurgePhase::over;
     const bool has_stopped = is_over || (phase == PurgePhase::planned && job.request.dry_run);
     const bool is_polled = job.answer && job.request.timeout_ms != 0;
@@ -283,10 +316,10 @@ void Erasures::add_result(const PurgeRun& run, PurgeReply& reply) const {
     const std::string place =
         !pattern.empty() ? "--folder " + shell_word(reply.folder) + ' ' + shell_word(typed)
                          : shell_word(reply.folder + (reply.path.empty() ? "" : '/' + reply.path));
-    parts.push_back(
-        fmt::format("the purge was sent, but the archive {} still has these versions; run this "
-                    "on the archive: syncline history purge {}",
-                    fmt::join(reply.archives, " and the archive "), place));
+    parts.push_back(fmt::format(
+        "the purge was sent, but the archive {} still has these versions, unless "
+        "they were purged there too; run this on the archive: syncline history purge {}",
+        fmt::join(reply.archives, " and the archive "), place));
   }
   reply.failure = fmt::format("{}", fmt::join(parts, "; "));
 }

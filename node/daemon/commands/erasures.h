@@ -26,6 +26,7 @@ class Erasures {
     std::optional<PurgeRun> run{};
     ControlAnswer answer{};  // empty while no client waits
     std::uint64_t asked_ms = 0;
+    bool has_saved_related = false;
   };
   Result<PurgeTarget> target_of(const PurgeRequest& request) const;
   Result<std::uint64_t> start(const PurgeRequest& request);

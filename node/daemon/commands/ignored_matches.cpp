@@ -1,0 +1,46 @@
+#include "node/daemon/commands/ignored_matches.h"
+
+#include "node/replica/base/entries.h"
+#include "protocol/ignore.h"
+
+namespace syncline {
+
+// Returns the directory that has all matches: "a/b" for "/a/b/c*/d", and "" for "*.jpg".
+static std::string directory_of_pattern(const std::string& pattern) {
+  if (!pattern.starts_with('/')) return {};
+  const std::string literal = pattern.substr(1, pattern.find_first_of("*?[\\") - 1);
+  const std::string_view directory = parent_path(literal);
+  return is_canonical_path(directory) ? std::string(directory) : "";
+}
+
+std::vector<std::string> find_unsynced_matches(FileSystem& fs, const IndexReader& index,
+                                               FolderId folder, const std::string& pattern,
+                                               std::atomic<std::uint64_t>& examined) {
+  const IgnoreRules rules = IgnoreRules::parse("- " + pattern);
+  const auto is_synced = [&](const std::string& path) {
+    const auto entry = index.get(folder, path);
+    return entry && core::exists(*entry) && entry->held != Held::ignored;
+  };
+  std::vector<std::string> found;
+  std::vector<std::string> directories{directory_of_pattern(pattern)};
+  while (!directories.empty() && found.size() < kMaxUnsyncedMatches) {
+    const std::string directory = std::move(directories.back());
+    directories.pop_back();
+    if (is_own_path(directory)) continue;
+    const auto items = fs.list(directory);
+    if (!items && items.error().code != Error::Code::not_found) found.push_back(directory);
+    if (!items) continue;
+    examined += items->size();
+    for (const DirectoryItem& item : *items) {
+      std::string path = directory.empty() ? item.name : directory + '/' + item.name;
+      if (item.type == FileType::directory)
+        directories.push_back(std::move(path));
+      else if (item.type == FileType::file && found.size() < kMaxUnsyncedMatches &&
+               rules.ignores(path, false) && !is_synced(path))
+        found.push_back(std::move(path));
+    }
+  }
+  return found;
+}
+
+}  // namespace syncline
