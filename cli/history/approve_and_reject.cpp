@@ -5,7 +5,9 @@
 namespace syncline {
 
 static std::string render_approval(const ApproveReply& reply) {
-  std::string out = order_line(OrderReply{reply.absent});
+  std::string out = order_line(reply.absent);
+  for (const ServerState& server : reply.verdict.servers)
+    out += server.state == "down" ? "" : printable(server.name + ": " + server.reason) + '\n';
   for (const std::string& name : reply.archives)
     out += printable("the archive " + name) +
            " still keeps these versions; if it runs out of disk space, it raises an alarm of its "

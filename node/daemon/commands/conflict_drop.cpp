@@ -2,15 +2,13 @@
 
 #include <fmt/format.h>
 
+#include "node/daemon/commands/decision_wait.h"
 #include "node/daemon/commands/plan_token.h"
-#include "node/daemon/monitoring/folder_copies.h"
 #include "protocol/codec.h"
 #include "protocol/text/plural.h"
 
 namespace syncline {
 
-// A server that has not answered by then closes the conflicts later, by itself.
-constexpr std::chrono::seconds kDropVerdictTimeout{2};
 constexpr std::chrono::milliseconds kDropPoll{2};
 
 // One request, in three phases of short steps: select, close, and wait for the verdict.
@@ -35,7 +33,6 @@ class ConflictCommands::Drop {
   void plan();
   Pause close();
   Pause await_peers();
-  std::vector<ServerState> unconfirmed_servers() const;
   Pause end(const Result<ControlReply>& reply) {
     answer_(reply);
     return std::nullopt;
@@ -52,8 +49,7 @@ class ConflictCommands::Drop {
   std::deque<ConflictKey> open_;
   std::map<FolderId, std::uint64_t> counts_;
   Writer facts_;
-  std::optional<WaitGroup> waits_;
-  Clock::time_point deadline_;
+  DecisionWait wait_{driver_, commands_.members_, commands_.links_};
   DropReply reply_;
 };
 
@@ -104,7 +100,7 @@ void ConflictCommands::Drop::plan() {
   }
   if (plan.warnings.size() > Plan::kMaxWarnings) plan.warnings.resize(Plan::kMaxWarnings);
   reply_.dropped = open_.size();
-  if (reply_.dry_run) reply_.verdict.servers = unconfirmed_servers();
+  if (reply_.dry_run) reply_.verdict.servers = wait_.unconfirmed();
 }
 
 ConflictCommands::Drop::Pause ConflictCommands::Drop::close() {
@@ -118,43 +114,15 @@ ConflictCommands::Drop::Pause ConflictCommands::Drop::close() {
   }
   driver_.post(Tick{});
   if (!open_.empty()) return SlicedWork::kSoon;
-  waits_.emplace(driver_.replica(), [this] { driver_.post(Tick{}); });
-  for (const auto& [folder, count] : counts_)
-    waits_->add_versions(folder, "", members_without(folder, commands_.members_, commands_.links_));
-  deadline_ = Clock::now() + kDropVerdictTimeout;
+  for (const auto& [folder, count] : counts_) wait_.add(folder);
   phase_ = &Drop::await_peers;
   return SlicedWork::kSoon;
 }
 
-// A server whose folder is paused closes conflicts, but answers no wait. Its acknowledgement of all
-// changes counts as well, but comes later, and on a busy site perhaps never.
-std::vector<ServerState> ConflictCommands::Drop::unconfirmed_servers() const {
-  std::vector<ServerState> servers;
-  const std::vector<PeerView> peers = driver_.replica().peers();
-  for (const NodeId& member : commands_.members_.peers()) {
-    const std::string name = commands_.members_.name_of(member);
-    const auto peer = std::ranges::find(peers, member, &PeerView::node);
-    const auto has_answered = [&](const WaitGroup::Wait& wait) {
-      return std::ranges::count(wait.view.have, member) > 0;
-    };
-    if (peer == peers.end() || !peer->linked)
-      servers.push_back({name, "down", std::string(text_of(PathReason::server_down).text)});
-    else if (waits_ && peer->behind > 0 && !std::ranges::all_of(waits_->waits(), has_answered))
-      servers.push_back({name, "behind", "has not confirmed the change yet"});
-  }
-  return servers;
-}
-
 ConflictCommands::Drop::Pause ConflictCommands::Drop::await_peers() {
-  waits_->poll(current_time());
-  RecoveryVerdict& verdict = reply_.verdict;
-  verdict.servers = unconfirmed_servers();
-  if (std::ranges::count(verdict.servers, "behind", &ServerState::state) > 0 &&
-      Clock::now() < deadline_)
-    return kDropPoll;
-  verdict.complete = verdict.servers.empty();
-  if (!verdict.complete)
-    verdict.advice = {"the other servers close the conflicts by themselves once they are in sync"};
+  const auto verdict = wait_.poll();
+  if (!verdict) return kDropPoll;
+  reply_.verdict = *verdict;
   return end(reply_);
 }
 

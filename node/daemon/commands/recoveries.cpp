@@ -7,10 +7,11 @@ namespace syncline {
 constexpr std::chrono::seconds kNextRecoveryRequestTimeout{30};
 constexpr std::size_t kMaxRecoveries = 16;
 
-Result<std::uint64_t> Recoveries::start(const RewindRequest& request) {
+Result<std::uint64_t> Recoveries::start(const RewindRequest& asked) {
   const auto is_running = [](const auto& each) { return !each.second.recovery->is_over(); };
   if (std::ranges::count_if(entries_, is_running) >= std::ptrdiff_t{kMaxRecoveries})
     return fail(Error::Code::full, "too many requests; try again");
+  const RewindRequest request = planner_.interpret(asked);
   auto pinned = planner_.pin(request);
   if (!pinned) return tl::unexpected(pinned.error());
   // IDs come from the clock, because a client may still ask for an ID from before a restart.
@@ -54,6 +55,14 @@ bool Recoveries::serve(std::uint64_t run, Entry& entry) {
 void Recoveries::poll() {
   for (auto at = entries_.begin(); at != entries_.end();)
     at = serve(at->first, at->second) ? std::next(at) : entries_.erase(at);
+  approvals_.remove_if([this](Approval& approval) {
+    const auto verdict = approval.wait->poll();
+    if (!verdict) return false;
+    approval.reply.verdict = *verdict;
+    context_.driver.post(Tick{});  // the answer follows the next commit
+    context_.driver.defer([answer = approval.answer, reply = approval.reply] { answer(reply); });
+    return true;
+  });
 }
 
 void Recoveries::approve(const ApproveRequest& request, ControlAnswer answer) {
@@ -67,11 +76,9 @@ void Recoveries::approve(const ApproveRequest& request, ControlAnswer answer) {
                      .server = members.name_of(change.writer),
                      .since = {change.period.first_ms},
                      .files = change.files};
-  for (ServerState& server : context_.arrivals.servers_in_trouble(alarm->folder)) {
-    if (server.state != "down") continue;
-    reply.absent.push_back(server.name);
-    reply.verdict.servers.push_back(std::move(server));
-  }
+  auto wait = std::make_unique<DecisionWait>(context_.driver, members, context_.links);
+  reply.verdict.servers = wait->unconfirmed();
+  for (const ServerState& server : reply.verdict.servers) reply.absent.push_back(server.name);
   const std::string facts = fmt::format("{} {} {} {}", alarm->folder, to_hex(change.writer),
                                         change.period.first_ms, change.files);
   const Now now = current_time();
@@ -86,9 +93,9 @@ void Recoveries::approve(const ApproveRequest& request, ControlAnswer answer) {
   }
   if (const Status approved = replica.approve(alarm->folder, change.writer, now); !approved)
     return answer(tl::unexpected(approved.error()));
-  reply.verdict.complete = reply.absent.empty();
+  wait->add(alarm->folder);
+  approvals_.push_back({std::move(wait), std::move(reply), std::move(answer)});
   context_.driver.post(Tick{});
-  context_.driver.defer([answer, reply] { answer(reply); });  // once the approval is committed
 }
 
 }  // namespace syncline

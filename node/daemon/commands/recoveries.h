@@ -1,4 +1,5 @@
 #pragma once
+#include "node/daemon/commands/decision_wait.h"
 #include "node/daemon/commands/recovery.h"
 
 namespace syncline {
@@ -21,12 +22,18 @@ class Recoveries {
     Clock::time_point deadline{};  // for that answer, or else for the client's next request
     bool is_abandoned = false;
   };
-  Result<std::uint64_t> start(const RewindRequest& request);
+  struct Approval {
+    std::unique_ptr<DecisionWait> wait;
+    ApproveReply reply;
+    ControlAnswer answer;
+  };
+  Result<std::uint64_t> start(const RewindRequest& asked);
   bool serve(std::uint64_t run, Entry& entry);
 
   const RecoveryContext context_;
   const RecoveryPlanner planner_{context_.driver, context_.members, context_.folders};
   std::map<std::uint64_t, Entry> entries_;  // by RewindReply::run
+  std::list<Approval> approvals_;           // that wait for their verdict
   std::uint64_t last_run_ = 0;
 };
 
