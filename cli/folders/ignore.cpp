@@ -109,6 +109,36 @@ Result<IgnoreEditReply> add_rules_to_directory(const IgnoreEditRequest& request,
   });
 }
 
+// Waits until the other servers have the file, so that an edit there starts from this one. If one
+// of them has made its own edit at the same moment, and that has won, this one is made again.
+Result<IgnoreEditReply> confirm_ignore_edit(const Context& context,
+                                            IgnoreEditRequest::Action action,
+                                            IgnoreEditReply reply) {
+  constexpr int kMostRounds = 10;
+  IgnoreEditRequest again{action, reply.folder};
+  for (const IgnoreEditReply::Rule& rule : reply.rules) again.rules.push_back({0, rule.text});
+  Error why{Error::Code::busy, "other servers keep changing the file"};
+  for (int round = 0; round < kMostRounds; ++round) {
+    const auto waited = ask(context.home, WaitRequest{reply.folder, std::string(kIgnoreFile), {}});
+    const auto repeated =
+        waited.and_then([&](const WaitReply&) { return ask(context.home, again, kWalkMs); });
+    if (!repeated) why = repeated.error();
+    if (!waited) break;
+    reply.lacking = waited->lacking;
+    reply.lacking.insert(reply.lacking.end(), waited->absent.begin(), waited->absent.end());
+    if (!repeated && why.code == Error::Code::busy) continue;
+    if (!repeated && why.code == Error::Code::not_found) return reply;  // they are still removed
+    if (!repeated) break;
+    if (action == IgnoreEditRequest::Action::remove) continue;
+    for (std::size_t i = 0; i < std::min(reply.rules.size(), repeated->rules.size()); ++i)
+      reply.rules[i].line = repeated->rules[i].line;
+    if (std::ranges::none_of(repeated->rules, &IgnoreEditReply::Rule::changed)) return reply;
+  }
+  return fail(why.code, fmt::format("the change was made, but could not be confirmed: {}; see: "
+                                    "syncline ignore list",
+                                    why.message));
+}
+
 Result<IgnoreEditReply> edit_rules_of_folder(const Context& context, IgnoreEditRequest request) {
   if (request.rules.size() > limits::ignore_rules)
     return fail(Error::Code::invalid,
@@ -126,15 +156,7 @@ Result<IgnoreEditReply> edit_rules_of_folder(const Context& context, IgnoreEditR
   }
   auto reply = ask(context.home, request, kWalkMs);
   if (!reply) return reply;
-  // The next edit may be made on another server, and must start from this one.
-  const auto waited = ask(context.home, WaitRequest{reply->folder, std::string(kIgnoreFile), {}});
-  if (!waited)
-    return fail(waited.error().code,
-                "the change is in force on this server, but it may not have reached the others: " +
-                    waited.error().message);
-  reply->lacking = waited->lacking;
-  reply->lacking.insert(reply->lacking.end(), waited->absent.begin(), waited->absent.end());
-  return reply;
+  return confirm_ignore_edit(context, request.action, *std::move(reply));
 }
 
 struct IgnoreEditOptions {

@@ -1,4 +1,5 @@
 """`syncline ignore`, and the rules that can never match."""
+import concurrent.futures
 import os
 import pwd
 import re
@@ -71,6 +72,32 @@ class Cluster(IgnoreTest):
         b.stop()
         self.assertEqual(["web2"], a.json("ignore", "add", "*.bak")["lacking"])
         self.assertEqual([], a.conflicts())
+
+    def test_edits_on_two_servers_at_once_both_count(self):
+        a, b = self.farm.nodes
+        self.save(a, b"old\n", ["old"])
+        a.command("wait", FILE)
+        expected = {"old"}
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            for n in range(5):
+                rules = {node: f"{node.name}-{n}" for node in (a, b)}
+                ends = pool.map(
+                    lambda node, rule: node.cli("ignore", "add", rule), (a, b), rules.values()
+                )
+                for rule, done in zip(rules.values(), ends):
+                    if done.returncode == 0:
+                        expected.add(rule)
+                    else:
+                        self.assertRegex(done.stderr, "try again|was not changed")
+        self.assertGreater(len(expected), 5)
+        self.until(
+            lambda: set(rules_of(a)) == set(rules_of(b)) == expected,
+            lambda: f"{expected}, not {rules_of(a)}",
+        )
+
+    def test_a_pattern_with_a_line_break_selects_nothing(self):
+        a, _ = self.farm.nodes
+        self.assert_refused(a.cli("history", "purge", "x\r*", "--dry-run"), 1, "line break")
 
     def test_several_folders(self):
         a, b = self.farm.nodes
