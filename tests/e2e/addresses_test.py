@@ -140,6 +140,16 @@ class Addresses(e2e_case.ClusterTest):
         self.wait_balanced_at("10.77.0.{}")
         self.assertEqual("10.77.0.2:7440", first.status()["peers"][0]["address"])
 
+    def test_a_private_network_that_a_server_has_left_is_not_balanced_at(self):
+        self.give_two_networks("10.77.0.{}")
+        _, second = self.form(2)
+        self.wait_balanced_at("10.77.0.{}")
+        second.stop()
+        self.ip(second.host, "addr del 10.77.0.2/24 dev eth0")
+        second.start()
+        self.assert_syncs()
+        self.wait_balanced_at("198.51.100.{}")
+
     def test_a_network_that_works_stays_until_another_is_chosen(self):
         def restart_and_expect(network):
             for node, other in (nodes, nodes[::-1]):

@@ -134,6 +134,8 @@ class Links final : private TransportHandler {
   std::map<NodeId, Link> up_;
   std::map<NodeId, Clock::time_point> changed_at_;
   std::map<NodeId, std::string> met_at_;  // see found_at(); at most one for each member
+  // Where a member was reached that has withdrawn its remembered private address; see heard_at().
+  std::map<NodeId, std::string> fallen_back_to_;
   std::uint64_t changes_ = 0;
   bool is_closed_ = false;
   std::optional<std::string> clone_refuser_;  // the member's name
