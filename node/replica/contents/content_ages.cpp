@@ -37,6 +37,10 @@ void ContentAges::on_arrived(const Record& version, bool is_kept) {
 
 // Never overwrites an entry, so that contents cannot become young again.
 void ContentAges::remember(const Hash128& content, std::uint64_t young_until_ms) {
+  // Growing the map when it is large would hold up the event loop.
+  constexpr std::size_t kBurst = 16'384;
+  if (young_until_ms_.size() >= kBurst && young_until_ms_.bucket_count() < kMaxRemembered)
+    young_until_ms_.reserve(kMaxRemembered);
   if (expiries_.size() < kMaxRemembered &&
       young_until_ms_.try_emplace(age_key(content), young_until_ms).second)
     expiries_.emplace_back(folder_.now_ms() + protect_after_ms(), age_key(content));
