@@ -1,6 +1,7 @@
 """The buttons of the web page. Each is judged by its plan, by its verdict, and by all disks."""
 import os
 import shutil
+import time
 
 import e2e_case
 from page_case import PageTest
@@ -97,7 +98,10 @@ class Actions(PageTest):
         self.browser.tab_to("Bring the files back")
         self.write(second, {"shell.php": b"<?php"})
         lock(list(PHOTOS)[20:])
+        ended = time.monotonic()
         self.shows("#alarms", "rewritten 30 files")
+        # Without a pause, the node would take the next deletion for a part of the attack.
+        self.until(lambda: time.monotonic() > ended + self.deadline(4), "the attack is over")
         (second.folder / "shell.php").unlink()
         self.wait_equal()
         self.screenshots("alarm")
