@@ -19,13 +19,13 @@ def folder_of(node, name):
 
 
 class Sites(e2e_case.ClusterTest):
-    """Both servers have the folder `uploads` and those in NAMES."""
+    """All servers have the folder `uploads` and those in NAMES."""
 
     nodes = 2
 
     def setUp(self):
         super().setUp()
-        self.one, self.two = self.farm.nodes
+        self.one, self.two = self.farm.nodes[:2]
         for name in NAMES:
             for node in self.farm.nodes:
                 folder_of(node, name).mkdir()
@@ -232,6 +232,19 @@ class HealthChecks(Sites):
         self.expect(503, "/readyz?folder=forum")
         self.one.command("cluster", "evict", "web2")
         self.expect(503, "/readyz?folder=uploads", "/healthz?folder=uploads")
+
+
+class ThreeServers(Sites):
+    nodes = 3
+
+    def test_a_server_that_is_cut_off_fails_every_check(self):
+        self.two.command("folder", "pause", "forum")
+        self.assertEqual(0, self.two.cli("ready", "--folder", "uploads").returncode)
+        for node in (self.one, self.farm.nodes[2]):
+            node.kill9()
+        self.until(lambda: "cut off" in self.two.cli("ready", "--folder=uploads").stdout, "cut off")
+        self.one.start()
+        self.until(lambda: self.two.http("/readyz?folder=uploads")[0] == 200, "it is back")
 
 
 class OneServer(e2e_case.ClusterTest):

@@ -107,7 +107,7 @@ TEST_F(StatusTest, OnlyProblemsOfTheLocalServerAreCritical) {
   EXPECT_EQ(verdict(), kCheckWarning);
   add_own(damaged);
   EXPECT_EQ(verdict(), kCheckCritical);
-  EXPECT_THAT(judge_status(status_).line, EndsWith("; on web1: a?b=1: damaged\n"));
+  EXPECT_THAT(judge_status(status_).line, EndsWith("; on web1: media: a?b=1: damaged\n"));
   EXPECT_EQ(judge_status(only_folder(status_, "uploads")).exit_status, kCheckOk);
 }
 
