@@ -20,6 +20,7 @@ void add_all_commands(Command program) {
   add_config_command(program);
   add_ui_command(program);
   add_events_command(program);
+  add_hook_command(program);
   add_monitoring_command(program);
   add_conflicts_command(program);
   add_history_command(program);
@@ -31,8 +32,10 @@ void add_all_commands(Command program) {
   add_wait_command(program);
   add_verify_command(program);
   add_explain_command(program);
+  add_backlog_command(program);
   add_doctor_command(program);
   add_folder_command(program);
+  add_ignore_command(program);
   add_drain_command(program);
   add_resume_command(program);
   add_bootstrap_command(program);
@@ -44,12 +47,12 @@ std::span<const HelpGroup> help_groups() {
   // The first three have the commands that a newcomer needs.
   static constexpr HelpGroup kGroups[] = {
       {"Set up", "init invite join import lb"},
-      {"Monitor and troubleshoot", "status ui explain doctor conflicts"},
+      {"Monitor and troubleshoot", "status ui explain backlog doctor conflicts"},
       {"Recover files", "deleted restore rewind"},
       {"Manage servers", "drain resume restart cluster key"},
-      {"Manage folders and settings", "folder config verify"},
+      {"Manage folders and settings", "folder ignore config verify"},
       {"Manage the history", "history approve reject"},
-      {"Integrate with other programs", "wait events monitoring"},
+      {"Integrate with other programs", "wait events hook monitoring"},
   };
   return kGroups;
 }

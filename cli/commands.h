@@ -29,6 +29,7 @@ void add_lb_command(Command above);
 void add_status_command(Command above);
 void add_ui_command(Command above);
 void add_explain_command(Command above);
+void add_backlog_command(Command above);
 void add_doctor_command(Command above);
 void add_conflicts_command(Command above);
 
@@ -52,17 +53,20 @@ void add_bootstrap_command(Command above);
 
 // folders/
 void add_folder_command(Command above);
+void add_ignore_command(Command above);
 void add_config_command(Command above);
 void add_verify_command(Command above);
 
 // history/
 void add_history_command(Command above);
+void add_history_usage_command(Command history, std::string& folder);  // shares its --folder
 void add_approve_command(Command above);
 void add_reject_command(Command above);
 
 // integrate/
 void add_wait_command(Command above);
 void add_events_command(Command above);
+void add_hook_command(Command above);
 void add_monitoring_command(Command above);
 
 }  // namespace syncline

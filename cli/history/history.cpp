@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "cli/commands.h"
 #include "cli/history/purge.h"
 #include "cli/output.h"
 #include "cli/progress.h"
@@ -39,19 +40,27 @@ std::string render_history(const HistoryReply& history) {
   return out + without_answer(history.absent);
 }
 
-int show_history(const Context& context, HistoryRequest request) {
-  if (request.path.empty()) return usage_error("PATH is required");
-  TypedPaths typed(context, request.folder);
-  const auto history = typed.resolve(request.path).and_then([&] {
+int show_versions(const Context& context, const TypedPaths& typed, const HistoryRequest& request) {
+  const auto history = [&] {
     const ProgressDisplay progress(context, "asking the servers");
     return ask(context.home, request);
-  });
+  }();
   if (!history) return failed(history.error());
   const int status = tell(context, *history, render_history(*history));
   if (history->versions.empty() && !context.json)
     print("searched: " + target_text(history->folder, history->path) + '\n' +
           typed.hint_line(request.path));
   return status;
+}
+
+int show_history(const Context& context, HistoryRequest request) {
+  if (request.path.empty()) return usage_error("PATH is required");
+  TypedPaths typed(context, request.folder);
+  if (const Status read = typed.resolve(request.path); !read) return failed(read.error());
+  return typed.search(request.path, context.json, [&](const std::string& folder) {
+    request.folder = folder;
+    return show_versions(context, typed, request);
+  });
 }
 
 }  // namespace
@@ -64,6 +73,7 @@ void add_history_command(Command above) {
   command.option("PATH", request.path, kPathHelp);
   command.runs([&request](const Context& context) { return show_history(context, request); });
   add_purge_command(command, request);
+  add_history_usage_command(command, request.folder);
 }
 
 }  // namespace syncline

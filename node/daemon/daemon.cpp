@@ -6,15 +6,17 @@
 #include "node/daemon/cluster/discovery.h"
 #include "node/daemon/cluster/previews.h"
 #include "node/daemon/commands/arrivals.h"
+#include "node/daemon/commands/backlog_pages.h"
 #include "node/daemon/commands/cluster_settings.h"
 #include "node/daemon/commands/conflict_commands.h"
-#include "node/daemon/commands/deleted_files.h"
 #include "node/daemon/commands/erasures.h"
 #include "node/daemon/commands/explainer.h"
 #include "node/daemon/commands/folder_generations.h"
 #include "node/daemon/commands/folder_removals.h"
 #include "node/daemon/commands/history_commands.h"
+#include "node/daemon/commands/ignore_commands.h"
 #include "node/daemon/commands/losses.h"
+#include "node/daemon/commands/past_surveys.h"
 #include "node/daemon/commands/recoveries.h"
 #include "node/daemon/commands/refiller.h"
 #include "node/daemon/commands/verifier.h"
@@ -24,7 +26,7 @@
 #include "node/daemon/monitoring/disk_gauge.h"
 #include "node/daemon/monitoring/folder_copies.h"
 #include "node/daemon/monitoring/history_space.h"
-#include "node/daemon/monitoring/hook.h"
+#include "node/daemon/monitoring/hooks.h"
 #include "node/daemon/monitoring/server_watch.h"
 #include "node/daemon/monitoring/status_reporter.h"
 #include "node/daemon/run.h"
@@ -90,10 +92,10 @@ class Daemon final : private ControlHandler {
   MemberDriver members_{home_, driver_};
   Folders folders_{home_, loop_, executor_, driver_};
   EventLog events_{home_, driver_, members_, folders_};
-  Hook hook_{Hook::Lane::files, home_.config.hook, loop_, driver_, folders_, events_};
-  Hook alarm_hook_{Hook::Lane::alarms, home_.config.hook, loop_, driver_, folders_, events_};
+  Hooks hooks_{home_, loop_, driver_, folders_, events_};
   Activity activity_{driver_};
-  Admissions admissions_{home_, driver_, members_, [this] { return folders_.all().front()->home; }};
+  Admissions admissions_{home_, driver_, members_, [this] { return folders_.all().front()->home; },
+                         [this] { return folders_after_the_first(folders_, members_, links_); }};
   Links links_{home_, loop_, driver_, members_, admissions_};
   LoopScheduler scheduler_{loop_, executor_};
   Addresses addresses_{home_, scheduler_, members_, links_};
@@ -114,9 +116,10 @@ class Daemon final : private ControlHandler {
                      links_,  explainer_, [this] { return status(false); }};
   ConflictCommands conflicts_{loop_, scheduler_, driver_, members_, folders_, links_, arrivals_};
   Erasures erasures_{loop_, scheduler_, driver_, members_, folders_, links_};
-  HistoryCommands history_{driver_, members_, folders_};
-  DeletedFiles deleted_{driver_, members_, folders_};
+  HistoryCommands history_{loop_, driver_, members_, folders_};
   Recoveries recoveries_{{driver_, members_, folders_, links_, arrivals_}};
+  PastSurveys surveys_{loop_, driver_, folders_};
+  BacklogPages backlog_{home_, driver_, members_, folders_, links_};
   Alarms alarms_{driver_, members_, folders_, events_};
   Verifier verifier_{home_, loop_, scheduler_, driver_, members_, folders_, links_, owners_};
   FolderRemovals removals_{loop_, driver_, folders_};
@@ -179,8 +182,7 @@ Result<Daemon::End> Daemon::run() {
   if (Status s = driver_.open(home_, kv_options()); !s) return tl::unexpected(s.error());
   members_.open(driver_.index(), driver_.replica());
   events_.open();
-  hook_.open();
-  alarm_hook_.open();
+  hooks_.open();
   activity_.open();
   owners_.open();
   folders_.load();
@@ -239,7 +241,6 @@ void Daemon::turn() {
   arrivals_.poll();
   recoveries_.poll();
   history_.poll();
-  deleted_.poll();
   erasures_.poll();
   alarms_.poll();
   availability_.poll();
@@ -257,8 +258,7 @@ void Daemon::turn() {
   // uploads have gone first
   activity_.poll();
   events_.poll();
-  alarm_hook_.poll();
-  hook_.poll();
+  hooks_.poll();
   if (driver_.has_events() || driver_.has_deferred() || members_.dirty()) loop_.post([] {});
   const std::uint64_t now = current_time().mono_ms, due = driver_.replica().next_tick_ms();
   tick_.set(Clock::now() + std::chrono::milliseconds(due > now ? due - now : 0));
@@ -351,16 +351,15 @@ void Daemon::execute(Effect& effect) {
 }
 
 StatusReply Daemon::status(bool thorough) {
-  const std::vector<NodeProblem> problems{
+  std::vector<NodeProblem> problems{
       {ProblemKind::disk_full, disks_.problem()},
       {ProblemKind::disk_full, history_space_advice(driver_, folders_, disks_)},
       {ProblemKind::index_space, disks_.index_problem()},
-      {ProblemKind::hook, hook_.problem()},
-      {ProblemKind::hook, alarm_hook_.problem()},
       {ProblemKind::health_port, health_port_.problem()},
       {ProblemKind::discovery, discovery_.problem()},
       {ProblemKind::readable_key, discovery_.mode_problem()},
       {ProblemKind::refused_uploads, barriers_.refusal_problem()}};
+  for (const std::string& text : hooks_.problems()) problems.push_back({ProblemKind::hook, text});
   StatusReply reply =
       status_.report(availability_.ready(), http_->local_address(), problems, thorough);
   reply.disk = disks_.read();
@@ -377,8 +376,12 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
   const Handlers handlers{
       [&](const StatusRequest&) { answer(status(true)); },
       [&](const EventsRequest& r) { events_.follow(r, answer); },
+      [&](const HookTestRequest& r) { hooks_.test(r, answer); },
+      [&](const BacklogRequest& r) { answer(backlog_.page(r)); },
+      [&](const UsageRequest& r) { surveys_.usage(r, answer); },
+      [&](const ChunkedUploadsRequest&) { surveys_.chunked_uploads(answer); },
       [&](const UiRequest&) { answer(http_->open_page()); },
-      [&](const ReadyRequest&) { answer(availability_.ready()); },
+      [&](const ReadyRequest& r) { answer(availability_.ready(r)); },
       [&](const DrainRequest& r) { availability_.drain(r, answer); },
       [&](const ResumeRequest& r) { availability_.resume(r, answer); },
       [&](const HandOverRequest&) { handover_.before_shutdown(answer); },
@@ -393,10 +396,11 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
       [&](const KeyRevokeRequest& r) { admissions_.revoke(r, answer); },
       [&](const ConflictsRequest& r) { conflicts_.list(r, answer); },
       [&](const ConflictShowRequest& r) { conflicts_.show(r, answer); },
+      [&](const ConflictDiffRequest& r) { conflicts_.diff(r, answer); },
       [&](const ConflictRestoreRequest& r) { conflicts_.restore(r, answer); },
       [&](const ConflictDropRequest& r) { conflicts_.drop(r, answer); },
       [&](const HistoryRequest& r) { history_.list(r, answer); },
-      [&](const DeletedRequest& r) { deleted_.list(r, answer); },
+      [&](const DeletedRequest& r) { history_.list(r, answer); },
       [&](const RewindRequest& r) { recoveries_.rewind(r, answer); },
       [&](const LocateRequest& r) { answer(CommandPaths(driver_, folders_).describe(r)); },
       [&](const PurgeRequest& r) { erasures_.purge(r, answer); },
@@ -419,6 +423,13 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
       [&](const FolderPauseRequest& r) { answer(folders_.pause(r)); },
       [&](const FolderResumeRequest& r) { answer(folders_.resume(r)); },
       [&](const LossesRequest& r) { survey_losses(r, folders_, driver_, scheduler_, answer); },
+      [&](const IgnoreListRequest& r) { answer(list_ignore_rules(r, folders_)); },
+      [&](const IgnoreEditRequest& r) {
+        change_ignore_rules(r, folders_, driver_, scheduler_, answer);
+      },
+      [&](const IgnoreCheckRequest& r) {
+        check_ignored_path(r, folders_, driver_, scheduler_, answer);
+      },
       [&](const RefillRequest& r) { refiller_.refill(r, answer); },
       [&](const RevertRequest& r) { answer(folders_.revert(r)); }};
   std::visit(handlers, request);

@@ -7,6 +7,7 @@
 #include "node/folder/recovery/tree_origin.h"
 #include "node/folder/store_cleanup.h"
 #include "node/replica/api/rollback_keys.h"
+#include "protocol/folder_place.h"
 #include "protocol/rule.h"
 #include "protocol/text/text.h"
 
@@ -292,7 +293,7 @@ void ChangeDetector::stop(const std::string& reason, bool needs_full_scan) {
   if (is_paused()) return;
   if (const auto folder = open(); folder && in_service()) marker_.restores.on_stop(*folder->fs);
   reopen_delay_ = needs_full_scan ? kReopenWithScan : kReopen;
-  transition(LifeEvent::fault, reason);
+  transition(LifeEvent::fault, with_folder_in_advice(reason, options().name));
 }
 
 // Closes a paused folder, after its jobs have ended and their files are synced. The index's next

@@ -32,7 +32,7 @@ void withhold_node_reasons(auto& node) {
 void withhold_problems(std::vector<ProblemStatus>& problems) {
   for (ProblemStatus& each : problems) {
     each.path.clear();
-    each.problem = traits_of(each.kind).advice;
+    each.problem = with_folder_in_advice(std::string(traits_of(each.kind).advice), each.folder);
   }
 }
 

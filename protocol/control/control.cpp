@@ -17,9 +17,9 @@ std::string_view request_name(const ControlRequest& request) {
       "show",          "restore",        "drop",          "wait",    "revert",        "drain",
       "resume",        "leave",          "evict",         "address", "verify",        "folder_add",
       "folder_remove", "folder_pause",   "folder_resume", "history", "rewind",        "purge",
-      "approve",       "folder_preview", "events",        "ui",      "deleted",       "keys",
+      "approve",       "folder_preview", "events",        "ui",      "deleted", "hook_test", "backlog", "history_usage", "chunked_uploads",       "keys",
       "key_issue",     "key_revoke",     "begin",         "explain", "folder_refill", "losses",
-      "hand_over",     "locate"};
+      "ignore_list", "ignore_edit", "ignore_check", "hand_over",     "locate",         "diff"};
   return words[request.index()];
 }
 
@@ -192,6 +192,7 @@ template Result<KeysReply> decode_reply(std::string_view);
 template Result<KeyReply> decode_reply(std::string_view);
 template Result<ConflictsReply> decode_reply(std::string_view);
 template Result<ConflictShowReply> decode_reply(std::string_view);
+template Result<DiffReply> decode_reply(std::string_view);
 template Result<RestoreReply> decode_reply(std::string_view);
 template Result<DropReply> decode_reply(std::string_view);
 template Result<WaitReply> decode_reply(std::string_view);
@@ -207,8 +208,14 @@ template Result<HistoryReply> decode_reply(std::string_view);
 template Result<RewindReply> decode_reply(std::string_view);
 template Result<ApproveReply> decode_reply(std::string_view);
 template Result<DeletedReply> decode_reply(std::string_view);
+template Result<HookTestReply> decode_reply(std::string_view);
+template Result<BacklogReply> decode_reply(std::string_view);
+template Result<UsageReply> decode_reply(std::string_view);
+template Result<ChunkedUploadsReply> decode_reply(std::string_view);
 template Result<ExplainReply> decode_reply(std::string_view);
-template Result<OrderReply> decode_reply(std::string_view);
+template Result<IgnoreListReply> decode_reply(std::string_view);
+template Result<IgnoreEditReply> decode_reply(std::string_view);
+template Result<IgnoreCheckReply> decode_reply(std::string_view);
 template Result<LocateReply> decode_reply(std::string_view);
 template Result<PurgeReply> decode_reply(std::string_view);
 
@@ -223,6 +230,12 @@ std::string json_text(const ControlReply& reply, int indent) {
   Json object = std::visit([](const auto& r) { return json::to_json(r); }, reply);
   if (std::holds_alternative<ConflictsReply>(reply)) return line(object["conflicts"], indent);
   return line(object, indent);
+}
+
+std::string json_text(const std::vector<ServerBacklog>& servers) {
+  Json list = Json::array();
+  for (const ServerBacklog& server : servers) list.push_back(json::to_json(server));
+  return line(list, 2);
 }
 
 std::string folders_json(const StatusReply& status) {

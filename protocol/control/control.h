@@ -5,8 +5,11 @@
 #include <variant>
 #include <vector>
 
+#include "protocol/control/backlog.h"
 #include "protocol/control/conflicts.h"
 #include "protocol/control/explain.h"
+#include "protocol/control/hook_test.h"
+#include "protocol/control/ignore.h"
 #include "protocol/control/keys.h"
 #include "protocol/control/losses.h"
 #include "protocol/control/monitoring.h"
@@ -15,7 +18,9 @@
 #include "protocol/control/refill.h"
 #include "protocol/control/settings.h"
 #include "protocol/control/status.h"
+#include "protocol/control/usage.h"
 #include "protocol/error.h"
+#include "protocol/folder_place.h"
 #include "protocol/record.h"
 
 // The requests of the command line and the node's replies. Each is one line of JSON on the socket
@@ -51,6 +56,7 @@ struct ReadyReply {
 };
 struct ReadyRequest {
   using Reply = ReadyReply;
+  std::vector<std::string> folders{};  // names: judge as if the node had only these; empty: all
   bool operator==(const ReadyRequest&) const = default;
 };
 
@@ -79,6 +85,7 @@ struct InviteReply {
   std::string token;  // secret: never log it
   WallTime expires;
   std::uint32_t uses = 1;
+  std::vector<FolderPlace> more_folders{};  // those that `join` does not set up
   bool operator==(const InviteReply&) const = default;
 };
 struct InviteRequest {
@@ -303,15 +310,16 @@ using ControlRequest =
                  EvictRequest, AddressRequest, VerifyRequest, FolderAddRequest, FolderRemoveRequest,
                  FolderPauseRequest, FolderResumeRequest, HistoryRequest, RewindRequest,
                  PurgeRequest, ApproveRequest, FolderPreviewRequest, EventsRequest, UiRequest,
-                 DeletedRequest, KeysRequest, KeyIssueRequest, KeyRevokeRequest, BootstrapRequest,
-                 ExplainRequest, RefillRequest, LossesRequest, HandOverRequest, LocateRequest>;
+                 DeletedRequest, HookTestRequest, BacklogRequest, UsageRequest, ChunkedUploadsRequest, KeysRequest, KeyIssueRequest, KeyRevokeRequest, BootstrapRequest,
+                 ExplainRequest, RefillRequest, LossesRequest, IgnoreListRequest, IgnoreEditRequest, IgnoreCheckRequest, HandOverRequest, LocateRequest,
+                 ConflictDiffRequest>;
 using ControlReply =
     std::variant<Done, ConfigReply, StatusReply, ReadyReply, MembersReply, InviteReply,
                  ConflictsReply, ConflictShowReply, RestoreReply, DropReply, WaitReply, RevertReply,
                  DrainReply, EvictReply, AddressReply, VerifyReply, FolderReply, HistoryReply,
-                 RewindReply, OrderReply, PreviewReply, EventsReply, UiReply, DeletedReply,
+                 RewindReply, PreviewReply, EventsReply, UiReply, DeletedReply, HookTestReply, BacklogReply, UsageReply, ChunkedUploadsReply,
                  ApproveReply, KeysReply, KeyReply, ExplainReply, RefillReply, LossesReply,
-                 LocateReply, PurgeReply>;
+                 IgnoreListReply, IgnoreEditReply, IgnoreCheckReply, LocateReply, PurgeReply, DiffReply>;
 
 // Convert to and from lines without their newline. Decoding fails with Error::invalid, or with the
 // error that a reply carries. A reply above limits::control_reply_bytes is encoded as Error::full.
@@ -333,6 +341,7 @@ struct SetupReport {
   std::string home, folder, listen, http;
   std::string inviter{};  // the name of the member that answered; empty for `init`
   bool changed = true;    // false if an earlier command had made this home
+  std::vector<FolderPlace> more_folders{};  // the cluster's folders that this server still lacks
 };
 std::string json_text(const SetupReport& report);
 Result<SetupReport> parse_setup_report(std::string_view json);  // fails with Error::invalid

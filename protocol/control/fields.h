@@ -3,10 +3,12 @@
 
 #include "protocol/control/control.h"
 #include "protocol/control/history_fields.h"
+#include "protocol/control/ignore_fields.h"
 #include "protocol/control/json.h"
 #include "protocol/control/purge_fields.h"
 #include "protocol/control/recovery_fields.h"
 #include "protocol/control/settings_fields.h"
+#include "protocol/control/survey_fields.h"
 #include "protocol/limits.h"
 
 // The JSON names of the fields of every request and reply. Private to protocol/control/.
@@ -212,9 +214,14 @@ void fields(Io& io, T& v) {
   io("members", v.members, limits::known_members);
 }
 
+template <class Io, json::Is<FolderPlace> T>
+void fields(Io& io, T& v) {
+  io("name", v.name, limits::name_bytes), io("path", v.path, limits::control_path_bytes);
+}
 template <class Io, json::Is<InviteReply> T>
 void fields(Io& io, T& v) {
   io("token", v.token, limits::token_bytes), io("expires", v.expires), io("uses", v.uses);
+  io("more_folders", v.more_folders, limits::folders);
 }
 
 template <class Io, json::Is<KeyStatus> T>
@@ -248,12 +255,19 @@ template <class Io, json::Is<ConflictEntry> T>
 void fields(Io& io, T& v) {
   io("id", v.id), io("folder", v.folder), io("path", v.path, limits::path_bytes),
       io("winner", v.winner);
-  io("loser", v.loser), io("detected", v.detected);
+  io("loser", v.loser), io("detected", v.detected), io("origin", v.origin);
 }
 template <class Io, json::Is<ConflictsReply> T>
 void fields(Io& io, T& v) {
   io("conflicts", v.conflicts, limits::conflicts_listed), io("total", v.total);
   io("folders", v.folders, limits::folders), io("next", v.next, 2 * limits::control_path_bytes);
+  io("matching", v.matching);
+}
+template <class Io, json::Is<DiffReply> T>
+void fields(Io& io, T& v) {
+  auto& d = v.difference;
+  io("conflict", v.conflict), io("same", d.same), io("text", d.text), io("compared", d.compared);
+  io("hunks", d.hunks, limits::control_reply_bytes), io("note", d.note);
 }
 template <class Io, json::Is<ConflictShowReply> T>
 void fields(Io& io, T& v) {
@@ -285,7 +299,7 @@ void fields(Io& io, T& v) {
   io("node", v.node), io("id", v.id), io("cluster", v.cluster), io("home", v.home),
       io("folder", v.folder);
   io("listen", v.listen), io("http", v.http), io("inviter", v.inviter, limits::node_name_bytes);
-  io("changed", v.changed);
+  io("changed", v.changed), io("more_folders", v.more_folders, limits::folders);
 }
 
 template <class Io, json::Is<WaitReply> T>
@@ -316,8 +330,12 @@ void fields(Io& io, T& v) {
   io("notes", v.notes, limits::history_listed), io("deletion", v.deletion);
 }
 
+template <class Io, json::Is<ReadyRequest> T>
+void fields(Io& io, T& v) {
+  io("folders", v.folders, limits::folders);
+}
 template <class Io, class T>
-requires json::Is<T, StatusRequest> || json::Is<T, ReadyRequest> || json::Is<T, MembersRequest> ||
+requires json::Is<T, StatusRequest> || json::Is<T, MembersRequest> ||
     json::Is<T, HandOverRequest> || json::Is<T, BootstrapRequest>
 void fields(Io&, T&) {}
 template <class Io, json::Is<ResumeRequest> T>
@@ -395,7 +413,13 @@ template <class Io, json::Is<ConflictsRequest> T>
 void fields(Io& io, T& v) {
   io("folder", v.folder, limits::name_bytes), io("limit", v.limit, limits::conflicts_listed);
   io("names", v.names, limits::conflict_names), io("paged", v.paged);
-  io("after", v.after, 2 * limits::control_path_bytes);
+  io("after", v.after, 2 * limits::control_path_bytes), io("newest_first", v.newest_first);
+  io("offset", v.offset, limits::conflicts_listed), io("search", v.search);
+}
+template <class Io, json::Is<ConflictDiffRequest> T>
+void fields(Io& io, T& v) {
+  io("id", v.id, limits::name_bytes), io("brief", v.brief);
+  fields(io, v.choice);
 }
 template <class Io, json::Is<ConflictShowRequest> T>
 void fields(Io& io, T& v) {

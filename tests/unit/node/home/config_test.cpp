@@ -15,6 +15,16 @@ constexpr const char* kLeast = "name = \"web1\"\n[folders.up]\npath = \"/srv/upl
 
 Result<Config> parse(const std::string& text) { return parse_config(text, "home/config.toml"); }
 
+TEST(Config, AFileFromWindowsPowerShellIsReadAndEdited) {
+  std::string utf16 = "\xff\xfe";
+  for (const char c : std::string_view(kLeast)) utf16 += {c, '\0'};
+  EXPECT_EQ(parse(utf16).value_or(Config{}), *parse(kLeast));
+  FolderSettings media;
+  media.path = "/srv/media";
+  EXPECT_EQ(with_folder(utf16, "config.toml", "media", media).value_or("refused"),
+            *with_folder(kLeast, "config.toml", "media", media));
+}
+
 TEST(Config, MissingSettingsHaveTheirDefaults) {
   const auto c = parse(kLeast);
   ASSERT_TRUE(c) << c.error().message;
