@@ -35,6 +35,7 @@ import rows_links  # noqa: E402
 import rows_recovery  # noqa: E402
 import rows_million  # noqa: E402
 import rows_removal  # noqa: E402
+import rows_sharing  # noqa: E402
 import rows_site  # noqa: E402
 import rows_upload  # noqa: E402
 import rows_versions  # noqa: E402
@@ -53,6 +54,7 @@ ROWS = (
     *rows_versions.ROWS,
     *rows_links.ROWS,
     *rows_site.ROWS,
+    *rows_sharing.ROWS,
     *rows_upload.ROWS[2:],
     *rows_burst.ROWS,
     *rows_deploy.ROWS,

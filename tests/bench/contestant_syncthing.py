@@ -80,10 +80,9 @@ class Syncthing(Contestant):
             )
 
     def _identity(self, host, home):
-        output = self.run(
-            host, ["syncthing", "generate", f"--home={home}", "--no-default-folder"], HOME=str(home)
-        )
-        return re.search(r"([A-Z2-7]{7}(?:-[A-Z2-7]{7}){7})", output).group(1)
+        # The configuration that this writes is replaced, and with it any default folder.
+        self.run(host, ["syncthing", "generate", f"--home={home}"], HOME=str(home))
+        return re.search(r"[A-Z2-7]{7}(?:-[A-Z2-7]{7}){7}", (home / "config.xml").read_text())[0]
 
     def _get(self, n, path):
         request = urllib.request.Request(

@@ -86,7 +86,7 @@ class Namespaces:
 
     def __init__(self, count, mbit=0):
         self._rates = mbit if isinstance(mbit, tuple) else (mbit,) * count
-        self._names = []
+        self._names, self._lines = [], []
         self.hosts = []
         try:
             self._add_hosts(count)
@@ -148,6 +148,18 @@ class Namespaces:
             other,
         )
 
+    def _start_line(self, arguments, *namespaces):
+        """Joins two namespaces by wan_line, which gives each of them an eth0."""
+        line = subprocess.Popen(
+            [*map(str, arguments), *(f"/run/netns/{name}" for name in namespaces)],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            text=True,
+        )
+        self._lines.append(line)
+        if line.stdout.readline() != "ready\n":
+            raise OSError("the line could not be set up: its reason is above")
+
     def _bring_up(self, host):
         _ip("-n", host.namespace, "addr", "add", f"{host.address}/24", "dev", "eth0")
         _ip("-n", host.namespace, "link", "set", "eth0", "up")
@@ -174,6 +186,10 @@ class Namespaces:
         _ip("-n", self.hosts[0].namespace, "link", "set", "eth0", "up" if up else "down")
 
     def close(self):
+        while self._lines:
+            line = self._lines.pop()
+            line.stdin.close()  # it ends with its input
+            line.wait(10)
         for host in self.hosts:
             host.close()
         for name in self._names:
@@ -187,14 +203,14 @@ class Wan(Namespaces):
     """
 
     def __init__(self, program, mbit, rtt_ms, loss_percent, queue_ms=20, count=2, near=1):
-        self._line, self._near = None, near
-        self._arguments = [program, str(mbit), str(rtt_ms), str(loss_percent), str(queue_ms)]
+        self._near = near
+        self._arguments = [program, mbit, rtt_ms, loss_percent, queue_ms]
         super().__init__(count)
 
     def _join_hosts(self):
         sides = self.hosts[: self._near], self.hosts[self._near :]
         ends = [self._add_bridge(side) if len(side) > 1 else side[0].namespace for side in sides]
-        self._start_line(*ends)
+        self._start_line(self._arguments, *ends)
         for number, (side, end) in enumerate(zip(sides, ends)):
             if len(side) > 1:
                 self._route(end, f"10.77.0.{253 + number}", sides[1 - number])
@@ -208,21 +224,23 @@ class Wan(Namespaces):
         for setting in ("ip_forward", "conf/br0/proxy_arp"):
             _ip("netns", "exec", router, "sh", "-c", f"echo 1 >/proc/sys/net/ipv4/{setting}")
 
-    def _start_line(self, *namespaces):
-        self._line = subprocess.Popen(
-            [*self._arguments, *(f"/run/netns/{name}" for name in namespaces)],
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            text=True,
-        )
-        if self._line.stdout.readline() != "ready\n":
-            raise OSError("the line could not be set up: its reason is above")
 
-    def close(self):
-        if self._line:
-            self._line.stdin.close()  # it ends with its input
-            self._line.wait(10)
-        super().close()
+class Star(Namespaces):
+    """Each host has a line of its own to a router, so all pairs have the same round trip. `mbit`
+    has one rate for each host.
+    """
+
+    def __init__(self, program, mbit, rtt_ms, queue_ms=20):
+        self._arguments = [[program, rate, rtt_ms / 2, 0, queue_ms] for rate in mbit]
+        super().__init__(len(mbit))
+
+    def _join_hosts(self):
+        router = self._add_namespace("router")
+        _ip("netns", "exec", router, "sh", "-c", "echo 1 >/proc/sys/net/ipv4/ip_forward")
+        for number, (host, arguments) in enumerate(zip(self.hosts, self._arguments), 1):
+            self._start_line(arguments, host.namespace, router)
+            _ip("-n", router, "link", "set", "eth0", "name", f"port{number}", "up")
+            _ip("-n", router, "route", "add", host.address, "dev", f"port{number}")
 
 
 def _counters(interface, table):

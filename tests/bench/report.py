@@ -72,6 +72,8 @@ FIGURES = {
     "scan_s": ("scan done after", seconds, False),
     "files_s": ("scan", lambda v: f"{v:,.0f} files/s", True),
     "times": ("time of one peer", lambda v: f"x {v:.2f}", False),
+    "copy_times": ("time of one copy", lambda v: f"x {v:.2f}", False),
+    "slowest_s": ("the last server", seconds, False),
     "copies": ("uplink", lambda v: f"{v:.2f} copies", False),
     "deleted_times": ("deleted", lambda v: f"x {v:.1f}", False),
     "restore_times": ("restore", lambda v: f"x {v:.1f}", False),

@@ -51,7 +51,7 @@ class WanSmall(Small):
 
 
 class FanOut(Row):
-    """Has no goal: the writer sends a copy to each peer, as with rsync."""
+    """Has no goal: those of several receivers are in rows_sharing.py."""
 
     name = "fan-out"
     stage = "fan"

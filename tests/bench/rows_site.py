@@ -45,13 +45,16 @@ def bytes_of(files):
     return sum(file.size for file in files)
 
 
-def wait_files(contestant, files, patience):
-    """Returns perf_counter() at the moment when every receiver has all the files."""
+def wait_files(contestant, files, patience, folders=None):
+    """Returns perf_counter() at the moment when every receiver, or each of `folders`, has all the
+    files.
+    """
     expected = {}
     for file in files:
         directory, name = os.path.split(file.path)
         expected.setdefault(directory, set()).add(name)
-    return max(judge.wait_listing(expected, folder, patience) for folder in contestant.folders[1:])
+    folders = folders or contestant.folders[1:]
+    return max(judge.wait_listing(expected, folder, patience) for folder in folders)
 
 
 def check(contestant, files):
@@ -142,7 +145,7 @@ class GigabitAlbum(MovedAlbum):
 
 class DistantAlbum(MovedAlbum):
     """The writer is behind the line, and the receivers are next to each other. 100 % of the line is
-    the time for one copy, so three servers cannot pass 50 %.
+    the time for one copy.
     """
 
     key = "line_percent"
@@ -295,13 +298,16 @@ class Join(SiteRow):
 
     goals = (NEAR_RSYNC,)
 
+    def files(self, run):
+        return model_site.archive(self.sizes.join_photos, run)
+
     def title(self):
-        files = model_site.archive(self.sizes.join_photos, "")
+        files = self.files("")
         who = "one empty server joins" if self.servers == 2 else "two empty servers join"
         return f"{who} {len(files):,} photos ({bytes_of(files) / MIB:,.0f} MiB)"
 
     def measure(self, bench, contestant, run):
-        files = model_site.archive(self.sizes.join_photos, run)
+        files = self.files(run)
         model_site.write(contestant.folders[0], files)
         contestant.start_first()
         flush()

@@ -5,6 +5,7 @@ import network
 import rows_barrier
 import rows_deploy
 import rows_removal
+import rows_sharing
 import rows_site
 from contestant import Failed
 from contestant_rsync import Lsyncd, Rsync, RsyncCompressed, RsyncPull, RsyncSsh
@@ -72,6 +73,7 @@ class Stages:
         self._running[name, stage] = contestant
         if stage not in (
             *rows_site.JOINS,
+            rows_sharing.JOIN_STAGE,
             "million-join",
             rows_removal.STAGE,
         ):  # there the row starts the nodes itself
@@ -96,6 +98,14 @@ class Stages:
         if stage == rows_site.GIGABIT_FARM:
             self._need_namespaces()
             return network.Namespaces(3, GIGABIT)
+        if lines := rows_sharing.STAGES.get(stage):
+            if any(lines.mbit):
+                self._need_namespaces()
+            if lines.rtt_ms:
+                return network.Star(self._wan_line(), lines.mbit, lines.rtt_ms)
+            if self.namespaces:
+                return network.Namespaces(len(lines.mbit), lines.mbit)
+            return network.Loopback(len(lines.mbit))
         if line := rows_deploy.LINES.get(stage):
             self._need_namespaces()
             return network.Wan(self._wan_line(), **line)
