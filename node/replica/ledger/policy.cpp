@@ -157,7 +157,8 @@ bool Policy::has_synced_child(const std::string& directory) const {
 bool Policy::has_only_held(const std::string& directory) const {
   // If all paths below are deleted, only a pending one can be removable. A huge directory that has
   // gone is then judged without reading its tombstones.
-  if (SHORTCUT(has_rules() && directory.size() + 1 < kPathHeadBytes &&
+  if (SHORTCUT(index_.counts(folder_).tombstones > kPageEntries && has_rules() &&
+               directory.size() + 1 < kPathHeadBytes &&
                !index_.has_live_child(folder_, directory))) {
     const auto pending = index_.pending(folder_, directory, 1);
     if (pending.empty() || !is_below(pending.front(), directory)) return true;

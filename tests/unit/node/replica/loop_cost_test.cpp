@@ -71,7 +71,7 @@ TEST_F(LoopCostTest, ARemovedDirectoryOfIgnoredFilesIsJudgedByItsChildrenAlone) 
 }
 
 TEST_F(LoopCostTest, ADirectoryThatIgnoredFilesKeepIsJudgedWithoutItsTombstones) {
-  constexpr std::size_t kFiles = 100;
+  constexpr std::size_t kFiles = core::kPageEntries + 1;
   begin_counting("*.tmp\n");
   make_directory("d");
   for (std::size_t n = 0; n < kFiles; ++n) {
