@@ -268,10 +268,10 @@ class Scripted(Farm):
         for kind, most in MOST_DIRECTIVES.items():
             lines = added(self.generate(kind)["parts"][0]["text"])
             self.assertLessEqual(len(re.findall(r"(?m)^ *\w", lines)), most, kind)
-        for kind in ("haproxy", "nginx"):
-            self.assert_the_page_shows(
-                self.generate(kind)["parts"][0]["text"], "cli/manual/balancer.md"
-            )
+        # tutorial_test.py does the same for HAProxy's lines.
+        self.assert_the_page_shows(
+            self.generate("nginx")["parts"][0]["text"], "cli/manual/balancer.md"
+        )
 
     def assert_the_page_shows(self, real, page):
         for old, new in (
