@@ -42,6 +42,7 @@ bool Fetcher::start(FetchRequest request) {
                        ? priority_of_awaited_transfer(fetch.request.size)
                        : fetch.request.priority;
   choose_peer(fetch);
+  partners_.withdraw(fetch.request.hash);  // the file of an earlier attempt may be gone
   start_sharing(fetch);
   resume(fetch);
   return true;
@@ -456,6 +457,7 @@ void Fetcher::drop_staged(const Hash128& hash) {
 void Fetcher::on_link_up() {
   for (auto& [hash, fetch] : fetches_) {
     if (fetch.peer.is_zero()) fetch.tried.clear();
+    start_sharing(fetch);
     // An archive may have been chosen only because no better peer was connected yet. Choose again
     // if nothing has been requested from it.
     const Peer* chosen = peers_.greeted(fetch.peer);

@@ -136,6 +136,7 @@ class Fetcher {
     Bytes delta{};
     std::uint64_t progress_ms = 0;
     std::optional<SharePlan> plan{};  // set while the fetch is shared
+    bool is_first_attempt = true;     // only that is shared
     bool has_partners_bytes = false;  // not all of the staging file has come from `peer`
 
     bool is_delta() const { return !request.delta_base.is_zero(); }

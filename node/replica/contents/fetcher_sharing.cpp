@@ -3,18 +3,21 @@
 
 namespace syncline::core {
 
+// Call this again when a peer has connected, because servers that join together meet their source
+// before each other.
 void Fetcher::start_sharing(Fetch& fetch) {
   const FetchRequest& request = fetch.request;
-  partners_.withdraw(request.hash);  // the file of an earlier attempt may be gone
-  if (!fetch.is_bulk() || request.purpose != FetchPurpose::apply ||
-      !partners_.can_share(request.version, fetch.peer))
+  if (fetch.plan || !fetch.is_first_attempt || !fetch.is_bulk() ||
+      request.purpose != FetchPurpose::apply || !partners_.can_share(request.version, fetch.peer))
     return;
   fetch.plan.emplace(request.hash, folder_.env.options.self);
   shared_[fetch.serial] = &fetch;
+  if (fetch.place) enqueue(fetch);
 }
 
 // What this node has offered stays available, until the contents leave staging.
 void Fetcher::stop_sharing(Fetch& fetch) {
+  fetch.is_first_attempt = false;
   const auto plan = std::exchange(fetch.plan, std::nullopt);
   if (!plan) return;
   shared_.erase(fetch.serial);
