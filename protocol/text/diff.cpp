@@ -136,14 +136,14 @@ Difference compare_versions(std::string_view current, std::string_view loser, bo
   const ComparedText b = prepare_for_diff(loser);
   if (a.text.find('\0') != std::string::npos || b.text.find('\0') != std::string::npos)
     return {.note = "the contents differ"};
-  auto hunks = unified_hunks(a.text, b.text);
-  if (!hunks) return {.text = true, .compared = false, .note = hunks.error()};
+  Difference lines = unified_hunks(a.text, b.text);
+  if (!lines.compared) return lines;
   std::vector<std::string> notes = notes_on_form(a, b);
-  if (hunks->empty()) notes.insert(notes.begin(), "the versions differ, but not in their text");
-  if (brief && !abridge_hunks(*hunks))
+  if (lines.same) notes.insert(notes.begin(), "the versions differ, but not in their text");
+  if (brief && !abridge_hunks(lines.hunks))
     notes.emplace_back("not all differences are shown here; see: syncline conflicts diff");
   return {.text = true,
-          .hunks = visible_text(*hunks),
+          .hunks = visible_text(lines.hunks),
           .note = fmt::format("{}", fmt::join(notes, "; "))};
 }
 

@@ -1,7 +1,6 @@
 #pragma once
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 // Compares two versions of a file for a person. The functions may take a second or two, and about
 // 200 bytes for each line, so they must not run on the event loop. Any thread.
@@ -23,10 +22,8 @@ struct Difference {
 // shortened to fit a web page: long lines lose their equal parts, and a long diff loses its end.
 Difference compare_versions(std::string_view current, std::string_view loser, bool brief);
 
-// Returns the hunks of a unified diff with three lines of context, or "" for equal texts.
-// Fails with a line that gives the reason: a text has more than a million lines, or the search for
-// the differences would take over about a second.
-tl::expected<std::string, std::string> unified_hunks(std::string_view old_text,
-                                                     std::string_view new_text);
+// The search behind compare_versions(). The hunks have three lines of context, and are not escaped.
+// It does not compare if a text has more than a million lines, or would take over about a second.
+Difference unified_hunks(std::string_view old_text, std::string_view new_text);
 
 }  // namespace syncline

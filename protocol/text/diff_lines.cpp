@@ -123,8 +123,10 @@ bool has_too_many_lines(std::string_view text) {
   return static_cast<std::size_t>(std::ranges::count(text, '\n')) > kMaxDiffLines;
 }
 
-tl::unexpected<std::string> not_compared(const std::string& why) {
-  return tl::unexpected("the versions differ, but their lines were not compared, because " + why);
+Difference not_compared(const std::string& why) {
+  return {.text = true,
+          .compared = false,
+          .note = "the versions differ, but their lines were not compared, because " + why};
 }
 
 void put_diff_line(std::string& out, char sign, std::string_view line) {
@@ -160,9 +162,8 @@ std::vector<Hunk> hunks_of_script(const EditScript& script) {
 
 }  // namespace
 
-tl::expected<std::string, std::string> unified_hunks(std::string_view old_text,
-                                                     std::string_view new_text) {
-  if (old_text == new_text) return "";
+Difference unified_hunks(std::string_view old_text, std::string_view new_text) {
+  if (old_text == new_text) return {.same = true, .text = true};
   if (has_too_many_lines(old_text) || has_too_many_lines(new_text))
     return not_compared("one has more than a million lines");
   const DiffLines a = split_for_diff(old_text), b = split_for_diff(new_text);
@@ -189,7 +190,7 @@ tl::expected<std::string, std::string> unified_hunks(std::string_view old_text,
     }
     out += hunk_head(x0, x - x0, y0, y - y0) + body;
   }
-  return out;
+  return {.text = true, .hunks = std::move(out)};
 }
 
 }  // namespace syncline

@@ -12,7 +12,7 @@ namespace {
 
 std::string hunks(std::string_view before, std::string_view after) {
   const auto diff = unified_hunks(before, after);
-  return diff ? *diff : diff.error();
+  return diff.compared ? diff.hunks : diff.note;
 }
 
 std::string numbered_lines(int first, int count, int step = 1) {
