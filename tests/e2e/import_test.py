@@ -301,6 +301,10 @@ class Oracle(e2e_case.ClusterTest):
         )
         for words in ([table], ["--client", table]):
             self.assertEqual([("/srv/up", ["- *.exe"])], self.imported(*words))
+        self.assertIn("uploads:4 was left out", self.farm.syncline("import", table).stdout)
+        with table.open("a") as file:
+            file.write("* * * * * root $RSYNC -a /srv/more/ web2:/srv/more/\n")
+        self.assertEqual(1, self.farm.syncline("import", table).returncode)
         table.write_text("#!/bin/sh\nrsync -a /srv/up/ web2:/srv/up/\n")
         self.assertIn(
             "uploads:2 is no line of a crontab", self.farm.syncline("import", table).stderr

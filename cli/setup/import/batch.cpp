@@ -43,12 +43,16 @@ class BatchState {
 
   // Returns true for a line that does nothing but set a variable.
   bool take(const std::string& line) {
-    const std::string lower = ascii_lower(line);
+    std::string lower = ascii_lower(line);
+    std::ranges::replace(lower, '\t', ' ');
     const std::vector<std::string> words = split_words(lower, Shell::cmd);
     const auto has = [&](const char* word) { return std::ranges::count(words, word) > 0; };
     if (lower.starts_with(':') || has("call") || has("endlocal")) variables_.clear();
-    if (lower.starts_with(')') && open_blocks_ > 0) --open_blocks_;
-    if (!words.empty() && words.back().ends_with('(')) ++open_blocks_;
+    if (lower.find_first_of("()") == 0 || has("if") || has("for") || lower.starts_with("if(")) {
+      const auto opened = std::ranges::count(lower, '(') - std::ranges::count(lower, ')');
+      open_blocks_ =
+          std::max(open_blocks_ + static_cast<int>(opened), lower.ends_with('(') ? 1 : 0);
+    }
     if (open_blocks_ == 0 && lower.starts_with("set ") && set(line.substr(4))) return true;
     if (lower.find("set ") != lower.npos)
       std::erase_if(variables_, [&](const auto& variable) {

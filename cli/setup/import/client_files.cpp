@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <sstream>
 
@@ -15,7 +16,7 @@
 namespace syncline {
 namespace {
 
-// Leaves out the jobs that do not mention rsync, because most crontabs have some.
+// Most crontabs also have jobs that do not mention rsync. Those are no reason to refuse.
 Result<std::vector<ClientLine>> rsync_lines_of_crontab(const std::string& text,
                                                        const std::string& file) {
   std::vector<ClientLine> jobs;
@@ -33,7 +34,7 @@ Result<std::vector<ClientLine>> rsync_lines_of_crontab(const std::string& text,
     if (cron_fields(fields) == 0)
       return fail(Error::Code::invalid,
                   where + " is no line of a crontab; of a script, give --client the rsync command");
-    if (line.find("rsync") != std::string::npos) jobs.push_back({line, Shell::sh, where});
+    jobs.push_back({line, Shell::sh, where, ascii_lower(line).find("rsync") == std::string::npos});
   }
   return jobs;
 }
@@ -70,7 +71,7 @@ Result<std::vector<ClientLine>> client_lines(const std::vector<std::string>& val
     const auto lines = has_batch_extension(value) ? rsync_lines_of_batch(*text, value)
                                                   : rsync_lines_of_crontab(*text, value);
     if (!lines) return tl::unexpected(lines.error());
-    if (lines->empty())
+    if (std::ranges::all_of(*lines, &ClientLine::is_other_job))
       return fail(Error::Code::invalid,
                   printable(value) + " has no rsync command; give the command itself to --client");
     all.insert(all.end(), lines->begin(), lines->end());

@@ -129,6 +129,9 @@ void add_note(ImportResult& result, const char* note) {
 
 void read_line(const ClientLine& line, const std::string& where, const ImportConf& conf,
                const ImportFiles& files, std::vector<Job>& jobs, ImportResult& result) {
+  if (line.is_other_job)
+    return result.notes.push_back(where +
+                                  " was left out; if it runs rsync, give that command to --client");
   const auto commands = line.text.size() <= limits::import_line_bytes
                             ? rsync_commands(line.text, line.shell)
                             : not_understood("it is too long");

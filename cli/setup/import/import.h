@@ -58,7 +58,8 @@ using ImportFiles = std::function<Result<std::string>(const std::string& name)>;
 struct ClientLine {
   std::string text;
   Shell shell = Shell::sh;
-  std::string where{};  // "pull.bat:7"; empty for a line that was typed
+  std::string where{};        // "pull.bat:7"; empty for a line that was typed
+  bool is_other_job = false;  // of a crontab; it is named, because it may hide an rsync
 };
 
 // `conf` is the text of the file named `file`. `files` reads the lists of rules that a job names.

@@ -57,6 +57,7 @@ Status add_file(std::string_view sign, const std::string& name, const ImportFile
   std::istringstream lines(list);
   for (std::string line; std::getline(lines, line);) {
     if (line.starts_with('#') || line.starts_with(';')) continue;
+    if (line.find_first_not_of(" \t") == line.npos) continue;
     if (const Status added = add_prefixed(sign, line, rules); !added) return added;
   }
   return {};

@@ -34,6 +34,8 @@ TEST(Batch, AVariableThatMayHaveAnotherValueIsRefused) {
        {"set X=\nif exist a set X=--exclude=a\n" + job, "set X=\nset X=--exclude=a && echo\n" + job,
         "set X=\necho && set \"X=--exclude=a\"\n" + job, "set X=\nset /p X=<rules.txt\n" + job,
         "if exist a (\nset X=--exclude=a\n) else (\nset X=\n)\n" + job,
+        "set X=\nif exist a ( rem all\nset X=--exclude=a\n)\n" + job,
+        "set X=\nif exist a set\tX=--exclude=a\n" + job,
         "set X=--exclude=a\ngoto copy\nset X=\n:copy\n" + job, "set X=\ncall rules.bat\n" + job,
         std::string("set X=a\nrsync -a --exclude=!X! app1::up/ /cygdrive/d/up/\n"),
         std::string("set X=a\nrsync -a \"--exclude=!X!\" app1::up/ /cygdrive/d/up/\n")})
