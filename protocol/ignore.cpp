@@ -44,7 +44,10 @@ IgnoreRules IgnoreRules::parse(std::string_view bytes, std::string_view folder_p
     out.problems_.push_back(
         {0, fmt::format("longer than {} bytes: the rest is left out", limits::ignore_file_bytes)});
   } else if (bytes.starts_with("\xff\xfe") && bytes.ends_with('\n')) {
-    // What `echo >>` has appended would pass for a Chinese name.
+    // What `echo >>` has appended would pass for a Chinese name, or spoil the whole file. It has no
+    // zero byte, while the line break or the ASCII letter before it ends with one.
+    const std::size_t end = std::max<std::size_t>((bytes.find_last_of('\0') + 1) / 2 * 2, 2);
+    text = decode_text(bytes.substr(0, end)) + '\n' + std::string(bytes.substr(end));
     out.problems_.push_back(
         {0, "it is in UTF-16, but its last lines are not; save the whole file as UTF-8"});
   }

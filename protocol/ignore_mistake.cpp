@@ -53,6 +53,18 @@ std::string without_outer_quotes(std::string_view text) {
   return std::string(text);
 }
 
+// A shell's habit: /"My Files"/x. A quote within a name, as in `it's "new".jpg`, is no mistake.
+std::string without_quoted_names(std::string_view pattern) {
+  std::string out;
+  for (std::size_t at = 0; at <= pattern.size();) {
+    const std::size_t end = std::min(pattern.find('/', at), pattern.size());
+    out += without_outer_quotes(pattern.substr(at, end - at));
+    out += pattern.substr(end, 1);
+    at = end + 1;
+  }
+  return out;
+}
+
 std::string without_rsync_option(std::string_view rule) {
   if (rule.starts_with("--exclude=") || rule.starts_with("--exclude "))
     return std::string(rule.substr(std::string_view("--exclude=").size()));
@@ -218,8 +230,10 @@ std::string rule_mistake(std::string_view rule, std::string_view folder_path) {
   const bool has_sign = fix.text.starts_with("+ ") || fix.text.starts_with("- ");
   const std::string sign = fix.text.substr(0, has_sign ? 2 : 0);
   fix.text.erase(0, sign.size());
-  fix.step(without_trailing_comment(fix.text), "a comment needs a line of its own");
+  fix.step(without_trailing_comment(fix.text),
+           "a comment needs a line of its own (in a name, write ? for the space before it)");
   fix.unwrap();
+  fix.step(without_quoted_names(fix.text), "the quotes are part of the name");
   std::string bare = fix.text;
   const bool ignores_case = take_syncthing_prefixes(bare);
   fix.step(bare, "Syncthing's (?i) and (?d) are part of the name");

@@ -2,6 +2,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <filesystem>
 
 #include "cli/ask.h"
 #include "cli/commands.h"
@@ -92,7 +93,11 @@ std::string render_removed_rules(const IgnoreEditReply& reply) {
 Result<std::string> name_of_folder_at(const Context& context, const std::string& directory) {
   const auto place = ask(context.home, LocateRequest{"", directory});
   if (place && place->path.empty()) return place->folder;
-  if (!place || !directory.starts_with(place->root + '/')) return std::string();
+  if (!place) return std::string();
+  // The node also reads /a/b as a path below the top of a folder, so the directories must tell.
+  std::error_code error;
+  if (!std::filesystem::equivalent(directory, place->root + '/' + place->path, error))
+    return std::string();
   return fail(Error::Code::invalid,
               fmt::format("{} is inside the folder {}, whose rules all begin at its top; give "
                           "--folder {}",

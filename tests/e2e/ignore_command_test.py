@@ -256,6 +256,10 @@ class BeforeTheFirstScan(IgnoreTest):
         a.start()
         a.wait_ready(self.deadline(30))
         self.assertEqual(['"/private/"', "- /private/", "[ab]"], rules_of(a))
+        current = self.farm.directory / "current"
+        current.symlink_to(a.folder)
+        for inside in (a.folder / "private", current / "private"):
+            self.assert_refused(a.cli("ignore", "add", "--folder", inside, "x"), 1, "is inside")
 
         self.say("a joining server gets rules in UTF-16 before any file")
         self.save(a, "/private/\r\n".encode("utf-16"), ["/private/"])

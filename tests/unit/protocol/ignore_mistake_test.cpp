@@ -33,6 +33,8 @@ TEST(RuleMistake, EachHabitGetsTheRightForm) {
       {R"(\#draft)", "`- #draft`"},
       {R"("/private/")", "`/private/`"},
       {"- '*.sql'", "`- *.sql`"},
+      {R"("a b"/)", "`a b/`"},
+      {R"(/"My Files"/x)", "`/My Files/x`"},
       {R"("+ *.jpg",)", "`+ *.jpg`"},
       {"\xe2\x80\x9c/a/\xe2\x80\x9d", "`/a/`"},
       {"/srv/uploads/private/", "`/private/`"},
@@ -121,6 +123,10 @@ TEST(IgnoreFileForm, Utf16CountsByItsOwnBytes) {
   EXPECT_TRUE(rules.ignores("\xc3\xa4", false));
   EXPECT_EQ(rules.file_bytes(), bytes.size());  // a joining server compares it with the index
   EXPECT_THAT(IgnoreRules::parse(bytes + "/cache/\n").problems().at(0).text, HasSubstr("UTF-16"));
+  for (const std::string name : {"odd", "even"}) {
+    const IgnoreRules mixed = IgnoreRules::parse(bytes + name + '\n');
+    EXPECT_TRUE(mixed.ignores("\xc3\xa4", false) && mixed.ignores(name, false)) << name;
+  }
 }
 
 TEST(IgnoreFileForm, AnOverlongFileIsStillReportedAfterARestart) {
