@@ -35,6 +35,7 @@ Result<ServerBacklog> read_backlog(const Context& context, const BacklogOptions&
     const auto page = ask(context.home, request);
     if (!page) return tl::unexpected(page.error());
     backlog.known = page->known;
+    backlog.missing_folders = page->missing_folders;
     backlog.count += page->count;
     backlog.bytes += page->bytes;
     backlog.changes.insert(backlog.changes.end(), page->changes.begin(), page->changes.end());
@@ -80,8 +81,14 @@ std::string render_backlog(const ServerBacklog& backlog, const BacklogOptions& o
   if (!backlog.known)
     return name + ": unknown, because it is not connected, and this server has no record of " +
            "what it has\n";
-  if (backlog.count + backlog.unnamed == 0) return name + ": no backlog\n";
-  std::string out = name + ":";
+  std::string out;
+  for (const std::string& folder : backlog.missing_folders)
+    out += fmt::format(
+        "{}: all files of the folder {}, which it has not added; see: syncline "
+        "status\n",
+        name, printable(folder));
+  if (backlog.count + backlog.unnamed == 0) return out.empty() ? name + ": no backlog\n" : out;
+  out += name + ":";
   if (backlog.count > 0)
     out += fmt::format(" {}, {}\n{} ", counted(backlog.count, "change"), human_size(backlog.bytes),
                        backlog_table(backlog));

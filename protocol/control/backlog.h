@@ -25,9 +25,10 @@ struct BacklogEntry {
 };
 struct BacklogReply {
   std::vector<BacklogEntry> changes{};
-  std::uint64_t count = 0, bytes = 0;  // of all changes in this page, listed or not
-  bool known = true;                   // false if this node cannot tell what the server has
-  std::string next{};                  // `after` for the next page; empty at the end
+  std::uint64_t count = 0, bytes = 0;          // of all changes in this page, listed or not
+  bool known = true;                           // false if this node cannot tell what the server has
+  std::string next{};                          // `after` for the next page; empty at the end
+  std::vector<std::string> missing_folders{};  // the server has neither added nor declined them
   bool operator==(const BacklogReply&) const = default;
 };
 // Returns one page of a server's backlog, as far as this node knows it. For this node, those are
@@ -50,6 +51,7 @@ struct ServerBacklog {
   std::uint64_t count = 0, bytes = 0;
   std::vector<BacklogEntry> changes{};  // the first of `count`
   std::uint64_t unnamed = 0;  // further changes, of any folder, that only that server can list
+  std::vector<std::string> missing_folders{};  // their files are not in `count`
 };
 std::string json_text(const std::vector<ServerBacklog>& servers);
 

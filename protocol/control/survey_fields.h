@@ -15,6 +15,7 @@ void fields(Io& io, T& v) {
 }
 template <class Io, json::Is<BacklogReply> T>
 void fields(Io& io, T& v) {
+  io("missing_folders", v.missing_folders, limits::folders);
   io("changes", v.changes, limits::backlog_listed), io("count", v.count), io("bytes", v.bytes);
   io("known", v.known), io("next", v.next, limits::control_path_bytes);
 }
@@ -27,6 +28,7 @@ template <class Io, json::Is<ServerBacklog> T>
 void fields(Io& io, T& v) {
   io("server", v.server), io("self", v.self), io("known", v.known), io("count", v.count);
   io("bytes", v.bytes), io("unnamed", v.unnamed), io("changes", v.changes);
+  io("missing_folders", v.missing_folders);
 }
 
 template <class Io, json::Is<HookOutcome> T>

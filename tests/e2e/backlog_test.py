@@ -29,6 +29,19 @@ class Backlog(TwoFoldersTest):
             lambda: node.command("backlog"),
         )
 
+    def test_a_folder_that_a_server_has_not_added(self):
+        third = self.web1.folder.with_name("third")
+        third.mkdir()
+        self.web1.command("folder", "add", third)
+        for node in self.farm.nodes:
+            self.until_match(
+                r"web2.*: all files of the folder third, which it has not added",
+                lambda: node.command("backlog"),
+            )
+            self.assertEqual(["third"], backlog(node, "web2")["missing_folders"])
+        self.web2.command("folder", "remove", "third")
+        self.until_empty(self.web1)
+
     def test_a_server_that_is_down(self):
         self.put({self.web1.folder / "old.jpg": b"old", self.web1.folder / "stays.jpg": b"same"})
         self.until_empty(self.web1)

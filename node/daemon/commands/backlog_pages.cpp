@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "node/daemon/folders/chosen_folders.h"
+#include "node/daemon/monitoring/folder_copies.h"
 #include "protocol/arrival.h"
 
 namespace syncline {
@@ -38,6 +39,7 @@ BacklogReply BacklogPages::own_page(const BacklogRequest& request, const FolderI
   const FolderId first = cursor.u32();
   const BytesView after = cursor.raw(cursor.left());
   BacklogReply reply;
+  if (request.folder.empty()) reply.missing_folders = missing_folders(folders_, members_, links_);
   for (const FolderId folder : folders) {
     if (folder < first) continue;
     const auto paths = driver_.index().pending(folder, folder == first ? after : BytesView(),
@@ -63,13 +65,17 @@ BacklogReply BacklogPages::own_page(const BacklogRequest& request, const FolderI
 BacklogReply BacklogPages::member_page(const BacklogRequest& request, FolderIds folders) const {
   const VersionVector* held = driver_.replica().held_by(request.server);
   if (!held) return {.known = false};
+  BacklogReply reply;
   if (const Report* report = links_.report_of(request.server)) {
-    std::erase_if(folders,
-                  [&](FolderId id) { return std::ranges::count(report->declined, id) > 0; });
+    const auto is_unsynced = [&](FolderId id) { return !syncs_folder(links_, request.server, id); };
+    for (const FolderId id : folders) {
+      if (is_unsynced(id) && std::ranges::count(report->declined, id) == 0)
+        reply.missing_folders.push_back(folders_.name_of(id));
+    }
+    std::erase_if(folders, is_unsynced);
   }
   Reader cursor(request.after);
   const Dot last = request.after.empty() ? Dot{} : read_dot(cursor);
-  BacklogReply reply;
   const VersionVector lacking = driver_.index().vector().beyond(*held);
   std::size_t budget = limits::backlog_listed;
   for (const VersionVector::Entry& log : lacking.entries()) {
