@@ -16,9 +16,12 @@ void ConflictSurvey::end_path(const Index& index, FolderId folder, std::size_t l
   const std::size_t open = std::exchange(pass_.open, 0);
   const std::size_t old = std::exchange(pass_.old, 0);
   pass_.found.old += old;
-  if (open < limit || old == open || pass_.found.repeated.size() == kMaxNamed) return;
-  if (open > limit || !index.resolved_conflicts_of(folder, pass_.path, {}, 1).empty())
+  if (open < limit || old == open) return;
+  if (open == limit && index.resolved_conflicts_of(folder, pass_.path, {}, 1).empty()) return;
+  if (pass_.found.repeated.size() < kMaxNamed)
     pass_.found.repeated.push_back(pass_.path);
+  else
+    ++pass_.found.more_repeated;
 }
 
 const ConflictSurvey::Findings& ConflictSurvey::findings(const Index& index, FolderId folder,
@@ -27,7 +30,7 @@ const ConflictSurvey::Findings& ConflictSurvey::findings(const Index& index, Fol
   constexpr std::size_t kPage = 4096;
   const std::uint64_t count = index.counts(folder).open_conflicts;
   findings_.old = std::min(findings_.old, count);
-  if (count < limit) findings_.repeated.clear();
+  if (count < limit) findings_ = {.old = findings_.old};
   if (count == 0) pass_ = {};
   if (count == 0 || now.mono_ms < next_survey_ms_) return findings_;
   const auto page = index.open_conflicts_after(folder, pass_.path, pass_.loser, kPage);

@@ -15,6 +15,7 @@ class ConflictSurvey {
     std::uint64_t old = 0;  // open conflicts that arose more than a week ago
     // A few files that keep causing conflicts, such as a log to which several servers append.
     std::vector<std::string> repeated{};
+    std::size_t more_repeated = 0;  // those beyond the few
   };
   // A path counts as `repeated` if it has `limit` open conflicts, one of them recent, and has had
   // more than that. One race of all servers is therefore not enough. Each call reads one page of

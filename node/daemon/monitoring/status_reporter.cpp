@@ -12,6 +12,7 @@
 #include "node/replica/base/path_table.h"
 #include "protocol/hidden_name.h"
 #include "protocol/limits.h"
+#include "protocol/text/plural.h"
 
 namespace syncline {
 
@@ -366,6 +367,12 @@ void StatusReporter::add_conflict_findings(StatusReply& s) {
       s.problems.push_back({folders_.all().size() > 1 ? f.name : "", path,
                             repeated_conflicts_text(f.name, f.path, path), s.now,
                             ProblemKind::repeated_conflicts});
+    if (found.more_repeated > 0)
+      s.problems.push_back({folders_.all().size() > 1 ? f.name : "", "",
+                            fmt::format("several servers also write to {} more; see `syncline "
+                                        "conflicts`",
+                                        counted(found.more_repeated, "file")),
+                            s.now, ProblemKind::repeated_conflicts});
   }
 }
 

@@ -23,6 +23,7 @@ TEST(ConflictSurveyTest, ReadsOnePageInACallAndCountsAPathAcrossPages) {
   };
   for (std::uint64_t n = 0; n < kOldPaths; ++n) add(std::to_string(n), 1);
   for (std::uint64_t n = 0; n <= kLimit; ++n) add("log", kMonthMs);
+  for (std::uint64_t n = 0; n < 9 * (kLimit + 1); ++n) add("m" + std::to_string(n % 9), kMonthMs);
   ASSERT_TRUE(index->commit());
 
   ConflictSurvey survey;
@@ -30,7 +31,9 @@ TEST(ConflictSurveyTest, ReadsOnePageInACallAndCountsAPathAcrossPages) {
   EXPECT_EQ(survey.findings(*index, 1, kLimit, now).old, 0U);
   const ConflictSurvey::Findings& found = survey.findings(*index, 1, kLimit, now);
   EXPECT_EQ(found.old, kOldPaths);
-  EXPECT_THAT(found.repeated, ::testing::ElementsAre("log"));
+  EXPECT_THAT(found.repeated,
+              ::testing::ElementsAre("log", "m0", "m1", "m2", "m3", "m4", "m5", "m6"));
+  EXPECT_EQ(found.more_repeated, 2U);
 }
 
 }  // namespace
