@@ -64,6 +64,18 @@ class RulesFirst(e2e_case.ClusterTest):
         self.wait_equal(120)
         self.assert_rules_came_first(second, 1)
 
+    def test_a_returning_server_whose_own_rule_is_in_conflict(self):
+        first, second = self.farm.nodes
+        names = [".htaccess"] + [f"m{n}.txt" for n in range(600)]
+        second.stop()
+        for node in (second, first):
+            for name in names:
+                (node.folder / name).write_text(f"{name} of {node.name}")
+        first.command("wait", first.folder, "--nodes", "1")
+        second.start()
+        self.wait_equal()
+        e2e_case.wait_until(second.ready, "its first scan ends", self.deadline(60))
+
     def exclude(self, node, folder):
         (folder / ".synclineignore").write_text("/local.config\n/private/\n")
         node.command("wait", folder / ".synclineignore", "--timeout", "60s")

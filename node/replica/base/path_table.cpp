@@ -4,6 +4,7 @@
 
 #include "node/replica/base/entries.h"
 #include "node/replica/base/tasks.h"
+#include "protocol/access_rule.h"
 #include "protocol/check.h"
 #include "protocol/rule.h"
 #include "protocol/subtree.h"
@@ -72,9 +73,14 @@ bool PathTable::is_deletion(const PendingRead& read) const {
          !read_of_new_name(read);
 }
 
-// Many deletions get bulk priority, so that an upload overtakes them. But they send no bytes, so
-// they come before the bursts of that priority, which may wait for the peers for minutes.
 PathTable::Slot PathTable::slot_of(const PendingRead& read) {
+  // The reads that wait for an access rule could use up every pass before it reaches the rule. So
+  // an awaited rule comes first, ordered by depth, because its directory may wait for an outer one.
+  const std::string& path = read.request.path;
+  if (RULE(awaited_rule_is_read_first, read.priority == Priority::awaited && is_access_rule(path)))
+    return {read.priority, static_cast<std::uint64_t>(std::ranges::count(path, '/')), read.ticket};
+  // Many deletions get bulk priority, so that an upload overtakes them. But they send no bytes, so
+  // they come before the bursts of that priority, which may wait for the peers for minutes.
   const bool comes_first = read.priority == Priority::bulk && read.group.starts_with('D');
   return {read.priority, comes_first ? 0 : read.due_ms, read.ticket};
 }

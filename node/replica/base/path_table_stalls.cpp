@@ -39,7 +39,7 @@ std::vector<LongWait> PathTable::stalls(std::uint64_t before_ms) const {
     const bool is_running = load_.contains(priority) && load_.at(priority) > 0;
     if (is_running || blocker_of(request.path, usable_old_name(request))) continue;
     const std::uint64_t since_ms = std::max(
-        first->first.due_ms, read_ended_ms_.contains(priority) ? read_ended_ms_.at(priority) : 0);
+        first->second->due_ms, read_ended_ms_.contains(priority) ? read_ended_ms_.at(priority) : 0);
     if (since_ms <= before_ms) found.push_back({request.path, since_ms});
   }
   return found;

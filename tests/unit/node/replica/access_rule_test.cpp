@@ -1,4 +1,5 @@
 // No file overtakes the .htaccess or web.config above it.
+#include "node/replica/base/entries.h"
 #include "tests/unit/node/replica/farm.h"
 
 namespace syncline::testing::access_rule_cases {
@@ -39,6 +40,25 @@ class AccessRuleTest : public ::testing::Test {
     farm_.held = [](const ReplicaFarm::Packet& packet) { return packet.is<Piece>(); };
     farm_.upload(0, "d/.htaccess", std::string(300'000, '#'));
   }
+  // Node 0 returns, and learns of node 1's new paths before its first scan has ended. So it reads
+  // each of them first, in this order. A path that ends in a slash is a directory.
+  void return_to(const std::vector<std::string>& paths) {
+    farm_.restart(0);
+    farm_.link(0, 1);
+    settle();
+    farm_.machines[0].blind = true;
+    for (const std::string& path : paths) {
+      if (!path.ends_with('/')) {
+        farm_.upload(1, path, "new");
+        continue;
+      }
+      disk(1).app_make_directory(core::parent_of(path));
+      farm_.observe(1, core::parent_of(path));
+    }
+    farm_.run();
+    farm_.machines[0].blind = false;
+    settle();
+  }
   ActorId writer_of(const std::string& path) {
     return farm_.machines[0].index->get(1, path)->live->dot.actor;
   }
@@ -59,6 +79,26 @@ TEST_F(AccessRuleTest, ARuleThatStaysOpenHoldsNoFileBack) {
   const auto writer = disk(0).app_open("d/.htaccess");
   settle();
   EXPECT_EQ(farm_.shown(1, "d/a.pdf"), "d/a.pdf");
+}
+
+TEST_F(AccessRuleTest, ARuleIsReadHoweverManyFilesWaitForIt) {
+  std::vector<std::string> paths;
+  for (int n = 0; n < 600; ++n) paths.push_back("d/" + std::to_string(n));
+  paths.push_back("d/.htaccess");
+  return_to(paths);
+  for (const std::string& path : paths) ASSERT_EQ(farm_.shown(0, path), "new") << path;
+}
+
+TEST_F(AccessRuleTest, AnOuterRuleIsReadHoweverManyInnerOnesWaitForIt) {
+  std::vector<std::string> paths;
+  for (int n = 0; n < 600; ++n) {
+    paths.push_back("d/" + std::to_string(n) + '/');
+    paths.push_back(paths.back() + ".htaccess");
+  }
+  paths.push_back("d/.htaccess");
+  return_to(paths);
+  for (const std::string& path : paths)
+    ASSERT_TRUE(path.ends_with('/') || farm_.shown(0, path) == "new") << path;
 }
 
 TEST_F(AccessRuleTest, OnlyTheFilesBelowARuleAreAppliedAfterIt) {
