@@ -11,7 +11,7 @@ namespace syncline {
 namespace {
 
 constexpr unsigned kIsReady = 1, kIsFullySynced = 2, kIsHalted = 4, kIsLeaving = 8;
-constexpr unsigned kIsArchive = 16, kIsEphemeral = 32, kTakesVisitors = 64;
+constexpr unsigned kIsArchive = 16, kIsEphemeral = 32, kTakesVisitors = 64, kServesAFolder = 128;
 constexpr std::uint64_t kLastSeenTag = 1;    // in the extensions of a PositionReply
 constexpr std::uint64_t kSubtreeTag = 1;     // in those of a Settle
 constexpr std::uint64_t kUntilTag = 1;       // in those of a TreeQuery
@@ -22,13 +22,15 @@ void put_state(Writer& w, bool ready, const NodeRole& s) {
   w.u8(static_cast<std::uint8_t>((ready ? kIsReady : 0) | (s.fully_synced ? kIsFullySynced : 0) |
                                  (s.halted ? kIsHalted : 0) | (s.leaving ? kIsLeaving : 0) |
                                  (s.archive ? kIsArchive : 0) | (s.ephemeral ? kIsEphemeral : 0) |
-                                 (s.takes_visitors ? kTakesVisitors : 0)));
+                                 (s.takes_visitors ? kTakesVisitors : 0) |
+                                 (s.serves_a_folder ? kServesAFolder : 0)));
 }
 void get_state(Reader& r, bool& ready, NodeRole& s) {
   const unsigned flags = r.u8();
   ready = (flags & kIsReady) != 0;
   s = {(flags & kIsFullySynced) != 0, (flags & kIsHalted) != 0,    (flags & kIsLeaving) != 0,
-       (flags & kIsArchive) != 0,     (flags & kIsEphemeral) != 0, (flags & kTakesVisitors) != 0};
+       (flags & kIsArchive) != 0,     (flags & kIsEphemeral) != 0, (flags & kTakesVisitors) != 0,
+       (flags & kServesAFolder) != 0};
 }
 
 // For messages whose extensions have a single field.

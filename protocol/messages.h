@@ -27,6 +27,8 @@ struct NodeRole {
   bool archive = false;         // it takes every protected version; the same for a whole run
   bool ephemeral = false;       // its disk ends with it; likewise
   bool takes_visitors = false;  // a web server asks it for barriers
+  // It has several folders, and passes the health check of at least one.
+  bool serves_a_folder = false;
   // True if a new node may take this copy for the whole truth.
   bool is_source() const { return fully_synced && !halted; }
   bool operator==(const NodeRole&) const = default;

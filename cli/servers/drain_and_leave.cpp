@@ -8,6 +8,7 @@
 #include "cli/servers/members.h"
 #include "protocol/limits.h"
 #include "protocol/text/plural.h"
+#include "protocol/text/text.h"
 
 namespace syncline {
 namespace {
@@ -24,7 +25,20 @@ std::string render_drained(const DrainReply& drain) {
          name_line("out of service", drain.absent);
 }
 
+std::string why_folders_wait(const std::vector<std::string>& folders) {
+  std::vector<std::string> commands;
+  commands.reserve(folders.size());
+  for (const std::string& name : folders)
+    commands.push_back(fmt::format("`syncline folder pause {}`", shell_word(name)));
+  return fmt::format(
+      "all folders are drained except {}, which no other server has confirmed; `syncline status` "
+      "shows whether a folder is stopped, paused or behind somewhere; to go on without that "
+      "confirmation, run {} here, and repeat this command",
+      fmt::join(folders, ", "), fmt::join(commands, " and "));
+}
+
 std::string why_not_drained(const DrainReply& reply) {
+  if (!reply.waiting_folders.empty()) return why_folders_wait(reply.waiting_folders);
   std::string why = reply.lacking.empty()
                         ? "no other server is connected"
                         : fmt::format("files are still missing on {}, or it is leaving too",

@@ -143,6 +143,8 @@ struct DrainReply {
   std::vector<std::string> have, lacking, absent;  // names of the other members; absent: not linked
   // What the members in `have` may lack all the same, as "PATH (WHY)"; at most limits::status_held.
   std::vector<std::string> left_out{};
+  // The folders that the drain still waits for, if the others have been drained without them.
+  std::vector<std::string> waiting_folders{};
   bool operator==(const DrainReply&) const = default;
 };
 // Takes the node out of service, once another member has all its files. Fails with Error::refused

@@ -198,6 +198,7 @@ void fields(Io& io, T& v) {
   io("done", v.done), io("state", v.state), io("have", v.have, limits::members);
   io("lacking", v.lacking, limits::members), io("absent", v.absent, limits::members);
   io("left_out", v.left_out, limits::status_held);
+  io("waiting_folders", v.waiting_folders, limits::folders);
 }
 
 template <class Io, json::Is<MemberStatus> T>

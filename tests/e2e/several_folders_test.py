@@ -223,6 +223,18 @@ class HealthChecks(Sites):
             for _ in range(20):
                 self.assertEqual(200, self.check("/readyz?folder=uploads"), words)
 
+    def test_a_retired_folder_does_not_fail_the_check_of_its_site(self):
+        self.two.command("folder", "remove", "forum")
+        self.assertEqual(404, self.two.http("/readyz?folder=uploads,forum")[0])
+        self.one.command("folder", "remove", "forum", "--force")
+        self.expect(200, "/readyz?folder=uploads,forum")
+        self.expect(404, "/readyz?folder=forum")
+        self.two.stop()
+        self.two.start()
+        self.expect(200, "/readyz?folder=uploads,forum")
+        self.two.command("folder", "pause", "uploads")
+        self.expect(503, "/readyz?folder=uploads,forum")
+
     def test_what_concerns_the_whole_server_fails_every_check(self):
         self.two.command("folder", "pause", "forum")
         self.two.command("drain")
@@ -232,6 +244,74 @@ class HealthChecks(Sites):
         self.expect(503, "/readyz?folder=forum")
         self.one.command("cluster", "evict", "web2")
         self.expect(503, "/readyz?folder=uploads", "/healthz?folder=uploads")
+
+
+class StopsAndDrains(Sites):
+    """web1 goes out of service while the forum's folder is in trouble somewhere."""
+
+    def check(self, folders):
+        return self.one.http("/readyz?folder=" + folders)[0]
+
+    def stop_forum(self, node):
+        folder_of(node, "forum").rename(folder_of(node, "lost"))
+        self.until(lambda: node.http("/healthz")[0] == 503, "the folder is stopped")
+
+    def pause_forum_on_web2(self):
+        self.two.command("folder", "pause", "forum")
+        self.until(lambda: not self.one.status()["peers"][0]["ready"], "web1 has heard of it")
+
+    def start_slow_upload(self):
+        self.one.command("config", "set", "upload", "512 KiB/s")
+        (self.one.folder / "new.jpg").write_bytes(os.urandom(2 << 20))
+
+    def drain_without_the_forum(self):
+        """The healthy sites leave at once, and the printed advice ends the drain."""
+        self.start_slow_upload()
+        self.assertEqual(3, self.one.cli("drain", "--timeout", "1s").returncode)
+        self.until(lambda: self.check("uploads,my%20gallery") == 503, "the healthy sites are out")
+        self.assertTrue((self.two.folder / "new.jpg").exists())
+        done = self.one.cli("drain", "--timeout", "1s")
+        self.assertEqual(3, done.returncode)
+        self.assertIn("all folders are drained except forum,", done.stderr)
+        forum_checks = [self.check("forum"), self.check("forum,uploads")]
+        self.one.command(*shlex.split(re.search("`syncline (folder .*?)`", done.stderr)[1]))
+        self.assertRegex(self.one.command("drain"), "only on this server: .*forum is paused")
+        self.one.cli("resume")
+        self.until(lambda: self.check("uploads") == 200, "it is back in service")
+        return forum_checks
+
+    def test_a_stop_waits_for_a_server_that_serves_only_one_site(self):
+        self.pause_forum_on_web2()
+        self.start_slow_upload()
+        self.assertEqual(0, self.one.stop())
+        self.assertTrue((self.two.folder / "new.jpg").exists())
+
+    def test_a_stop_does_not_wait_for_a_server_that_serves_no_site(self):
+        self.two.command("drain")
+        self.one.command("config", "set", "upload", "16 KiB/s")
+        (self.one.folder / "new.jpg").write_bytes(os.urandom(8 << 20))
+        self.one.command("drain", "--for-shutdown")
+        self.assertFalse((self.two.folder / "new.jpg").exists())
+
+    def test_a_drain_with_a_stopped_folder_of_its_own(self):
+        self.stop_forum(self.one)
+        self.assertEqual([503, 503], self.drain_without_the_forum())
+
+    def test_a_drain_with_a_folder_that_is_stopped_everywhere(self):
+        self.stop_forum(self.one)
+        self.stop_forum(self.two)
+        self.assertEqual([503, 503], self.drain_without_the_forum())
+
+    def test_a_drain_keeps_serving_the_site_that_no_other_server_can_take(self):
+        self.pause_forum_on_web2()
+        self.assertEqual([200, 200], self.drain_without_the_forum())
+
+    def test_a_resume_brings_back_a_site_that_was_drained_alone(self):
+        self.pause_forum_on_web2()
+        self.one.cli("drain", "--timeout", "1s")
+        self.until(lambda: self.check("uploads") == 503, "the site is out")
+        self.one.command("resume")
+        self.assertEqual(200, self.check("uploads"))
 
 
 class ThreeServers(Sites):

@@ -85,10 +85,50 @@ Readiness Availability::readiness(const ReadyRequest& request) const {
     worst.state = own.state;
     worst.reason = std::move(own.reason);
   }
+  if (worst.takes_readers() && !request.folders.empty() && are_drained(request.folders)) {
+    worst.state = Readiness::State::drained;
+    worst.reason = "out of service until you run `syncline resume`";
+  }
   return worst;
 }
 
-Result<ControlReply> Availability::ready(const ReadyRequest& request) const {
+// A site stays in service until all its folders are drained, because no other server may be able to
+// serve it before.
+bool Availability::are_drained(const std::vector<std::string>& folders) const {
+  const std::vector<FolderId> drained = driver_.replica().drain_view().drained_folders;
+  return std::ranges::all_of(folders, [&](const std::string& name) {
+    return std::ranges::count(drained, folders_.id_of(name).value()) > 0;
+  });
+}
+
+// Returns the names for DrainReply::waiting_folders. A drain does not wait for a paused folder.
+std::vector<std::string> Availability::waiting_folders(const DrainView& view) const {
+  std::vector<std::string> names;
+  if (view.drained_folders.empty()) return names;
+  for (const auto& f : folders_.all()) {
+    if (!f->home.paused && std::ranges::count(view.drained_folders, f->id()) == 0)
+      names.push_back(f->home.name);
+  }
+  return names;
+}
+
+// True if the cluster has had a folder of this name, and every member has removed it. A member that
+// has not reported yet may still sync it, so this node then goes by its own removal.
+bool Availability::is_retired(const std::string& folder) const {
+  if (folder.empty() || folders_.id_of(folder)) return false;
+  const FolderId id = folders_.latest_generation(folder).id;
+  return folders_.has_record(id) && std::ranges::all_of(members_.peers(), [&](const NodeId& peer) {
+           const Report* report = links_.report_of(peer);
+           return report ? std::ranges::count(report->folders, id) == 0
+                         : driver_.replica().has_had_folder(id);
+         });
+}
+
+Result<ControlReply> Availability::ready(const ReadyRequest& asked) const {
+  // A load balancer may go on naming a retired folder, which must not fail the site everywhere.
+  ReadyRequest request = asked;
+  std::erase_if(request.folders, [this](const std::string& name) { return is_retired(name); });
+  if (request.folders.empty()) request = asked;
   for (const std::string& name : request.folders) {
     if (name.empty()) return fail(Error::Code::not_found, "the name of a folder is missing");
     if (const auto folder = folders_.named(name); !folder) return tl::unexpected(folder.error());
@@ -178,7 +218,8 @@ Result<ControlReply> Availability::drain_reply(bool done, bool gone) const {
                     .have = members_.names_of(view.have),
                     .lacking = members_.names_of(view.lacking),
                     .absent = members_.names_of(view.absent),
-                    .left_out = std::move(left_out)};
+                    .left_out = std::move(left_out),
+                    .waiting_folders = waiting_folders(view)};
 }
 
 // A drain needs one member with all folders. Returns what the linked members lack, or "" if such a

@@ -16,8 +16,9 @@ class Availability {
                Links& links);
 
   ReadyReply ready() const { return judge({}); }
-  // Fails with Error::not_found for a folder that this node does not sync.
-  Result<ControlReply> ready(const ReadyRequest& request) const;
+  // Fails with Error::not_found for a folder that this node does not sync, unless the folder is
+  // retired and the request also names one that is not.
+  Result<ControlReply> ready(const ReadyRequest& asked) const;
   // Call when a balancer has been told that this server is ready. Thread-safe.
   void note_balancer() { balancer_seen_at_ = Clock::now(); }
   // True if that has happened so recently that the balancer may still send requests here.
@@ -35,6 +36,9 @@ class Availability {
   ReadyReply judge(const ReadyRequest& request) const;
   std::string unhealthy(const ReadyRequest& request) const;
   Readiness readiness(const ReadyRequest& request) const;
+  bool is_retired(const std::string& folder) const;
+  bool are_drained(const std::vector<std::string>& folders) const;
+  std::vector<std::string> waiting_folders(const DrainView& view) const;
   std::string missing_folders() const;
   void refuse_drain(const std::string& why);
   Status check_promise(Promise promise) const;

@@ -50,6 +50,8 @@ struct DrainView {
   std::vector<NodeId> have{}, lacking{}, absent{};
   bool for_good = false;       // this node's copy of the files will be discarded after the drain
   bool keeps_history = false;  // with `for_good`: no remaining member has the past versions yet
+  // In Phase::replicating, with several folders: those that another member has confirmed already.
+  std::vector<FolderId> drained_folders{};
 };
 
 // The state of one other member, for `syncline status`.

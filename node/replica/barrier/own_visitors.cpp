@@ -104,7 +104,8 @@ std::vector<NodeId> OwnVisitors::awaited() const {
   if (gossip_.clock.is_disputed()) return nodes;
   const bool is_final = phase_ == Phase::withdrawn && uploads_end_ms_ == kNever;
   for (const auto& [node, peer] : gossip_.peers) {
-    if (!peer.greeted || (!peer.ready && !peer.role.takes_visitors)) continue;
+    const bool may_get_users = peer.ready || peer.role.takes_visitors || peer.role.serves_a_folder;
+    if (!peer.greeted || !may_get_users) continue;
     const auto asked = withdrawals_.find(node);
     if (!is_final || (asked != withdrawals_.end() && asked->second.is_open()))
       nodes.push_back(node);

@@ -68,6 +68,9 @@ void Health::tick(DrainView::Phase drain) {
   tell_lag();
   if (caught_up && !ready_) confirm();
   judge_folders(drain, was_ready);
+  const auto is_served = [](const auto& each) { return each.second.verdict.first == State::ready; };
+  gossip_.announcer.role.serves_a_folder =
+      trees_.size() > 1 && (ready_ || std::ranges::any_of(folders_, is_served));
   tell_role();
   if (ready_ != was_ready)
     env_.info(ready_ ? "this server is ready" : "this server is not ready: " + readiness_.reason);

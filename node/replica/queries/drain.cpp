@@ -14,6 +14,7 @@ Drain::Drain(Env& env, const Ledger& ledger, Gossip& gossip, Trees& trees, Posit
       trees_(trees),
       positions_(positions),
       settlements_(settlements),
+      folders_(env, gossip, trees, positions, settlements),
       phase_(env.load(kDrainKey) == "1" ? Phase::leaving : Phase::off) {}
 
 Status Drain::start(bool for_good) {
@@ -32,6 +33,7 @@ void Drain::resume() {
   env_.save(kDrainKey, "0");
   gossip_.announcer.role.leaving = false;
   phase_ = Phase::off;
+  folders_.clear();
   round_ = Round::none;
   confirmed_.clear();
 }
@@ -59,6 +61,7 @@ void Drain::on_settled(const Peer& peer) {
   confirmed_.insert(peer.node);
   if (phase_ == Phase::replicating) {
     phase_ = Phase::leaving;
+    folders_.clear();
     unready_ms_ = env_.now.mono_ms;
     round_ = Round::none;
     env_.info(peer.name +
@@ -90,6 +93,7 @@ void Drain::tick() {
     round_ = Round::none;
   }
   begin_round_if_due();
+  if (phase_ == Phase::replicating) folders_.tick();
 }
 
 static bool is_unscanned(const Tree& tree) {
@@ -130,6 +134,7 @@ std::uint64_t Drain::next_tick_ms() const {
 
 DrainView Drain::view() const {
   DrainView view{.phase = phase_, .for_good = gossip_.announcer.role.leaving};
+  view.drained_folders = folders_.confirmed();
   for (const NodeId& member : ledger_.members.ids()) {
     if (member == env_.options.self) continue;
     (confirmed_.contains(member)     ? view.have

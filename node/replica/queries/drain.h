@@ -4,6 +4,7 @@
 
 #include "node/replica/barrier/positions.h"
 #include "node/replica/peers/gossip.h"
+#include "node/replica/queries/folder_drains.h"
 #include "node/replica/queries/settlements.h"
 
 namespace syncline::core {
@@ -49,6 +50,7 @@ class Drain {
   Trees& trees_;
   Positions& positions_;
   Settlements& settlements_;
+  FolderDrains folders_;  // empty outside Phase::replicating
 
   Phase phase_;
   bool wants_copies_ = false;  // run a round even if the node is not draining

@@ -55,10 +55,15 @@ bool Settlements::has_everything(Question& question) {
   const std::vector<FolderId>& asked = question.message.folders;
   if (!std::ranges::all_of(asked, [this](FolderId id) { return trees_.contains(id); }))
     return false;
+  // The asker has paused or lacks the other folders, so it does not matter if they are stopped
+  // here. But a new node needs all folders, because its answer makes it fully synced.
+  const bool may_skip = !asked.empty() && gossip_.announcer.role.fully_synced;
   for (auto& [id, tree] : trees_) {
+    const bool is_asked = std::ranges::count(asked, id) > 0;
+    if (may_skip && !is_asked && tree.folder().stopped()) continue;
     const auto differences = check(question, tree);
     if (!differences || differences->unsupported) return false;
-    if (differences->held && std::ranges::count(asked, id) > 0) return false;
+    if (differences->held && is_asked) return false;
   }
   return true;
 }
