@@ -142,6 +142,26 @@ class TwoSites(Farm):
         for file in (file for file in out.glob("*/**/*") if file.is_file()):
             self.assertRegex(file.read_text(), r"\A(<\?php\n)?# syncline lb haproxy --barrier ")
 
+    def test_a_page_is_advised_only_for_a_server_with_one_site(self):
+        page = "open+web:http://forum.example.com/"
+        all_folders = [f"--folder={name}" for names in SITES.values() for name in names]
+        for kind in ("haproxy", "caddy"):
+            words = ("lb", kind, "--site=forum.example.com")
+            self.assertIn(page, self.one.command(*words, *all_folders))
+            self.assertNotIn(page, self.one.command(*words, "--folder=avatars"))
+        self.one.command("config", "set", "health_port", page)
+        output = self.one.command("lb", "haproxy", "--folder=photos")
+        self.assertEqual(["open+web:80"], re.findall("config set health_port (.*)", output))
+
+    def test_fetch_on_miss_for_one_site_says_how_to_cover_all(self):
+        advice = "generate those files once, without --folder"
+        words = ("lb", "haproxy", "--fetch-on-miss")
+        self.assertIn(advice, self.one.command(*words, "--folder=photos"))
+        for_all = self.one.command(*words)
+        self.assertNotIn(advice, for_all)
+        for name in ("uploads", "avatars", "photos"):
+            self.assertIn(str(self.one.folder.with_name(name)), for_all)
+
     def test_lb_check_finds_the_folder_that_its_url_serves(self):
         root = self.farm.directory / "www"
         root.mkdir()
@@ -165,6 +185,10 @@ class TwoSites(Farm):
         self.assertEqual("--fetch-on-miss --uri 'photos=/i/'", advice)
         self.one.command("lb", "nginx", *shlex.split(advice))
         self.assertIn("or in 2 other folders", check("nothing"))
+        self.one.command("folder", "pause", "photos")
+        unserved = check("i")
+        self.assertIn("paused, stopped or receive-only here: photos.", unserved)
+        self.assertNotIn("That is normal", unserved)
         self.assertEqual([], list(self.one.folder.parent.glob("*/syncline-check*")))
 
 

@@ -231,12 +231,17 @@ std::string health_port_with_page(const LbPlan& plan) {
                      port == 80 ? "" : fmt::format(":{}", port));
 }
 
-// Returns the value of health_port that suits the balancer. It names a page only if the site's name
-// is known, because many web servers hang up or answer 503 for any other name.
+// A page needs the site's name, because many web servers hang up or answer 503 for any other name.
+// And it counts for the checks of all sites, so it suits only a server with a single site.
+bool can_check_a_page(const LbPlan& plan) {
+  return !plan.options.site.empty() && !plan.has_other_sites;
+}
+
+// Returns the value of health_port that suits the balancer.
 std::string wanted_health_port(const LbPlan& plan) {
   const LbOptions& o = plan.options;
   if (!nodes_check_the_site(plan)) return "open";
-  if (!o.site.empty()) return health_port_with_page(plan);
+  if (can_check_a_page(plan)) return health_port_with_page(plan);
   return o.checks == LbChecks::app ? "open" : fmt::format("open+web:{}", plan.servers.front().port);
 }
 
@@ -257,24 +262,34 @@ void advise_on_health_port(const LbPlan& plan, std::vector<std::string>& lines) 
     lines.push_back(fmt::format(
         "First let the load balancer reach TCP port {} of each server, and run on one server:",
         fmt::join(ports, ", ")));
-  else if (wanted != "open" && wanted != o.health_port && !o.probes_application())
+  else if (wanted != "open" && wanted != o.health_port && !o.probes_application() &&
+           (!plan.has_other_sites || o.probed_port() == 0))
     lines.push_back(
         fmt::format("To keep visitors from a server whose {} is dead, run on one server:",
-                    o.site.empty() ? "web server" : "application"));
+                    can_check_a_page(plan) ? "application" : "web server"));
   else
     return;
   lines.push_back("    syncline config set health_port " + wanted);
-  if (wanted != "open" && !o.site.empty()) advise_on_the_page(o, lines);
+  if (wanted != "open" && can_check_a_page(plan)) advise_on_the_page(o, lines);
 }
 
 // With affinity, a reload no longer takes a visitor away from a dead application. A plain `check`
 // of HAProxy does not notice one, and only the administrator knows which check the backend has.
 void advise_on_dead_application(const LbPlan& plan, std::vector<std::string>& lines) {
   const LbOptions& o = plan.options;
-  if (!has_one_web_port(plan) || o.probes_application()) return;
+  if (plan.has_other_sites && o.probes_application()) {
+    lines.emplace_back(
+        "The page in the setting health_port counts for every site, so one site's dead");
+    lines.emplace_back("application fails the checks of the others. To end that, run:");
+    lines.push_back(
+        fmt::format("    syncline config set health_port open+web:{}", o.probed_port()));
+  } else if (!has_one_web_port(plan) || o.probes_application()) {
+    return;
+  }
   if (o.keeps_own_check())
     lines.push_back(
         "Without `option httpchk`, a server whose application is dead keeps its visitors.");
+  if (plan.has_other_sites) return;
   if (o.site.empty()) {
     lines.push_back("To notice a dead application behind a running web server, add: --site HOST");
   } else if (o.keeps_own_check()) {
@@ -406,6 +421,12 @@ std::vector<std::string> lb_advice(const LbPlan& plan) {
   advise_on_checks(plan, lines);
   advise_on_app_port(plan, lines);
   advise_on_uploads(plan, lines);
+  if (plan.has_other_sites && o.fetch_on_miss) {
+    lines.emplace_back(
+        "The web servers' files fetch only this site's uploads, and replace another site's files.");
+    lines.emplace_back(
+        "If several sites use --fetch-on-miss, generate those files once, without --folder NAME.");
+  }
   for (const std::string& name : plan.secret_folders) {
     lines.push_back(fmt::format("Assumed: the folder {} holds keys or sessions, and has no URL",
                                 printable(name)));

@@ -134,6 +134,13 @@ void judge_unserved(const LbCheckOptions& o, const LbObservation& seen, Diagnost
     out.push_back({bad, fact + ", although a web server does; see the URL's prefix and --header"});
   else if (is_outage(probe.first_read))
     out.push_back({bad, fact + "; see the logs of the load balancer and the web servers"});
+  else if (!o.member->unsynced_folders.empty())
+    out.push_back(
+        {unknown,
+         fmt::format("reading uploads: cannot tell, because {}, and this check has left "
+                     "out the folders that are paused, stopped or receive-only here: {}. "
+                     "If the URL serves one of them, run the check on a server that syncs it",
+                     fact, fmt::join(o.member->unsynced_folders, ", "))});
   else
     out.push_back(
         {unknown, fmt::format("reading uploads: cannot tell, because {}. That is normal if the "

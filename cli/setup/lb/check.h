@@ -34,6 +34,8 @@ struct LbMember {
   FolderStatus folder;                        // the one that is most likely at the URL
   std::vector<FolderStatus> other_folders{};  // to try if the URL does not serve `folder`
   bool is_folder_ready = false;               // `folder` is ready, whatever the others are
+  // The folders that are not tried, because a test file there would not reach the other servers.
+  std::vector<std::string> unsynced_folders{};
 };
 
 struct LbCheckOptions {

@@ -97,18 +97,19 @@ std::optional<LbMember> find_lb_member(const Context& context, const CheckLb& ch
     return !check.folder.empty() && folder.name != check.folder;
   });
   if (folders.empty()) return std::nullopt;
-  // A test file in such a folder would not reach the other servers.
   const auto is_unsynced = [](const FolderStatus& folder) {
     return folder.state == FolderState::stopped || folder.state == FolderState::paused ||
            folder.mode == "receive-only";
   };
+  std::vector<std::string> unsynced;
+  for (std::size_t i = 1; i < folders.size(); ++i) {
+    if (is_unsynced(folders[i])) unsynced.push_back(folders[i].name);
+  }
   folders.erase(std::remove_if(folders.begin() + 1, folders.end(), is_unsynced), folders.end());
   const auto own = ask(context.home, ReadyRequest{{folders.front().name}});
-  return LbMember{context.home,
-                  *status,
-                  folders.front(),
-                  {folders.begin() + 1, folders.end()},
-                  own && own->ready};
+  return LbMember{context.home,      *status,
+                  folders.front(),   {folders.begin() + 1, folders.end()},
+                  own && own->ready, std::move(unsynced)};
 }
 
 int check_lb(const Context& context, const CheckLb& check) {

@@ -219,6 +219,7 @@ Status choose_folders(LbPlan& plan, const StatusReply& status) {
     add_folder(plan, folder, uris->take(folder.name, ""), path[0]);
   }
   plan.may_have_several_sites = site->empty() && status.folders.size() > 1;
+  plan.has_other_sites = !site->empty() && plan.site_folders.size() < status.folders.size();
   for (const Named* left : {&*uris, &*paths}) {
     if (!left->by_name.empty())
       return invalid(fmt::format("{}: this server has no such folder; see: syncline folder list",

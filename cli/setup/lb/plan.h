@@ -91,6 +91,7 @@ struct LbPlan {
   // The site's folders, if the administrator has named them; otherwise empty.
   std::vector<std::string> site_folders{};
   bool may_have_several_sites = false;  // the server has several folders, and none was chosen
+  bool has_other_sites = false;         // `site_folders` leaves some of the server's folders out
 };
 
 // Returns the folder that is meant where none is named: the first one that does not seem to hold
