@@ -8,7 +8,7 @@ namespace syncline::core {
 struct Contents {
   Contents(FolderScope& folder, const Peers& peers, Wants& wants, const DeltaCache& deltas,
            const Tasks& tasks)
-      : partners(folder, peers, locks),
+      : partners(folder, peers, wants, locks),
         fetcher(folder, peers, wants, locks, partners),
         history(folder, peers, tasks, fetcher),
         kept(folder, fetcher, history, tasks),

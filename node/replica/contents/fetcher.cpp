@@ -288,9 +288,7 @@ void Fetcher::take_piece(Fetch& fetch, const Wants::Outstanding& want, const Pie
   if (piece.total == 0) fetch.postponed.insert(fetch.peer);
   if (piece.total != fetch.total || piece.bytes.size() != want.length) return fail_over(fetch);
   if (!fetch.is_bulk()) return finish(fetch, {.ok = true, .bytes = piece.bytes});
-  if (!store(fetch, want.offset, piece.bytes) || !fetch.plan) return;
-  fetch.plan->to_offer.insert(want.offset);
-  if (partners_.note_piece(fetch.request.version, fetch.peer)) requeue_shared();
+  if (store(fetch, want.offset, piece.bytes) && fetch.plan) on_source_piece(fetch, want.offset);
 }
 
 // Returns false for a piece that has come twice, from the source and from a partner. Writing it

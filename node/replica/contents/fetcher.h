@@ -182,7 +182,9 @@ class Fetcher {
   void start_sharing(Fetch& fetch);
   void stop_sharing(Fetch& fetch);
   void requeue_shared();
+  void forget_offers_of(const NodeId& peer);
   void forget_partner(const NodeId& peer);
+  void on_source_piece(Fetch& fetch, std::uint64_t offset);
   void ask_partners();
   void take_offers(Fetch& fetch);
   void on_partner_answer(Fetch& fetch, const NodeId& partner, const Wants::Outstanding& want,

@@ -33,17 +33,33 @@ void Fetcher::requeue_shared() {
 }
 
 void Fetcher::on_have(const NodeId& peer, const Have& have) {
-  offers_.add(peer, have);
+  if (!partners_.is_slow(peer)) offers_.add(peer, have);
   if (partners_.note_offer(peer)) return requeue_shared();
   const auto found = fetches_.find(have.hash);
   if (found != fetches_.end() && found->second.place) enqueue(found->second);
 }
 
+void Fetcher::forget_offers_of(const NodeId& peer) {
+  offers_.erase_all_of(peer);
+  const auto is_its = [&](const auto& piece) { return piece.second == peer; };
+  for (const auto& [serial, fetch] : shared_) {
+    if (std::erase_if(fetch->plan->expected, is_its) > 0)
+      wants_.cancel(peer, folder_.id, fetch->request.hash);
+  }
+}
+
 void Fetcher::forget_partner(const NodeId& peer) {
-  offers_.on_link_down(peer);
+  forget_offers_of(peer);
   partners_.on_link_down(peer);
-  for (const auto& [serial, fetch] : shared_)
-    std::erase_if(fetch->plan->expected, [&](const auto& piece) { return piece.second == peer; });
+  requeue_shared();
+}
+
+void Fetcher::on_source_piece(Fetch& fetch, std::uint64_t offset) {
+  fetch.plan->to_offer.insert(offset);
+  if (!partners_.note_piece(fetch.request.version, fetch.peer)) return;
+  for (const auto& [node, peer] : peers_) {
+    if (partners_.is_slow(node)) forget_offers_of(node);
+  }
   requeue_shared();
 }
 
@@ -73,7 +89,7 @@ void Fetcher::take_offers(Fetch& fetch) {
       if (wants_.service(partner).outstanding_bytes > 0 ||
           !has_capacity(*peer, fetch.piece_bytes(offset), false))
         continue;
-      request_piece(fetch, partner, offset, false);
+      partners_.note_request(partner, request_piece(fetch, partner, offset, false));
       fetch.plan->expected[offset] = partner;
     }
     used.push_back(offset);

@@ -27,7 +27,7 @@ void Offers::erase(const Hash128& content) {
   if (const auto erased = pieces_.extract(content)) count_ -= erased.mapped().size();
 }
 
-void Offers::on_link_down(const NodeId& peer) {
+void Offers::erase_all_of(const NodeId& peer) {
   for (auto& [content, pieces] : pieces_)
     count_ -= std::erase_if(pieces, [&](const auto& piece) { return piece.second == peer; });
   std::erase_if(pieces_, [](const auto& content) { return content.second.empty(); });

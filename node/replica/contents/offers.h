@@ -19,7 +19,7 @@ class Offers {
   const Pieces& of(const Hash128& content) const;
   void erase(const Hash128& content, std::uint64_t offset);
   void erase(const Hash128& content);
-  void on_link_down(const NodeId& peer);
+  void erase_all_of(const NodeId& peer);
 
   void check_invariants(InvariantReport& report) const;
 

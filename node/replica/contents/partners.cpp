@@ -7,6 +7,10 @@ namespace syncline::core {
 // A partner loses its share if it offers nothing while this node gets this many pieces from
 // sources. That is twice what one write job, and so one offer, can hold.
 constexpr std::uint64_t kPiecesUntilSilent = 16;
+// A partner is slow if sources deliver more than this many pieces while it owes one. Each further
+// piece keeps it slow for kPenaltyPieces. So a brief stall costs little, and a narrow uplink is
+// seldom tried, which matters because its owner's requests and acknowledgements need it too.
+constexpr std::uint64_t kPiecesUntilSlow = 16, kPenaltyPieces = 32;
 
 // An archive is often far away, behind a connection that is slow and paid for by the byte.
 bool Partners::is_receiver(const Peer& peer, const Dot& version, const NodeId& source) const {
@@ -14,9 +18,14 @@ bool Partners::is_receiver(const Peer& peer, const Dot& version, const NodeId& s
 }
 
 bool Partners::is_silent(const NodeId& peer) const {
-  const auto found = silence_.find(peer);
+  const auto found = conduct_.find(peer);
   return RULE(silent_partner_has_no_share,
-              found != silence_.end() && found->second >= kPiecesUntilSilent);
+              found != conduct_.end() && found->second.silence >= kPiecesUntilSilent);
+}
+
+bool Partners::is_slow(const NodeId& peer) const {
+  const auto found = conduct_.find(peer);
+  return RULE(slow_partner_is_left_out, found != conduct_.end() && found->second.penalty > 0);
 }
 
 // People limit uploads to protect a line between data centres. The limit holds for each server, so
@@ -33,7 +42,7 @@ bool Partners::can_share(const Dot& version, const NodeId& source) const {
 Share Partners::share_of(const Dot& version, const NodeId& source) const {
   Share share;
   for (const auto& [node, peer] : peers_) {
-    if (is_silent(node) || !is_receiver(peer, version, source)) continue;
+    if (is_silent(node) || is_slow(node) || !is_receiver(peer, version, source)) continue;
     ++share.receivers;
     share.index += node < folder_.env.options.self;
   }
@@ -43,13 +52,28 @@ Share Partners::share_of(const Dot& version, const NodeId& source) const {
 bool Partners::note_piece(const Dot& version, const NodeId& source) {
   bool has_changed = false;
   for (const auto& [node, peer] : peers_) {
-    if (is_receiver(peer, version, source)) has_changed |= ++silence_[node] == kPiecesUntilSilent;
+    if (!is_receiver(peer, version, source)) continue;
+    Conduct& conduct = conduct_[node];
+    const bool was_slow = conduct.penalty > 0;
+    if (wants_.is_open(node, conduct.request) && ++conduct.waited > kPiecesUntilSlow) {
+      conduct.penalty += kPenaltyPieces;
+    } else if (was_slow) {
+      --conduct.penalty;
+    }
+    ++conduct.silence;
+    has_changed |= conduct.silence == kPiecesUntilSilent || was_slow != (conduct.penalty > 0);
   }
   return has_changed;
 }
 
 bool Partners::note_offer(const NodeId& peer) {
-  return std::exchange(silence_[peer], 0) >= kPiecesUntilSilent;
+  return std::exchange(conduct_[peer].silence, 0) >= kPiecesUntilSilent;
+}
+
+void Partners::note_request(const NodeId& peer, std::uint64_t id) {
+  Conduct& conduct = conduct_[peer];
+  conduct.request = id;
+  conduct.waited = 0;
 }
 
 // Silent partners get the offers too, because they may need them to catch up.

@@ -44,6 +44,11 @@ std::optional<Wants::Outstanding> Wants::take(const NodeId& peer, std::uint64_t 
   return want.mapped();
 }
 
+bool Wants::is_open(const NodeId& peer, std::uint64_t id) const {
+  const auto account = accounts_.find(peer);
+  return account != accounts_.end() && account->second.wants.contains(id);
+}
+
 void Wants::note_delivery(const Peer& peer, const Outstanding& want, std::size_t bytes) {
   // An urgent piece overtakes the others, so its time says nothing about their queue.
   if (want.urgent || bytes == 0) return;

@@ -33,6 +33,8 @@ class Wants {
   std::uint64_t add(const NodeId& peer, Want::Item item);
   // Removes an answered request, which frees its credit. Returns nullopt for an unknown ID.
   std::optional<Outstanding> take(const NodeId& peer, std::uint64_t id);
+  // True until the request has been answered or has expired, even if it was cancelled.
+  bool is_open(const NodeId& peer, std::uint64_t id) const;
   // Adapts the peer's credit to the time that it took to answer a request with `bytes`.
   void note_delivery(const Peer& peer, const Outstanding& want, std::size_t bytes);
   // Cancels the requests for these contents. Those that have been sent keep using credit until they

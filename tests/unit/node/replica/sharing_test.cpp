@@ -259,6 +259,25 @@ TEST_F(SharingOfThree, APartnerGetsItsShareBackWithItsFirstOffer) {
   EXPECT_LE(rounds_until_complete({1, 2}), 40 / 2 + 4u);
 }
 
+TEST_F(SharingOfThree, APartnerWithANarrowUplinkIsLeftOutForAWhile) {
+  is_blocked_ = [](const Packet& p) { return p.from == 2 && p.lane == Lane::bulk; };
+  upload("video", 19);
+  rounds_until_complete({1});
+  is_blocked_ = [](const Packet&) { return false; };
+  round();
+  sent_.clear();
+  for (int n = 0; n < 6; ++n) upload("photo" + std::to_string(n), 4);
+  for (int n = 0; n < 4; ++n) round();
+  EXPECT_TRUE(has(1, "photo0"));
+  rounds_until_complete({1, 2});
+  EXPECT_EQ(sent_[2], 0u);
+  for (const char* path : {"second", "third", "fourth"}) {
+    upload(path, 32);
+    rounds_until_complete({1, 2});
+  }
+  EXPECT_GT(sent_[2], 0u);
+}
+
 TEST_F(SharingOfThree, ALoneReceiverMakesNoOffers) {
   farm_.cut(1, 2);
   upload("video", 4);
