@@ -72,9 +72,10 @@ int report_refused(const RewindReply& reply) {
 int report_incomplete(const RewindReply& reply) {
   if (reply.failures.empty())
     return failed({Error::Code::refused, "some files may not have been restored; see above"});
+  const std::string folder = reply.folder.empty() ? "" : reply.folder + '/';  // or the path has it
   return failed({Error::Code::not_found,
                  "not everything was restored; for other versions see: syncline history " +
-                     shell_word(reply.folder + '/' + reply.failures.front().path)});
+                     shell_word(folder + reply.failures.front().path)});
 }
 
 // Asks the user if the node says so. Returns the request that carries the plan out.

@@ -69,6 +69,60 @@ class DeletedRecently(e2e_case.ClusterTest):
             self.assertEqual(set(photos), found)
         self.assertEqual([expected[0], expected[2]], self.listed(self.one))
 
+    def remove(self, directory):
+        shutil.rmtree(self.folder / directory)
+        self.sync()
+
+    def assert_restores(self, row, expected):
+        """Also when the request is repeated, and without a question about a wider selection."""
+        for _ in range(2):
+            plan = self.restore(row, dry_run=True)
+            self.assertFalse(plan["asks"], plan)
+            self.assertTrue(self.restore(row, plan=plan["plan"])["complete"])
+            for node in self.farm.nodes:
+                self.assertEqual(set(expected), set(e2e_case.tree.contents(node.folder)))
+
+    def test_each_removal_of_a_directory_brings_back_its_own_files(self):
+        old, new = ["e/both", "e/old", "e/sub/old"], ["e/both", "e/shell.php"]
+        self.write(old, "old ")
+        self.remove("e")
+        time.sleep(PAUSE_BETWEEN_REMOVALS_S + 0.5)
+        self.write(new, "new ")
+        self.remove("e")
+        rows = self.rows(self.one)
+        older = {"path": "e", "id": self.one.json("history", "e")["versions"][-1]["id"]}
+        self.assert_restores(older, old)
+        self.assertEqual("old e/both", (self.two.folder / "e/both").read_text())
+        self.assertEqual([("e", 2), ("e", 3)], [(row["path"], row["files"]) for row in rows])
+
+    def test_a_directory_stays_one_row_after_an_upload_has_made_it_again(self):
+        photos = [f"2027/01/{n}.jpg" for n in range(150)]
+        self.write([*photos, "2027/01/earlier.php"])
+        (self.folder / "2027/01/earlier.php").unlink()
+        self.sync()
+        time.sleep(PAUSE_BETWEEN_REMOVALS_S + 0.5)
+        self.remove("2027")
+        self.write(["2027/01/upload.jpg", "2027/01/later.php"])
+        time.sleep(PAUSE_BETWEEN_REMOVALS_S + 0.5)
+        (self.folder / "2027/01/later.php").unlink()
+        self.sync()
+        expected = [("2027/01/later.php", 1), ("2027", 150), ("2027/01/earlier.php", 1)]
+        for node in self.farm.nodes:
+            self.assertEqual(expected, self.listed(node))
+        self.assert_restores(self.rows(self.one)[1], [*photos, "2027/01/upload.jpg"])
+
+    def test_empty_files_and_symlinks_are_renamed_with_their_directory(self):
+        for directory in ("moved", "removed"):
+            (self.folder / directory / "empty").mkdir(parents=True)
+            for name in (".gitkeep", "empty/index.html", "z.html"):
+                (self.folder / directory / name).touch()
+            (self.folder / directory / "link").symlink_to("photo.jpg")
+            self.write([f"{directory}/photo.jpg"])
+        (self.folder / "moved").rename(self.folder / "elsewhere")
+        self.remove("removed")
+        for node in self.farm.nodes:
+            self.assertEqual([("removed", 5)], self.listed(node))
+
     def test_the_command_restores_a_directorys_version_with_its_files(self):
         self.write(["album/1.jpg", "album/2.jpg"])
         shutil.rmtree(self.folder / "album")

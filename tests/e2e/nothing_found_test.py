@@ -57,6 +57,14 @@ class NothingFound(SearchTest):
         self.assertNotIn("did you mean", self.said("deleted", "2026/another.jpg"))
         self.assertNotIn("did you mean", self.said("deleted", PHOTO, "--since", "0 seconds ago"))
 
+    def test_a_rewind_names_the_known_path_too(self):
+        self.upload_and_delete(self.node.folder, "my files/a.txt")
+        for typed in ("my files ", "my%20files"):
+            self.assertIn(
+                "did you mean my files in the folder uploads?",
+                self.said("rewind", typed, "--to", "0 seconds ago", "--dry-run"),
+            )
+
     def test_a_pattern_is_looked_up_in_every_folder(self):
         media = self.node.folder.with_name("media")
         self.node.command("folder", "add", media)

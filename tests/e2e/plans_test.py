@@ -121,6 +121,61 @@ class Verdicts(PlanTest):
         self.assert_disks(named)
         self.assertEqual(1, self.two.log.read_text().count("from the history:"))
 
+    def test_a_cut_list_of_warnings_says_so(self):
+        directories = [f"d{n}" for n in range(70)]
+        self.write(self.one, {f"{each}/{name}": name for each in directories for name in "ab"})
+        self.remove(self.one, *(f"{each}/a" for each in directories))
+        time.sleep(PAUSE_S)
+        for each in directories:
+            shutil.rmtree(self.one.folder / each)
+        self.wait_equal()
+        said = self.two.command("restore", *directories, "--dry-run")
+        self.assertEqual(63, said.count("not restored: 1 file"))
+        self.assertIn("and 7 more warnings", said)
+
+
+class SeveralFolders(PlanTest):
+    def setUp(self):
+        super().setUp()
+        self.media = self.one.folder.with_name("media")
+        for node in self.farm.nodes:
+            node.folder.with_name("media").mkdir()
+            node.command("folder", "add", node.folder.with_name("media"))
+            node.wait_ready(self.deadline(30))
+        self.files = [self.media / name for name in ("shell.jpg", *PHOTOS)]
+        for path in self.files:
+            path.write_text(path.name)
+        self.settle()
+
+    def settle(self):
+        self.until(lambda: self.one.cli("wait", self.media).returncode == 0, "web2 has it")
+
+    def test_each_file_is_listed_once_and_with_its_folder(self):
+        self.files[0].unlink()
+        self.settle()
+        time.sleep(PAUSE_S)
+        for path in self.files[1:]:
+            path.unlink()
+        self.settle()
+        said = self.one.command("restore", "*.jpg", "--dry-run")
+        listed = re.findall(r"^  (.*): back", said, re.M)
+        self.assertEqual([f"media/{path.name}" for path in self.files], listed)
+
+    def test_a_failure_and_the_advice_name_their_own_folder(self):
+        for path in self.files[:2]:
+            path.unlink()
+        (self.media / ".synclineignore").write_text("")
+        self.settle()
+        (self.media / ".synclineignore").write_text("shell.jpg\n")
+        self.settle()
+        self.two.command("folder", "pause", "media")
+        done = self.one.cli("restore", "*.jpg", "--yes")
+        self.assertRegex(
+            done.stdout, "(?s)  media/shell.jpg: it is ignored.*  media/00.jpg: on web2"
+        )
+        self.assertIn("`syncline folder resume media`", done.stdout)
+        self.assertIn("see: syncline history media/shell.jpg\n", done.stderr)
+
 
 class Alarms(PlanTest):
     def attack(self):

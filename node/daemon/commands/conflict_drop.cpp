@@ -98,7 +98,7 @@ void ConflictCommands::Drop::plan() {
     plan.warnings.insert(plan.warnings.begin(), plan_changed_warning());
     reply_.dry_run = true;
   }
-  if (plan.warnings.size() > Plan::kMaxWarnings) plan.warnings.resize(Plan::kMaxWarnings);
+  cut_warnings(plan);
   reply_.dropped = open_.size();
   if (reply_.dry_run) reply_.verdict.servers = wait_.unconfirmed();
 }

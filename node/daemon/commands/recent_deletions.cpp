@@ -16,6 +16,26 @@ bool is_gone_from(const Index& index, const Record& version) {
   return !entry || !entry->live || !same_data(entry->live->content, version.content);
 }
 
+std::vector<DirectoryRemoval> removals_among(const Index& index,
+                                             const std::vector<HistoryRow>& versions) {
+  if (versions.empty()) return {};
+  const Record& newest = versions.front().record;
+  bool is_back = core::exists(index.get(newest.folder, newest.path).value_or(PathEntry{}));
+  std::uint64_t next_ms = UINT64_MAX;  // when the following past version was made
+  std::vector<DirectoryRemoval> removals;
+  for (const HistoryRow& row : versions) {
+    if (row.record.content.kind == Kind::deleted) continue;
+    if (row.record.content.kind == Kind::directory && row.replaced_by == Kind::deleted) {
+      const std::uint64_t latest_ms =
+          std::clamp(next_ms, row.until_ms, row.until_ms + core::Bursts::kPauseMs - 1);
+      removals.push_back({row, is_back ? latest_ms : UINT64_MAX});
+    }
+    is_back = true;
+    next_ms = row.from_ms;
+  }
+  return removals;
+}
+
 RecentDeletions::RecentDeletions(Index& index, FolderId folder, const std::string& pattern,
                                  std::uint64_t since_ms, std::uint64_t now_ms)
     : index_(index),
@@ -70,48 +90,65 @@ bool RecentDeletions::matches(const std::string& path, bool is_directory) const 
   return !pattern_ || pattern_->ignores(path, is_directory);
 }
 
+// Empty files and symlinks have no contents by which to find their new names. So they count as
+// renamed if other files of their directory were.
 void RecentDeletions::take(const HistoryTable& table, const HistoryRow& row) {
-  constexpr std::size_t kDirectoryRowsSearched = 16;
   const Record& file = row.record;
   if (row.replaced_by != Kind::deleted || file.content.kind == Kind::directory ||
-      row.until_ms < since_ms_ || !matches(file.path, false) || !is_gone_from(index_, file) ||
-      was_renamed(row))
+      row.until_ms < since_ms_ || !matches(file.path, false) || !is_gone_from(index_, file))
     return;
-  const std::string directory = deleted_directory_of(file.path);
-  if (add_to_removal(directory, row) || found_.size() == kMaxListed) return;
-  found_.push_back({row, 1, file.content.size});
-  if (directory.empty() || removals_.contains(directory) || !matches(directory, true)) return;
-  for (const HistoryRow& past : table.list(directory, false, "", kDirectoryRowsSearched)) {
-    if (past.record.content.kind != Kind::directory) continue;
-    if (row.until_ms + core::Bursts::kPauseMs > past.until_ms)
-      removals_[directory] = {past, row.until_ms, found_.size() - 1};
-    return;
+  const bool is_renamed = was_renamed(row);
+  Removal* removal = known_removal_of(row);
+  if (!removal && found_.size() < kMaxListed) removal = begin_removal(table, row);
+  if (removal) {
+    removal->first_ms = std::min(removal->first_ms, row.until_ms);
+    removal->has_renames |= is_renamed;
   }
+  const bool has_renames = removal && removal->has_renames;
+  if (!is_renamed && (!has_renames || needs_bytes(file.content))) return count(row, removal);
+  const auto listed = removal ? found_.find(removal->key) : found_.end();
+  if (listed != found_.end() && listed->second.bytes == 0) found_.erase(listed);
+}
+
+// A directory with one file is listed as that file, because sites remove their empty directories.
+void RecentDeletions::count(const HistoryRow& file, const Removal* removal) {
+  const std::uint64_t bytes = file.record.content.size;
+  const auto listed = removal ? found_.find(removal->key) : found_.end();
+  if (listed != found_.end())
+    listed->second = {removal->directory, listed->second.files + 1, listed->second.bytes + bytes};
+  else if (found_.size() < kMaxListed)
+    found_[removal ? removal->key : next_key_++] = {file, 1, bytes};
 }
 
 // As for `syncline restore`, a file that was deleted before a pause does not belong to the removal.
-// A directory with one file is listed as that file, because sites remove their empty directories.
-bool RecentDeletions::add_to_removal(const std::string& directory, const HistoryRow& row) {
-  const auto found = removals_.find(directory);
-  if (found == removals_.end()) return false;
-  Removal& removal = found->second;
-  if (row.until_ms + core::Bursts::kPauseMs <= removal.first_ms) return false;
-  removal.first_ms = std::min(removal.first_ms, row.until_ms);
-  Deletion& deletion = found_[removal.position];
-  deletion.version = removal.directory;
-  ++deletion.files;
-  deletion.bytes += row.record.content.size;
-  return true;
+RecentDeletions::Removal* RecentDeletions::known_removal_of(const HistoryRow& file) {
+  for (auto above = parent_path(file.record.path); !above.empty(); above = parent_path(above)) {
+    const auto found = removals_.find(std::string(above));
+    if (found != removals_.end() && file.until_ms <= found->second.latest_ms &&
+        file.until_ms + core::Bursts::kPauseMs > found->second.first_ms)
+      return &found->second;
+  }
+  return nullptr;
 }
 
-// Returns the highest directory above the path that no longer exists, or "".
-std::string RecentDeletions::deleted_directory_of(const std::string& path) const {
-  std::string_view highest;
-  for (auto above = parent_path(path); !above.empty(); above = parent_path(above)) {
-    if (core::exists(index_.get(folder_, above).value_or(PathEntry{}))) break;
-    highest = above;
+// Finds the highest directory that was deleted with the file, even if an upload has made it again.
+RecentDeletions::Removal* RecentDeletions::begin_removal(const HistoryTable& table,
+                                                         const HistoryRow& file) {
+  constexpr std::size_t kDirectoryRowsSearched = 16;
+  std::optional<DirectoryRemoval> highest;
+  for (auto above = parent_path(file.record.path); !above.empty(); above = parent_path(above)) {
+    if (!matches(std::string(above), true)) continue;
+    for (const DirectoryRemoval& removal :
+         removals_among(index_, table.list(above, false, "", kDirectoryRowsSearched))) {
+      if (file.until_ms <= removal.latest_ms &&
+          file.until_ms + core::Bursts::kPauseMs > removal.directory.until_ms)
+        highest = removal;
+    }
   }
-  return std::string(highest);
+  if (!highest) return nullptr;
+  Removal& removal = removals_[highest->directory.record.path];
+  removal = {*highest, file.until_ms, next_key_++};
+  return &removal;
 }
 
 bool RecentDeletions::was_renamed(const HistoryRow& row) {
@@ -128,7 +165,8 @@ bool RecentDeletions::was_renamed(const HistoryRow& row) {
 }
 
 std::vector<RecentDeletions::Deletion> RecentDeletions::result() const {
-  std::vector<Deletion> deletions = found_;
+  std::vector<Deletion> deletions;
+  for (const auto& [key, deletion] : found_) deletions.push_back(deletion);
   std::ranges::stable_sort(deletions, std::greater{},
                            [](const Deletion& each) { return each.version.until_ms; });
   return deletions;

@@ -7,6 +7,19 @@
 
 namespace syncline {
 
+// One deletion of a directory.
+struct DirectoryRemoval {
+  PastVersion directory;  // its last version before that
+  // Files that were deleted after this time are not part of it. UINT64_MAX if the directory has
+  // never come back.
+  std::uint64_t latest_ms = UINT64_MAX;
+};
+
+// Returns the deletions of a directory, the newest first. `versions` is the start of
+// HistoryTable::list() for its path. Loop thread.
+std::vector<DirectoryRemoval> removals_among(const Index& index,
+                                             const std::vector<HistoryRow>& versions);
+
 // Finds the latest deletions in this node's history of one folder, a slice at a time. It leaves out
 // the files that were renamed or have come back, and takes the files that were deleted with their
 // directory for one deletion. Loop thread. `index` must outlive it.
@@ -30,17 +43,18 @@ class RecentDeletions {
   std::uint64_t searched_since_ms() const { return end_ms_ == 0 ? 0 : reached_ms_; }
 
  private:
-  // The removal of one directory.
-  struct Removal {
-    PastVersion directory;
+  // A removal whose files are being counted.
+  struct Removal : DirectoryRemoval {
     std::uint64_t first_ms = 0;  // when its earliest file so far was deleted
-    std::size_t position = 0;    // in `found_`
+    std::size_t key = 0;         // in `found_`
+    bool has_renames = false;
   };
   std::vector<HistoryRow> next_rows(const HistoryTable& table);
   void take(const HistoryTable& table, const HistoryRow& row);
   bool was_renamed(const HistoryRow& row);
-  std::string deleted_directory_of(const std::string& path) const;
-  bool add_to_removal(const std::string& directory, const HistoryRow& row);
+  Removal* known_removal_of(const HistoryRow& file);
+  Removal* begin_removal(const HistoryTable& table, const HistoryRow& file);
+  void count(const HistoryRow& file, const Removal* removal);
   bool matches(const std::string& path, bool is_directory) const;
   bool is_done() const;
 
@@ -58,7 +72,8 @@ class RecentDeletions {
   RenameTargets rename_targets_;
   std::set<Hash128> looked_up_;  // the contents whose current files are in `rename_targets_`
   std::map<std::string, Removal> removals_;
-  std::vector<Deletion> found_;
+  std::map<std::size_t, Deletion> found_;  // in the order in which they were found
+  std::size_t next_key_ = 0;
 };
 
 // False for a version that has come back, or has only got other attributes.

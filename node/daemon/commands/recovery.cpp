@@ -31,8 +31,10 @@ Recovery::Recovery(const RecoveryContext& context, const RewindRequest& request,
       parts_(pinned_.parts),
       versions_(context.driver.replica(), [&driver = context.driver] { driver.post(Tick{}); }),
       versions_deadline_(Clock::now() + kRecoveryVersionsTimeout) {
-  pinned_.reply.folder = context_.folders.name_of(parts_.front().order.folder);
-  pinned_.reply.path = parts_.front().order.path;
+  if (parts_.size() == 1) {
+    pinned_.reply.folder = context_.folders.name_of(parts_.front().order.folder);
+    pinned_.reply.path = parts_.front().order.path;
+  }
   if (request_.dry_run) request_.plan.clear();
   if (!request_.plan.empty()) began_ = plan_began(request_.plan, current_time().wall_ms);
   if (request_.action == RewindRequest::Action::check) return;
@@ -52,17 +54,18 @@ bool Recovery::has_versions() {
   reply_ = pinned_.reply;
   if (has_all) return true;
   const std::set<NodeId> members = versions_.unconfirmed();
-  add_unverified(
-      reply_, reply_.path,
+  const std::string why =
       fmt::format("changes may still be on their way from or to {}",
-                  fmt::join(context_.members.names_of({members.begin(), members.end()}), ", ")));
+                  fmt::join(context_.members.names_of({members.begin(), members.end()}), ", "));
+  for (const Part& part : parts_)
+    add_unverified(reply_, shown(part.order.folder, part.order.path), why);
   advise("run this command again when `syncline status` shows that all servers have caught up");
   pinned_.reply = reply_;
   return true;
 }
 
 void Recovery::advise(std::string advice) {
-  if (reply_.verdict.advice.size() < RecoveryVerdict::kMaxAdvice)
+  if (std::ranges::count(reply_.verdict.advice, advice) == 0)
     reply_.verdict.advice.push_back(std::move(advice));
 }
 
@@ -100,6 +103,8 @@ bool Recovery::advance_runs() {
     const HistoryView* view = replica.history_state(run_);
     error_ = view ? view->error
                   : Error{Error::Code::io, "Syncline no longer knows this request; see its log"};
+    if (error_ && error_->code == Error::Code::not_found && parts_[part_].arguments.size() == 1)
+      error_ = with_hint(*error_, parts_[part_].arguments.front());
     if (error_) break;
     began_ = view->began;
     if (!view->over && view->order.lists_all && view->has_many_lines()) take_lines(*view);
@@ -114,16 +119,21 @@ bool Recovery::has_lines() const {
          reply_.changes.size() + reply_.failures.size() + reply_.spared_paths.size() > 0;
 }
 
-// Puts the folder's name in front of the lines from `first` on, if the request has several folders.
-void Recovery::name_folder(const HistoryView& view, std::size_t first) {
-  for (std::size_t at = first; parts_.size() > 1 && at < reply_.changes.size(); ++at)
-    reply_.changes[at].path.insert(0, context_.folders.name_of(view.order.folder) + '/');
+// Puts the folder's name in front, if the request has several folders.
+std::string Recovery::shown(FolderId folder, const std::string& path) const {
+  return (parts_.size() > 1 ? context_.folders.name_of(folder) + '/' : "") +
+         context_.driver.replica().shown(folder, path);
+}
+
+// Adds the path that the user may have meant.
+Error Recovery::with_hint(Error miss, const PinnedRecovery::Argument& argument) const {
+  if (parts_.size() > 1 || argument.is_known) return miss;
+  return CommandPaths(context_.driver, context_.folders)
+      .with_hint(std::move(miss), request_.folder, argument.typed);
 }
 
 void Recovery::take_lines(const HistoryView& view) {
-  const std::size_t listed = reply_.changes.size();
-  add_main_lines(reply_, view, context_.driver.replica());
-  name_folder(view, listed);
+  add_main_lines(reply_, view, std::bind_front(&Recovery::shown, this, view.order.folder));
   context_.driver.replica().take_history_lines(run_);
   context_.driver.post(Tick{});
 }
@@ -133,9 +143,8 @@ void Recovery::take_result(Part& part, const HistoryView& view) {
     part.order.until_ms = view.mass_change_end_ms;
   if (phase_ != Phase::checking) take_targets(part, view);
   if (phase_ == Phase::measuring) return;
-  const std::size_t listed = reply_.changes.size();
-  add_result(reply_, view, context_.driver.replica(), context_.members, context_.folders);
-  name_folder(view, listed);
+  add_result(reply_, view, std::bind_front(&Recovery::shown, this, view.order.folder),
+             context_.members, context_.folders);
   // Their names come with advice for a break-in, which the return of a few files does not suggest.
   if (!view.order.targets.empty() || view.order.what == HistoryOrder::What::version)
     reply_.writers.clear();
@@ -154,9 +163,7 @@ void Recovery::refuse(const Part& part, const PinnedRecovery::Argument& argument
   Error error{
       Error::Code::not_found,
       fmt::format("in the folder {}: {}", context_.folders.name_of(part.order.folder), miss)};
-  if (reply_.refused.size() < Plan::kFewLines && parts_.size() == 1 && !argument.is_known)
-    error = CommandPaths(context_.driver, context_.folders)
-                .with_hint(std::move(error), request_.folder, argument.typed);
+  if (reply_.refused.size() < Plan::kFewLines) error = with_hint(std::move(error), argument);
   reply_.refused.push_back({argument.typed, std::move(error.message)});
 }
 
@@ -182,11 +189,11 @@ void Recovery::take_targets(Part& part, const HistoryView& view) {
       refuse(part, argument, result.miss);
     } else if (result.omitted > 0) {
       part.order.targets[i].after_ms = result.after_ms;
-      add_warning(
-          reply_.plan, "narrower_selection",
-          fmt::format(
-              "not restored: {} deleted earlier than the directory; see: syncline deleted {}",
-              counted(result.omitted, "file"), shell_word(argument.pinned)));
+      reply_.plan.warnings.push_back(
+          {"narrower_selection",
+           fmt::format(
+               "not restored: {} deleted earlier than the directory; see: syncline deleted {}",
+               counted(result.omitted, "file"), shell_word(argument.pinned))});
     }
   }
 }
@@ -205,14 +212,19 @@ void Recovery::verify(const HistoryView& view) {
       path.resize(parent_path(path).size());
   }
   ++open_checks_;
-  context_.arrivals.await(folder, paths,
-                          [this, folder](const std::vector<Arrivals::Missing>& missing) {
-                            --open_checks_;
-                            for (const auto& [path, server] : missing)
-                              add_unverified(reply_, context_.driver.replica().shown(folder, path),
-                                             fmt::format("on {}: {}", server.name, server.reason));
-                            add_servers(reply_, servers_of(missing));
-                          });
+  context_.arrivals.await(folder, paths, std::bind_front(&Recovery::take_missing, this, folder));
+}
+
+void Recovery::take_missing(FolderId folder, const std::vector<Arrivals::Missing>& missing) {
+  --open_checks_;
+  for (const auto& [path, server] : missing)
+    add_unverified(reply_, shown(folder, path),
+                   fmt::format("on {}: {}", server.name, server.reason));
+  const std::vector<ServerState> servers = servers_of(missing);
+  add_servers(reply_, servers);
+  for (const ServerState& server : servers)
+    advise(advice_for(server, context_.folders.name_of(folder)) +
+           (request_.as.empty() ? ", then run this command again" : ""));
 }
 
 void Recovery::end_planning() {
@@ -235,17 +247,8 @@ void Recovery::end_planning() {
     parts_ = pinned_.parts;
     reply_ = pinned_.reply;
     reply_.plan.warnings.insert(reply_.plan.warnings.begin(), plan_changed_warning());
-    reply_.plan.warnings.resize(std::min(reply_.plan.warnings.size(), Plan::kMaxWarnings));
     phase_ = Phase::measuring;
   }
-}
-
-void Recovery::give_verdict() {
-  RecoveryVerdict& verdict = reply_.verdict;
-  verdict.complete = reply_.failed + reply_.spared + reply_.unverified == 0;
-  for (const ServerState& server : verdict.servers)
-    advise(advice_for(server, reply_.folder) +
-           (request_.as.empty() ? ", then run this command again" : ""));
 }
 
 void Recovery::end_phase() {
@@ -261,7 +264,8 @@ void Recovery::end_phase() {
     end_planning();
   } else {
     if (phase_ == Phase::checking) before_planning_ = reply_;
-    if (phase_ == Phase::verifying) give_verdict();
+    if (phase_ == Phase::verifying)
+      reply_.verdict.complete = reply_.failed + reply_.spared + reply_.unverified == 0;
     phase_ = static_cast<Phase>(static_cast<int>(phase_) + 1);
   }
 }
@@ -291,6 +295,8 @@ Result<RewindReply> Recovery::take_reply() {
     if (error_) return tl::unexpected(*error_);
     if (reply_.paths.empty() && !reply_.refused.empty())
       return fail(Error::Code::not_found, misses_of_first(reply_.refused));
+    cut_warnings(reply_.plan);
+    cut_advice(reply_.verdict);
     return reply_;
   }
   RewindReply progress{.dry_run = reply_.dry_run, .folder = pinned_.reply.folder};

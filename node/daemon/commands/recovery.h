@@ -43,7 +43,8 @@ class Recovery {
   bool has_versions();
   std::optional<HistoryOrder> order_for(const Part& part) const;
   bool advance_runs();
-  void name_folder(const HistoryView& view, std::size_t first);
+  std::string shown(FolderId folder, const std::string& path) const;
+  Error with_hint(Error miss, const PinnedRecovery::Argument& argument) const;
   void take_lines(const HistoryView& view);
   void take_result(Part& part, const HistoryView& view);
   void refuse(const Part& part, const PinnedRecovery::Argument& argument, const std::string& miss);
@@ -51,7 +52,7 @@ class Recovery {
   void end_phase();
   void end_planning();
   void verify(const HistoryView& view);
-  void give_verdict();
+  void take_missing(FolderId folder, const std::vector<Arrivals::Missing>& missing);
   void advise(std::string advice);
 
   const RecoveryContext context_;

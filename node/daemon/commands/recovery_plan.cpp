@@ -4,21 +4,18 @@
 
 #include <ranges>
 
+#include "node/daemon/commands/recent_deletions.h"
 #include "node/replica/base/entries.h"
 #include "protocol/subtree.h"
 #include "storage/index/history_table.h"
 
 namespace syncline {
 
-void add_warning(Plan& plan, const char* code, std::string text) {
-  if (plan.warnings.size() < Plan::kMaxWarnings) plan.warnings.push_back({code, std::move(text)});
-}
-
 void warn_of_wider_selection(Plan& plan, const PinnedRecovery::Argument& argument,
                              std::string_view why) {
   plan.asks = true;
-  add_warning(plan, "wider_selection",
-              fmt::format("{} ({}): {}", argument.typed, argument.shown, why));
+  plan.warnings.push_back(
+      {"wider_selection", fmt::format("{} ({}): {}", argument.typed, argument.shown, why)});
 }
 
 Result<RecoveryPlanner::Alarm> RecoveryPlanner::find_alarm(const std::string& folder,
@@ -76,11 +73,13 @@ Result<PinnedRecovery> RecoveryPlanner::pin_alarm(const RewindRequest& request,
   return pinned;
 }
 
+// If the request names the version of a deleted directory, returns DirectoryRemoval::latest_ms.
 // A directory that is back still counts, so that a repeated request checks all servers again.
-bool RecoveryPlanner::names_deleted_directory(const RewindRequest& request) const {
+std::optional<std::uint64_t> RecoveryPlanner::end_of_named_removal(
+    const RewindRequest& request) const {
   const auto target =
       paths_.pin(request.folder, request.paths.empty() ? request.path : request.paths.front().path);
-  if (!target || target->path.empty()) return false;
+  if (!target || target->path.empty()) return std::nullopt;
   const FolderId folder = target->folder->id();
   const PathEntry entry = driver_.index().get(folder, target->path).value_or(PathEntry{});
   const auto is_meant = [&](const HistoryRow& row) {
@@ -88,16 +87,22 @@ bool RecoveryPlanner::names_deleted_directory(const RewindRequest& request) cons
            (row.replaced_by == Kind::deleted || !core::exists(entry)) &&
            conflict_id(row.record).starts_with(request.version);
   };
-  return std::ranges::any_of(
-      HistoryTable(driver_.index(), folder).list(target->path, false, "", limits::history_listed),
-      is_meant);
+  const auto versions =
+      HistoryTable(driver_.index(), folder).list(target->path, false, "", limits::history_listed);
+  const auto meant = std::ranges::find_if(versions, is_meant);
+  if (meant == versions.end()) return std::nullopt;
+  const auto removals = removals_among(driver_.index(), {versions.begin(), std::next(meant)});
+  return removals.empty() ? UINT64_MAX : removals.back().latest_ms;
 }
 
 RewindRequest RecoveryPlanner::interpret(RewindRequest request) const {
   using Action = RewindRequest::Action;
   if (request.action != Action::restore || request.version.empty() || !request.as.empty() ||
-      request.to.ms != 0 || request.paths.size() > 1 || !names_deleted_directory(request))
+      request.to.ms != 0 || request.paths.size() > 1)
     return request;
+  const auto end_ms = end_of_named_removal(request);
+  if (!end_ms) return request;
+  request.until = {*end_ms == UINT64_MAX ? 0 : *end_ms};
   request.action = Action::undelete;
   request.version.clear();
   if (request.paths.empty()) request.paths = {{request.path}};

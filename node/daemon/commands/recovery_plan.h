@@ -46,7 +46,7 @@ class RecoveryPlanner {
                            bool or_rejected) const;
 
  private:
-  bool names_deleted_directory(const RewindRequest& request) const;
+  std::optional<std::uint64_t> end_of_named_removal(const RewindRequest& request) const;
   Result<HistoryOrder> common_order(const RewindRequest& request) const;
   Result<PinnedRecovery> pin_alarm(const RewindRequest& request, HistoryOrder order) const;
   Status add_argument(const RewindRequest& request, const std::string& typed,
@@ -60,8 +60,6 @@ class RecoveryPlanner {
   const CommandPaths paths_{driver_, folders_};
 };
 
-// Adds a warning, unless the plan has too many already.
-void add_warning(Plan& plan, const char* code, std::string text);
 // Makes the plan ask, because the argument selects more than it names.
 void warn_of_wider_selection(Plan& plan, const PinnedRecovery::Argument& argument,
                              std::string_view why);

@@ -8,11 +8,14 @@
 namespace syncline {
 
 static void add_shown_lines(std::vector<RewindReply::Line>& lines,
-                            const std::vector<HistoryView::Line>& more, FolderId folder,
-                            const Replica& replica) {
+                            const std::vector<HistoryView::Line>& more, const ShownPath& shown) {
   for (const auto& [path, what] : more) {
-    if (lines.size() < limits::history_listed) lines.push_back({replica.shown(folder, path), what});
+    if (lines.size() < limits::history_listed) lines.push_back({shown(path), what});
   }
+}
+
+static void add_warning(Plan& plan, const char* code, std::string text) {
+  plan.warnings.push_back({code, std::move(text)});
 }
 
 static void add_member_name(std::vector<std::string>& names, std::string name) {
@@ -32,10 +35,10 @@ void add_counts(RewindReply& reply, const HistoryView& view) {
   reply.later += view.later;
 }
 
-void add_main_lines(RewindReply& reply, const HistoryView& view, const Replica& replica) {
-  add_shown_lines(reply.changes, view.changes, view.order.folder, replica);
-  add_shown_lines(reply.failures, view.failures, view.order.folder, replica);
-  add_shown_lines(reply.spared_paths, view.spared_paths, view.order.folder, replica);
+void add_main_lines(RewindReply& reply, const HistoryView& view, const ShownPath& shown) {
+  add_shown_lines(reply.changes, view.changes, shown);
+  add_shown_lines(reply.failures, view.failures, shown);
+  add_shown_lines(reply.spared_paths, view.spared_paths, shown);
 }
 
 // The folders of a server may share a disk, so their needs add up.
@@ -86,22 +89,21 @@ static void add_guidance(RewindReply& reply, const HistoryView& view, const std:
                     reply.server, shell_word(folder), shell_word(reply.server)));
 }
 
-void add_result(RewindReply& reply, const HistoryView& view, const Replica& replica,
+void add_result(RewindReply& reply, const HistoryView& view, const ShownPath& shown,
                 const Members& members, const Folders& folders) {
-  const FolderId folder = view.order.folder;
   add_counts(reply, view);
-  add_main_lines(reply, view, replica);
-  add_shown_lines(reply.unverified_paths, view.unverified_paths, folder, replica);
-  add_shown_lines(reply.surprises, view.surprises, folder, replica);
-  add_shown_lines(reply.later_paths, view.later_paths, folder, replica);
+  add_main_lines(reply, view, shown);
+  add_shown_lines(reply.unverified_paths, view.unverified_paths, shown);
+  add_shown_lines(reply.surprises, view.surprises, shown);
+  add_shown_lines(reply.later_paths, view.later_paths, shown);
   // For a plain rewind, newer files are the users' uploads, and nobody needs their names.
   if (view.order.what == HistoryOrder::What::reject || view.order.remove_new)
-    add_shown_lines(reply.kept_paths, view.kept_paths, folder, replica);
+    add_shown_lines(reply.kept_paths, view.kept_paths, shown);
   for (const NodeId& member : view.absent) add_member_name(reply.absent, members.name_of(member));
   for (const NodeId& member : view.writers) add_member_name(reply.writers, members.name_of(member));
   if (view.order.dry_run && view.order.what != HistoryOrder::What::check)
     add_space(reply, view, members);
-  add_guidance(reply, view, folders.name_of(folder));
+  add_guidance(reply, view, folders.name_of(view.order.folder));
 }
 
 void add_unverified(RewindReply& reply, const std::string& path, std::string why) {

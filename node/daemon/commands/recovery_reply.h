@@ -1,15 +1,20 @@
 #pragma once
+#include <functional>
+
 #include "node/daemon/commands/recovery_plan.h"
 
 // Puts what the replica has found into a RewindReply, with the warnings and the advice that follow
 // from it. A reply sums up the runs for several folders. Loop thread.
 namespace syncline {
 
+// Returns a path of a view's folder as the reply lists it.
+using ShownPath = std::function<std::string(const std::string&)>;
+
 void add_counts(RewindReply& reply, const HistoryView& view);
 // Adds the lists that Replica::take_history_lines() empties.
-void add_main_lines(RewindReply& reply, const HistoryView& view, const Replica& replica);
+void add_main_lines(RewindReply& reply, const HistoryView& view, const ShownPath& shown);
 // Adds all of a run that is over.
-void add_result(RewindReply& reply, const HistoryView& view, const Replica& replica,
+void add_result(RewindReply& reply, const HistoryView& view, const ShownPath& shown,
                 const Members& members, const Folders& folders);
 // An empty `path` stands for the folder.
 void add_unverified(RewindReply& reply, const std::string& path, std::string why);

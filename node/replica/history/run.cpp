@@ -233,6 +233,11 @@ bool Run::undeletes(const FoundVersion& version) const {
   const bool fits = version.replaced_by == Kind::deleted && version.until_ms <= order.until_ms &&
                     (order.writer.is_zero() || rejection_.is_writer(version.replaced_on));
   const PathEntry& entry = history_.folder.peek(version.record.path);
+  // An order with an end but no start is for a directory's last removal up to then, which counts
+  // even if an upload has made the directory again.
+  if (order.at_ms == 0 && order.until_ms != kNever && version.record.path == order.path &&
+      content.kind == Kind::directory && live_kind(entry) == Kind::directory)
+    return !choice_ && fits;
   if (exists(entry))
     return !choice_ && fits && entry.live->cause == Cause::restore &&
            entry.live->content == content;
