@@ -135,6 +135,8 @@ void PurgeRun::on_answer(const NodeId& member, const ErasureAnswer& answer, Now 
   witness.remainder = answer.remainder;
   witness.ask_ms = now.mono_ms + kPurgePollMs;
   if (answer.remainder.what != Remainder::What::nothing) return;
+  // A release that does not repeat the pattern has not searched for it. That answer stays as a gap.
+  if (answer.remainder.path != orders_[witness.confirmed].pattern) return;
   ++witness.confirmed;
   witness.remainder.reset();
   witness.ask_ms = 0;

@@ -10,11 +10,13 @@ NEW_FIELD = b"next release"  # see tests/sim/next_release.h
 
 
 class MixedReleases(e2e_case.ClusterTest):
-    def update(self, node):
+    def update(self, node, *options):
         self.assertEqual(0, node.stop())
         with open(node.log, "ab") as log:
             node.process = node.host.popen(
-                [e2e_case.BINARIES / "next-release-node", node.home], stdout=log, stderr=log
+                [e2e_case.BINARIES / "next-release-node", node.home, *options],
+                stdout=log,
+                stderr=log,
             )
         self.farm.wait_linked(self.deadline(30))
 
@@ -49,6 +51,19 @@ class MixedReleases(e2e_case.ClusterTest):
         for node in self.farm.nodes:
             self.assert_contents(uploads.result(), node)
             self.assertNotRegex(node.log.read_text(), "protocol version|was ignored|were ignored")
+
+    def test_a_purge_names_the_servers_that_have_not_searched_for_its_pattern(self):
+        first = self.farm.nodes[0]
+        self.update(first, "--lose-patterns")
+        (first.folder / "face.jpg").write_text("face")
+        self.wait_equal()
+        (first.folder / "face.jpg").unlink()
+        self.wait_equal()
+        done = first.cli("history", "purge", "face*", "--yes")
+        unsearched = " (its release does not search for ignored files"
+        self.assert_refused(done, 1, "web2" + unsearched, "web3" + unsearched)
+        self.assertNotIn("web1", done.stderr)
+        self.assertEqual([], first.json("deleted"))
 
     def test_new_fields_survive_an_old_node(self):
         new, old, _ = self.farm.nodes

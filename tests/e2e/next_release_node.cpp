@@ -1,5 +1,7 @@
 // next-release-node HOME: runs a node that speaks like the next release. The linker sends the
 // daemon's call of Transport::create here (see CMakeLists.txt), so the product needs no test hook.
+// With a second argument --lose-patterns, its peers get no pattern in a purge's query, as if they
+// were of release 1.7, which skips that field.
 #include <sodium.h>
 
 #include <csignal>
@@ -16,6 +18,7 @@ namespace syncline {
 namespace {
 
 std::optional<LogSigner> own_signer;
+bool loses_patterns = false;
 
 class NextReleaseTransport final : public Transport {
  public:
@@ -28,6 +31,11 @@ class NextReleaseTransport final : public Transport {
       w.raw(bytes);
       write_extensions(w, next_release::fields_of({}));
       return real_->send(peer, lane, w.take());
+    }
+    auto erasure = loses_patterns ? decode_erasure_message(bytes) : std::nullopt;
+    if (auto* query = erasure ? std::get_if<ErasureQuery>(&*erasure) : nullptr) {
+      query->pattern.clear();
+      return real_->send(peer, lane, encode_erasure_message(*query));
     }
     if (is_proof(bytes) || is_explain_message(bytes) || is_erasure_message(bytes))
       return real_->send(peer, lane, parts);
@@ -83,7 +91,8 @@ Result<std::unique_ptr<Transport>> create_wrapped(const Transport::Options& opti
 }  // namespace syncline
 
 int main(int argc, char** argv) {
-  if (argc != 2 || sodium_init() < 0) return 2;
+  syncline::loses_patterns = argc == 3 && std::string_view(argv[2]) == "--lose-patterns";
+  if ((argc != 2 && !syncline::loses_patterns) || sodium_init() < 0) return 2;
   std::signal(SIGPIPE, SIG_IGN);
   return syncline::run_node({argv[1]});
 }

@@ -116,10 +116,15 @@ void ErasureInspector::inspect_former_store(FolderId folder, Done done) {
 
 void ErasureInspector::inspect(const ErasureQuery& purge, Done done) {
   if (purge.pattern.empty()) return inspect_path(purge, std::move(done));
-  if (purge.ordered == Hlc{}) return inspect_pattern(purge, std::move(done));
-  inspect_path(purge, [this, purge, done = std::move(done)](Remainder remainder) {
-    if (remainder.what != Remainder::What::nothing) return done(std::move(remainder));
-    inspect_pattern(purge, done);
+  // Older releases skip the pattern, so the answer repeats it to show that it was searched for.
+  const auto answer = [pattern = purge.pattern, done = std::move(done)](Remainder remainder) {
+    if (remainder.what == Remainder::What::nothing) remainder.path = pattern;
+    done(std::move(remainder));
+  };
+  if (purge.ordered == Hlc{}) return inspect_pattern(purge, answer);
+  inspect_path(purge, [this, purge, answer](Remainder remainder) {
+    if (remainder.what != Remainder::What::nothing) return answer(std::move(remainder));
+    inspect_pattern(purge, answer);
   });
 }
 

@@ -20,6 +20,8 @@ std::string remainder_text(const Remainder& remainder) {
   const std::string& path = remainder.path;
   switch (remainder.what) {
     case Remainder::What::nothing:
+      return "its release does not search for ignored files, so it may still have some that match; "
+             "upgrade it";
     case Remainder::What::unfinished:
       break;
     case Remainder::What::undeleted:
