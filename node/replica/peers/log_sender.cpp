@@ -11,6 +11,8 @@ constexpr std::uint64_t kMaxStallMs = 500;
 constexpr std::size_t kFlightBytes = 1 << 20, kMaxFlights = 64;
 constexpr std::size_t kLatestEntries = 64;
 constexpr std::uint64_t kDeferNeedMs = 2'000;
+// A deletion needs no download, so the peer begins all those of a reply in one step of its loop.
+constexpr std::size_t kDeletionsPerReply = 512;
 
 // Returns an upper bound of the item's encoded size.
 static std::size_t wire_bytes(const Entries::Item& item) {
@@ -205,12 +207,18 @@ void LogSender::answer(Peer& peer, const Need::Item& need) {
     return env_.send(peer.node, Lane::small, Entries{need.actor, need.after, need.after, {}, {}});
   ledger_.log.sign_deferred();
   Entries reply{need.actor, need.after, held, {}, {}, ledger_.guard.head(need.actor)};
-  std::size_t bytes = 0;
+  std::size_t bytes = 0, deletions = 0;
   for (LogEntry& entry :
        env_.index.log(need.actor, need.after, limits::entries_per_message, kBatchBytes)) {
     // The index may have entries that our version vector does not cover yet (see ProvisionalLogs).
     // Do not send those.
     if (entry.seq > held || bytes > kBatchBytes) break;
+    const auto* record = std::get_if<Record>(&entry.item);
+    deletions += record && record->content.kind == Kind::deleted;
+    // A joining peer has none of the deleted files.
+    if (RULE(deletions_are_sent_in_slices,
+             deletions > kDeletionsPerReply && peer.role.fully_synced))
+      break;
     reply.items.push_back({std::move(entry.item), std::nullopt});
     reply.upto = entry.seq;
     bytes += wire_bytes(reply.items.back());

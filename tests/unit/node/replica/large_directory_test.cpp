@@ -78,6 +78,26 @@ TEST_F(LargeDirectoryTest, GoesInSlicesAndItselfLast) {
   EXPECT_TRUE(replica(0).idle());
 }
 
+TEST_F(LargeDirectoryTest, APeerThatWasAwayGetsTheDeletionsInSlices) {
+  make_directory("d");
+  for (int n = 0; n < 600; ++n) farm_.upload(0, paths_.emplace_back("d/" + std::to_string(n)), "");
+  settle();
+  farm_.cut(0, 1);
+  remove_from_disk();
+  farm_.observe(0, "d");
+  while (kind_of("d") == Kind::directory) farm_.advance(1);
+  std::size_t most = 0;
+  farm_.held = [&](const ReplicaFarm::Packet& packet) {
+    if (packet.is<Entries>())
+      most = std::max(most, std::get<Entries>(*decode(packet.message)).items.size());
+    return false;
+  };
+  farm_.link(0, 1);
+  settle();
+  EXPECT_EQ(most, 512u);
+  EXPECT_FALSE(disk(1).app_stat("d"));
+}
+
 // The index orders such paths by their hashes.
 TEST_F(LargeDirectoryTest, GoesChildrenFirstBelowAVeryLongPath) {
   std::string path = "d";
