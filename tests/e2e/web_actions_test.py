@@ -51,6 +51,16 @@ class Actions(PageTest):
         self.shows("dialog .note", r"in the future.* 1 Jan 2099, 12:00:00 UTC\+05:30\Z")
         self.assertEqual("", self.browser.text("#yes:enabled"))
 
+    def test_a_rewind_of_a_mistyped_path_shows_the_nodes_suggestion(self):
+        first = self.farm.nodes[0]
+        self.write(first, {"2026/a.jpg": b"a"})
+        then = self.whole_second()
+        self.open(first)
+        self.expect_error("status of 404")
+        self.browser.enter("rewind-path", "2026 ")
+        self.preview_rewind(then)
+        self.shows("dialog .note.bad", "did you mean 2026 in the folder uploads")
+
     def test_a_paused_server_is_named_before_and_after(self):
         first, second, third = self.farm.nodes
         self.raise_alarms_early()
@@ -81,6 +91,25 @@ class Actions(PageTest):
             {**PHOTOS, "offer.txt": b"loser", "terms.txt": b"the good text"}, [first, second]
         )
         self.assert_disks({"offer.txt": b"winner", "terms.txt": b"a mistake"}, [third])
+
+    def test_an_incomplete_undo_can_be_checked_again_after_its_alarm_has_ended(self):
+        first, second, third = self.farm.nodes
+        self.raise_alarms_early()
+        self.write(second, PHOTOS)
+        self.write(second, dict.fromkeys(PHOTOS, NOISE))
+        third.command("folder", "pause")
+        self.open(first)
+        self.shows("#servers", "paused")
+        self.click("#alarms button", "Bring the files back")
+        self.plan("web3: .*paused")
+        self.browser.click("#yes")
+        self.shows(".result.bad", "(?s)Incomplete.*folder resume uploads.*Check again")
+        third.command("folder", "resume", "uploads")
+        self.wait_equal()
+        self.click(".result button", "Check again")
+        self.shows(".result.good", DONE)
+        self.verdict("good", "checked again")
+        self.assert_disks(PHOTOS)
 
     def test_an_attack_is_undone_and_what_remains_is_named(self):
         first, second, _ = self.farm.nodes
@@ -203,10 +232,11 @@ class Actions(PageTest):
         self.confirm(r"To restore\n30 files", "good", r"Restored\n30 files")
         self.assert_disks({**kept, "avatar.jpg": b"a new one", "final.txt": b"draft"})
 
-        self.browser.enter("deleted-search", "nothing")
-        self.shows("#deleted", r"\ANo such file was deleted since")
-        self.browser.enter("deleted-search", "vata")
-        self.shows("#deleted", r"\Auploads/avatar.jpg")
+        for search in ("AVA*.JPG", "vATa"):
+            self.browser.enter("deleted-search", "nothing")
+            self.shows("#deleted", r"\ANo such file was deleted since")
+            self.browser.enter("deleted-search", search)
+            self.shows("#deleted", r"\Auploads/avatar.jpg")
         self.click("#deleted button", "Undelete")
         self.shows("dialog .note.warn", "replace")
         self.confirm(r"To revert\n1 file", "good", DONE)
@@ -222,6 +252,7 @@ class Actions(PageTest):
             self.restart(node, upload="10 KiB/s")
         self.open(first)
         self.look_up("secret.mp4")
+        self.shows("#versions", "current")  # these rows move the button below them
         self.preview_rewind(then)
         self.plan("secret.mp4")
         self.browser.click("#yes")

@@ -225,7 +225,7 @@ class Page(PageTest):
         shown += self.browser.text("summary code").split()
         self.assertCountEqual([f"uploads/{path}" for path in (*files, "z-newest.txt")], shown)
 
-        self.browser.enter("conflict-search", "OFFER")
+        self.browser.enter("conflict-search", "OFFER ")
         self.shows("summary code", r"\A(uploads/offer-\d.txt\s*){6}\Z")
         ticked = self.browser.text("summary code").split()[:2]
         for _ in ticked:

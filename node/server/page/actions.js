@@ -12,7 +12,8 @@
  * @property {(fields: object, onProgress: OnProgress, plan?: Reply) => Promise<Reply>} run
  *   Sends the request with these further fields. `plan` is the one that is being confirmed.
  * @property {(reply: Reply) => any[]} describe Returns elements for a plan or a verdict.
- * @property {(plan: Reply) => boolean} [isEmpty] Whether the plan would change nothing.
+ * @property {(plan: Reply) => boolean} [isEmpty] Whether the plan would change nothing. Only for
+ *   an action that can be repeated to get a new verdict.
  *
  * @typedef {object} Result
  * @property {Action} action
@@ -168,6 +169,10 @@ function beginWork(result, headline) {
   return (...progress) => updateResult(result, {parts: progressParts(...progress)});
 }
 
+/** @param {Result} result */
+const checkButton = (result) =>
+  el("button.action", {onclick: () => checkOutcome(result)}, "Check again");
+
 /**
  * @param {Result} result
  * @param {Reply} verdict
@@ -177,7 +182,11 @@ function showVerdictOf(result, verdict) {
   const [mood, headline] = !verdict.complete ? ["bad", "Incomplete"]
     : hasMore ? ["warn", "Done on every server, but something remains to be checked"]
     : ["good", "Done on every server"];
-  updateResult(result, {state: "ended", mood, headline, parts: replyParts(result.action, verdict)});
+  const parts = replyParts(result.action, verdict);
+  // The node advises to repeat the command, but the action's own button may be gone with its alarm.
+  if (!verdict.complete && result.action.isEmpty)
+    parts.push(el("div.buttons", checkButton(result)));
+  updateResult(result, {state: "ended", mood, headline, parts});
 }
 
 /**
@@ -213,31 +222,30 @@ async function confirmPlan(action, plan) {
 }
 
 /**
- * Finds out what has become of an interrupted action, by asking for its plan again. If nothing is
- * left to do, confirming that plan changes nothing, and brings the node's verdict.
+ * Finds out what has become of an interrupted or incomplete action, by asking for its plan again.
+ * If nothing is left to do, confirming that plan changes nothing, and brings the node's verdict.
  * @param {Result} result
  */
 async function checkOutcome(result) {
   if (isActing()) return;
   const {action} = result;
+  const opening = result.state === "unknown" ? "This was interrupted" : "This was checked again";
   /** @type {(headline: string, parts: any[]) => void} */
   const conclude = (headline, parts) => updateResult(result, {
     state: "ended", mood: "warn", headline,
-    parts: [...parts, el("div.buttons",
-      el("button.action", {onclick: () => checkOutcome(result)}, "Check again"),
-      actionButton("button", action))],
+    parts: [...parts, el("div.buttons", checkButton(result), actionButton("button", action))],
   });
   try {
     const onProgress = beginWork(result, "Checking the outcome…");
     let reply = await action.run({dry_run: true}, onProgress);
     if (action.isEmpty?.(reply)) reply = await action.run({plan: reply.plan}, onProgress, reply);
     if (reply.dry_run) return conclude("This is not done yet", replyParts(action, reply));
-    const note = el("p", "This was interrupted, but nothing is left to restore.");
+    const note = el("p", `${opening}. Nothing is left to restore.`);
     showVerdictOf(result, reply);
     updateResult(result, {parts: [note, ...result.parts]});
   } catch (/** @type {any} */ error) {
     if (!error.status || error.status === 401) return showUnknown(result, error);
-    conclude("This was interrupted, and Syncline now answers:", [noteBox("calm", error.message)]);
+    conclude(`${opening}, and Syncline now answers:`, [noteBox("calm", error.message)]);
   }
 }
 

@@ -145,7 +145,7 @@ function discardButtons(search, matching) {
 }
 
 const conflictList = new PagedList("conflicts", async (offset) => {
-  const search = $("conflict-search").value;
+  const search = $("conflict-search").value.trim();
   if (latestStatus.totals.conflicts === 0) return {rows: [], total: 0};
   const {conflicts, matching, total} = await findConflicts(search, offset, ROWS_PER_PAGE);
   return {

@@ -49,9 +49,18 @@ function deletedRow(file) {
       file, id)));
 }
 
-// A search without wildcards or slashes is for a part of a name.
-const deletedPattern = (search) =>
-  (/^$|[*?/]/.test(search) ? search : `*${search.replace(/[[\\]/g, "\\$&")}*`);
+// The node's patterns are case-sensitive, but people do not remember IMG_1234.JPG that exactly.
+const inAnyCase = (text) =>
+  text.replace(/[[\\]/g, "\\$&")
+    .replace(/[a-z]/gi, (c) => `[${c.toLowerCase()}${c.toUpperCase()}]`);
+
+// A search without wildcards or slashes is for a part of a name. A path, or a pattern with sets or
+// escapes of its own, is taken as it is.
+function deletedPattern(search) {
+  if (/^$|\//.test(search)) return search;
+  if (!/[*?]/.test(search)) return `*${inAnyCase(search)}*`;
+  return /[[\\]/.test(search) ? search : inAnyCase(search);
+}
 
 const deletedList = new PagedList("deleted", async (offset) => {
   const pattern = deletedPattern($("deleted-search").value.trim());
