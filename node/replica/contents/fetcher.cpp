@@ -126,7 +126,7 @@ void Fetcher::Fetch::mark_asked(std::uint64_t offset) {
   if (offset > asked) plan->taken.insert(offset);
   if (offset != asked) return;
   do asked += piece_bytes(asked);
-  while (plan && plan->taken.erase(asked) > 0);
+  while (plan ? plan->taken.erase(asked) > 0 : beyond_gap.contains(asked));
 }
 
 // Only fresh changes take turns, first by kind and then by directory. In the backlog, nobody waits
@@ -202,8 +202,9 @@ PieceChoice Fetcher::choose_pieces(const Fetch& fetch, std::uint64_t bytes) cons
   }
   PieceChoice choice;
   const std::uint64_t end = std::min(fetch.total, fetch.asked + bytes);
-  for (auto offset = fetch.asked; offset < end; offset += limits::range_bytes)
-    choice.offsets.push_back(offset);
+  for (auto offset = fetch.asked; offset < end; offset += limits::range_bytes) {
+    if (!fetch.beyond_gap.contains(offset)) choice.offsets.push_back(offset);
+  }
   return choice;
 }
 
@@ -318,6 +319,12 @@ void Fetcher::on_resumed(Fetch& fetch, const StageProgress& progress) {
   fetch.progress_ms = folder_.now_ms();
   fetch.written = fetch.asked = std::min(progress.have_bytes, fetch.total);
   fetch.beyond_gap.clear();
+  // A shared attempt leaves most of its pieces beyond a gap.
+  for (const auto& [begin, end] : progress.later) {
+    if (begin < fetch.total && end == begin + fetch.piece_bytes(begin))
+      fetch.beyond_gap.insert(begin);
+  }
+  if (fetch.plan) fetch.plan->taken = fetch.beyond_gap;
   proceed(fetch);
 }
 

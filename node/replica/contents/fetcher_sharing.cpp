@@ -11,6 +11,7 @@ void Fetcher::start_sharing(Fetch& fetch) {
       request.purpose != FetchPurpose::apply || !partners_.can_share(request.version, fetch.peer))
     return;
   fetch.plan.emplace(request.hash, folder_.env.options.self);
+  fetch.plan->taken.insert(fetch.beyond_gap.upper_bound(fetch.asked), fetch.beyond_gap.end());
   shared_[fetch.serial] = &fetch;
   if (fetch.place) enqueue(fetch);
 }

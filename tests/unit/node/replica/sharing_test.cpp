@@ -44,8 +44,8 @@ class Sharing : public Ready {
     }
     farm_.upload(0, path, files_[path] = pieces_of(path, pieces));
   }
-  void round(std::uint64_t ms = 100) {
-    farm_.advance(ms);
+  void round() {
+    farm_.advance(100);
     std::set<std::size_t> served;
     const auto is_due = [&](const Packet& p) {
       return p.lane == Lane::bulk && !is_blocked_(p) && (p.from != 0 || served.insert(p.to).second);
@@ -178,10 +178,14 @@ TEST_F(Sharing, ASlowWriterDoesNotTimeOutWhileItSendsRedundantPieces) {
   ASSERT_EQ(rounds_until_complete({1, 2, 3, 4}), 1u);
   ASSERT_EQ(std::ranges::count_if(farm_.packets, is_for_1), 3);
   is_blocked_ = [](const Packet&) { return false; };
-  offers_.clear();
-  upload("photo", 8);
-  for (int n = 0; n < 5; ++n) round(6'000);
-  EXPECT_TRUE(offers_.contains(1)) << "only a first attempt makes offers";
+  upload("next", 24);
+  for (int tick = 1; tick <= 40; ++tick) {
+    farm_.advance(500);
+    if (tick % 12 == 0) round();
+    const auto transfers = replica(1).transfers();
+    ASSERT_EQ(transfers.size(), 1u) << tick;
+    ASSERT_EQ(transfers.front().peer, farm_.node(0)) << tick;
+  }
 }
 
 TEST_F(Sharing, AServerWithAnUploadLimitMakesNoOffers) {
@@ -276,6 +280,17 @@ TEST_F(SharingOfThree, APartnerWithANarrowUplinkIsLeftOutForAWhile) {
     rounds_until_complete({1, 2});
   }
   EXPECT_GT(sent_[2], 0u);
+}
+
+TEST_F(SharingOfThree, ARenameKeepsThePiecesBeyondAGap) {
+  is_blocked_ = [](const Packet& p) { return p.from == 2 && p.lane == Lane::bulk; };
+  upload("video", 16);
+  for (int n = 0; n < 7; ++n) round();
+  farm_.machines[0].disk->app_rename("video", "renamed");
+  for (const char* path : {"renamed", "video"}) farm_.observe(0, path);
+  files_["renamed"] = files_.extract("video").mapped();
+  rounds_until_complete({1});
+  EXPECT_LE(received_[1], 16 + 3u) << "three pieces were on their way";
 }
 
 TEST_F(SharingOfThree, ALoneReceiverMakesNoOffers) {
