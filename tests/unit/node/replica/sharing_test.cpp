@@ -177,7 +177,7 @@ TEST_F(Sharing, ASlowWriterDoesNotTimeOutWhileItSendsRedundantPieces) {
   is_blocked_ = [&](const Packet& p) { return p.from == 0 && is_for_1(p); };
   ASSERT_EQ(rounds_until_complete({1, 2, 3, 4}), 1u);
   ASSERT_EQ(std::ranges::count_if(farm_.packets, is_for_1), 3);
-  is_blocked_ = [](const Packet&) { return false; };
+  is_blocked_ = [&](const Packet& p) { return p.from != 0 && is_for_1(p); };
   upload("next", 24);
   for (int tick = 1; tick <= 40; ++tick) {
     farm_.advance(500);
