@@ -8,14 +8,12 @@ namespace syncline::core {
 struct Contents {
   Contents(FolderScope& folder, const Peers& peers, Wants& wants, const DeltaCache& deltas,
            const Tasks& tasks)
-      : partners(folder, peers, wants, locks),
-        fetcher(folder, peers, wants, locks, partners),
+      : fetcher(folder, peers, wants, locks),
         history(folder, peers, tasks, fetcher),
         kept(folder, fetcher, history, tasks),
-        server(folder, kept, deltas, partners) {}
+        server(folder, kept, deltas) {}
 
   StagingLocks locks;
-  Partners partners;
   Fetcher fetcher;
   HistoryStore history;
   KeptVersions kept;
