@@ -106,12 +106,6 @@ class RulesFirst(e2e_case.ClusterTest):
         self.assert_only_the_shared_file_left(first, first.folder)
 
     def test_an_added_folder_publishes_no_excluded_file(self):
-        self.add_folder_with_files("send-receive")
-
-    def test_an_added_send_only_folder_publishes_no_excluded_file(self):
-        self.add_folder_with_files("send-only")
-
-    def add_folder_with_files(self, mode):
         first, second = self.farm.nodes
         here, there = (node.folder.with_name("media") for node in self.farm.nodes)
         first.command("folder", "add", here)
@@ -120,7 +114,7 @@ class RulesFirst(e2e_case.ClusterTest):
             lambda: self.record_of(first, here / ".synclineignore"), "it is read", self.deadline(60)
         )
         self.bring_files(there)
-        second.command("folder", "add", there, "--yes", "--mode", mode)
+        second.command("folder", "add", there, "--yes")
         self.assert_only_the_shared_file_left(first, here)
 
     def test_an_added_folder_waits_for_the_server_that_has_the_rules(self):

@@ -4,8 +4,6 @@
 
 #include <algorithm>
 
-#include "protocol/ignore.h"
-
 namespace syncline::sim {
 
 Exemptions::Exemptions(World& world, const NodeView& reference)
@@ -92,7 +90,6 @@ void Exemptions::check_sender(const NodeView& node) const {
     if (shown.state.type == FileType::directory) continue;
     if (may_have_left(node.number, path, shown.state)) continue;
     const Write* w = last_write(node.number, path);
-    if (path == kIgnoreFile && (w == nullptr || !w->after)) continue;  // taken when it joined
     world_.violation(
         "a sender keeps to itself",
         fmt::format("{}, which only sends, shows {} at {}, where its applications had left {}",

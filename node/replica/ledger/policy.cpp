@@ -66,10 +66,6 @@ Held Policy::hold_for(const std::string& path, const PathEntry& entry) const {
                                             is_below_held_file(path, Held::unpublished)))
     return Held::unapplied;
   if (!send_only()) return Held::no;
-  // Without any ignore file, a new send-only folder would publish what the cluster excludes.
-  if (RULE(new_sender_takes_ignore_rules,
-           is_new_folder && path == kIgnoreFile && !is_on_disk(entry)))
-    return Held::no;
   // Two servers often create the same directory, above all the root. Applying the peer's version
   // changes nothing on the disk, so a send-only folder need not list it as a difference.
   if (RULE(sender_accepts_equal_directory,

@@ -18,7 +18,6 @@ class Policy {
 
   std::shared_ptr<const IgnoreRules> rules;  // null until they have been read
   bool awaits_scan = false;                  // the rules have changed, and no scan has used them
-  bool is_new_folder = false;                // it waits for the cluster's rules; see FirstContact
   DiskTraits traits;                         // which names and attributes the disk can store
   // Servers with a mass-change alarm, whose changes may not replace or delete anything on this
   // disk.

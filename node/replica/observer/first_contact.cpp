@@ -57,7 +57,6 @@ void FirstContact::tick() {
     folder_.stage = Stage::awaits_logs;
   else
     folder_.stage = folder_.lacks_ignore_rules ? Stage::awaits_rules : Stage::syncing;
-  folder_.policy.is_new_folder = !folder_.is_syncing();
 }
 
 }  // namespace syncline::core

@@ -98,24 +98,6 @@ TEST_F(JoiningTest, NothingIsPublishedOrFetchedBeforeTheIgnoreRulesAreInEffect) 
   EXPECT_FALSE(is_published("local"));
 }
 
-TEST_F(JoiningTest, ASendOnlyMemberTakesTheIgnoreRulesAndNothingElse) {
-  farm_.upload(0, ".synclineignore", "/local\n");
-  replace_member(false, FolderMode::send_only);
-  for (const char* path : {"local", "shared"}) disk().app_write(path, path);
-  scan({"local", "shared"});
-  farm_.link_all();
-  settle();
-  ASSERT_EQ(farm_.shown(1, ".synclineignore"), "/local\n");
-  set_rules("/local\n");
-  settle();
-  EXPECT_TRUE(is_published("shared"));
-  EXPECT_FALSE(is_published("local"));
-  farm_.upload(0, ".synclineignore", "/later\n");
-  settle();
-  EXPECT_EQ(farm_.shown(1, ".synclineignore"), "/local\n");
-  EXPECT_FALSE(disk().app_stat("known"));
-}
-
 TEST_F(JoiningTest, ASendOnlyMemberKeepsItsOwnIgnoreRules) {
   farm_.upload(0, ".synclineignore", "/local\n");
   replace_member(true, FolderMode::send_only);
