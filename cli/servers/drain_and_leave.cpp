@@ -31,7 +31,7 @@ std::string why_folders_wait(const std::vector<std::string>& folders) {
   for (const std::string& name : folders)
     commands.push_back(fmt::format("`syncline folder pause {}`", shell_word(name)));
   return fmt::format(
-      "all folders are drained except {}, which no other server has confirmed; `syncline status` "
+      "the drain waits for the folder {}, which no other server has confirmed; `syncline status` "
       "shows whether a folder is stopped, paused or behind somewhere; to go on without that "
       "confirmation, run {} here, and repeat this command",
       fmt::join(folders, ", "), fmt::join(commands, " and "));

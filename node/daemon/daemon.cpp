@@ -370,8 +370,10 @@ StatusReply Daemon::status(bool thorough) {
 }
 
 void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
-  const auto generation = [this](const std::string& name) {
-    return choose_generation(name, driver_, members_, folders_, links_);
+  const auto generation = [this](const FolderAddRequest& add) {
+    return [this, &add](const std::string& name) {
+      return choose_generation(name, add.path, driver_, members_, folders_, links_);
+    };
   };
   const Handlers handlers{
       [&](const StatusRequest&) { answer(status(true)); },
@@ -410,10 +412,10 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
       [&](const VerifyRequest& r) { verifier_.verify(r, answer); },
       [&](const ConfigRequest& r) { settings_.handle(r, answer); },
       [&](const FolderAddRequest& r) {
-        answer(folders_.add(r, generation, [this] { settings_.update(); }));
+        answer(folders_.add(r, generation(r), [this] { settings_.update(); }));
       },
       [&](const FolderPreviewRequest& r) {
-        const auto folder = folders_.validate(r.add, generation);
+        const auto folder = folders_.validate(r.add, generation(r.add));
         if (!folder) return answer(tl::unexpected(folder.error()));
         const std::string awaited = peer_with_unknown_files(folder->id, driver_.replica(), links_);
         preview_folder(*folder, r.adopts_times, awaited, driver_, home_.cluster.hash_key,

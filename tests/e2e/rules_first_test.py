@@ -134,6 +134,10 @@ class RulesFirst(e2e_case.ClusterTest):
         self.assertEqual(1, done.returncode)
         self.assertIn(f"start or evict {first.name}", done.stderr)
         self.assertTrue(second.ready())
+        (there / ".synclineignore").write_bytes((here / ".synclineignore").read_bytes())
+        done = second.cli("folder", "add", there, "--dry-run")
+        self.assertNotIn("no connected server can send", done.stderr)
+        (there / ".synclineignore").unlink()
 
         self.say("a folder that is added at a start cannot be refused, and waits")
         second.stop()

@@ -272,7 +272,7 @@ class StopsAndDrains(Sites):
         self.assertTrue((self.two.folder / "new.jpg").exists())
         done = self.one.cli("drain", "--timeout", "1s")
         self.assertEqual(3, done.returncode)
-        self.assertIn("all folders are drained except forum,", done.stderr)
+        self.assertIn("the drain waits for the folder forum,", done.stderr)
         forum_checks = [self.check("forum"), self.check("forum,uploads")]
         self.one.command(*shlex.split(re.search("`syncline (folder .*?)`", done.stderr)[1]))
         self.assertRegex(self.one.command("drain"), "only on this server: .*forum is paused")

@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <filesystem>
+
 #include "node/daemon/monitoring/folder_copies.h"
 #include "protocol/ignore.h"
 
@@ -19,10 +21,15 @@ static bool is_kept_by_founder(FolderId folder, ReplicaDriver& driver, const Mem
 }
 
 // Returns the members that are down and may have the folder's ignore file, if no connected one has.
-static std::vector<NodeId> absent_holders_of_rules(FolderId folder, ReplicaDriver& driver,
-                                                   const Members& members, const Links& links) {
+static std::vector<NodeId> absent_holders_of_rules(FolderId folder, const std::string& directory,
+                                                   ReplicaDriver& driver, const Members& members,
+                                                   const Links& links) {
   const auto live = driver.index().get(folder, kIgnoreFile).value_or(PathEntry{}).live;
   if (!live || live->content.kind != Kind::file) return {};
+  // A copy of the folder may bring the file along. The folder's first scan checks its contents.
+  std::error_code error;
+  const auto own = std::filesystem::path(directory) / kIgnoreFile;
+  if (std::filesystem::file_size(own, error) == live->content.size) return {};
   const NodeId writer = driver.replica().node_of(live->dot.actor);
   const std::vector<PeerView> views = driver.replica().peers();
   std::vector<NodeId> holders;
@@ -36,9 +43,9 @@ static std::vector<NodeId> absent_holders_of_rules(FolderId folder, ReplicaDrive
   return holders;
 }
 
-Result<ClusterFolder> choose_generation(const std::string& name, ReplicaDriver& driver,
-                                        const Members& members, const Folders& folders,
-                                        const Links& links) {
+Result<ClusterFolder> choose_generation(const std::string& name, const std::string& directory,
+                                        ReplicaDriver& driver, const Members& members,
+                                        const Folders& folders, const Links& links) {
   const std::vector<NodeId> peers = members.peers();
   const auto is_synced = [&](FolderId id) {
     return std::ranges::any_of(peers, [&](const NodeId& p) { return syncs_folder(links, p, id); });
@@ -48,7 +55,7 @@ Result<ClusterFolder> choose_generation(const std::string& name, ReplicaDriver& 
   for (std::uint32_t later = kMaxFolderGenerations; later > latest.generation; --later)
     if (is_synced(folder_id_of(name, later))) return folders.generation_of(name, later);
   // A new folder keeps its server out of service until it has the cluster's ignore rules.
-  if (const auto holders = absent_holders_of_rules(latest.id, driver, members, links);
+  if (const auto holders = absent_holders_of_rules(latest.id, directory, driver, members, links);
       !holders.empty() && driver.replica().role().fully_synced)
     return fail(Error::Code::refused,
                 fmt::format("no connected server can send the {} of {}, and this server would be "
