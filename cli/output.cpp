@@ -65,8 +65,8 @@ std::string cut_list_line(std::size_t listed, std::uint64_t total) {
 
 std::string order_line(const std::vector<std::string>& absent) {
   if (absent.empty()) return "sent to all servers\n";
-  return printable(fmt::format("sent; {} will apply it after reconnecting",
-                               fmt::join(absent, ", "))) +
+  return printable(
+             fmt::format("sent; {} will apply it after reconnecting", fmt::join(absent, ", "))) +
          '\n';
 }
 

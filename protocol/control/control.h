@@ -305,23 +305,24 @@ struct FolderResumeRequest {
   bool operator==(const FolderResumeRequest&) const = default;
 };
 
-using ControlRequest =
-    std::variant<StatusRequest, ConfigRequest, ReadyRequest, MembersRequest, InviteRequest,
-                 ConflictsRequest, ConflictShowRequest, ConflictRestoreRequest, ConflictDropRequest,
-                 WaitRequest, RevertRequest, DrainRequest, ResumeRequest, LeaveRequest,
-                 EvictRequest, AddressRequest, VerifyRequest, FolderAddRequest, FolderRemoveRequest,
-                 FolderPauseRequest, FolderResumeRequest, HistoryRequest, RewindRequest,
-                 PurgeRequest, ApproveRequest, FolderPreviewRequest, EventsRequest, UiRequest,
-                 DeletedRequest, HookTestRequest, BacklogRequest, UsageRequest, ChunkedUploadsRequest, KeysRequest, KeyIssueRequest, KeyRevokeRequest, BootstrapRequest,
-                 ExplainRequest, RefillRequest, LossesRequest, IgnoreListRequest, IgnoreEditRequest, IgnoreCheckRequest, HandOverRequest, LocateRequest,
-                 ConflictDiffRequest>;
+using ControlRequest = std::variant<
+    StatusRequest, ConfigRequest, ReadyRequest, MembersRequest, InviteRequest, ConflictsRequest,
+    ConflictShowRequest, ConflictRestoreRequest, ConflictDropRequest, WaitRequest, RevertRequest,
+    DrainRequest, ResumeRequest, LeaveRequest, EvictRequest, AddressRequest, VerifyRequest,
+    FolderAddRequest, FolderRemoveRequest, FolderPauseRequest, FolderResumeRequest, HistoryRequest,
+    RewindRequest, PurgeRequest, ApproveRequest, FolderPreviewRequest, EventsRequest, UiRequest,
+    DeletedRequest, HookTestRequest, BacklogRequest, UsageRequest, ChunkedUploadsRequest,
+    KeysRequest, KeyIssueRequest, KeyRevokeRequest, BootstrapRequest, ExplainRequest, RefillRequest,
+    LossesRequest, IgnoreListRequest, IgnoreEditRequest, IgnoreCheckRequest, HandOverRequest,
+    LocateRequest, ConflictDiffRequest>;
 using ControlReply =
     std::variant<Done, ConfigReply, StatusReply, ReadyReply, MembersReply, InviteReply,
                  ConflictsReply, ConflictShowReply, RestoreReply, DropReply, WaitReply, RevertReply,
                  DrainReply, EvictReply, AddressReply, VerifyReply, FolderReply, HistoryReply,
-                 RewindReply, PreviewReply, EventsReply, UiReply, DeletedReply, HookTestReply, BacklogReply, UsageReply, ChunkedUploadsReply,
-                 ApproveReply, KeysReply, KeyReply, ExplainReply, RefillReply, LossesReply,
-                 IgnoreListReply, IgnoreEditReply, IgnoreCheckReply, LocateReply, PurgeReply, DiffReply>;
+                 RewindReply, PreviewReply, EventsReply, UiReply, DeletedReply, HookTestReply,
+                 BacklogReply, UsageReply, ChunkedUploadsReply, ApproveReply, KeysReply, KeyReply,
+                 ExplainReply, RefillReply, LossesReply, IgnoreListReply, IgnoreEditReply,
+                 IgnoreCheckReply, LocateReply, PurgeReply, DiffReply>;
 
 // Convert to and from lines without their newline. Decoding fails with Error::invalid, or with the
 // error that a reply carries. A reply above limits::control_reply_bytes is encoded as Error::full.

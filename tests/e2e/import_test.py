@@ -91,7 +91,7 @@ SPELLINGS = {
     "blanks behind a backslash": ("path = {a}/up\nexclude = tmp/ \\  \r\n  cache/", PULL),
     "a global section": ("path = {a}/up\n[ Global ]\nexclude = cache/", PULL),
     "a module keeps the global value of its moment": (
-        "path = {a}/up\n[global]\nexclude = tmp/\n[late]\npath = {a}/up\n[global]\nexclude = cache/",
+        "[global]\nexclude = tmp/\n[late]\npath = {a}/up\n[global]\nexclude = cache/",
         "rsync -a --port={port} 127.0.0.1::late/ {b}/up/",
     ),
     "a module in two sections": ("path = {a}/up\n[x]\npath = /x\n[WWW]\nexclude = cache/", PULL),

@@ -1,4 +1,4 @@
-"""Types the recipe of the manual's section on PHP sessions, and lets the real PHP use the folder."""
+"""Types the manual's recipe for PHP sessions, and lets the real PHP use the folder."""
 import os
 import pwd
 import shlex
