@@ -120,7 +120,8 @@ TEST_F(FreeSpaceTest, FilesThatCannotBeWrittenMakeNoNodeUnreadyHoweverMany) {
   farm_.run();
   wait(12);
   EXPECT_EQ(of(1).state, State::ready) << of(1).reason;
-  EXPECT_THAT(replica(1).problems(), SizeIs(1'000));
+  ASSERT_THAT(replica(1).problems(), SizeIs(1'001));
+  EXPECT_THAT(replica(1).problems().back().text, HasSubstr("only the first 1000 problems"));
   disk().heal();
   wait(6);
   EXPECT_EQ(shown(count), count);
