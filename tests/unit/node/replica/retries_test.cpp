@@ -69,7 +69,7 @@ TEST(RetriesTest, EveryUnreadableFileIsReadAgainEvenIfTheListOfProblemsIsFull) {
     machine.disk->heal().io_error_on(name_of(n));
     farm.upload(0, name_of(n), "bytes");
   }
-  ASSERT_EQ(machine.replica->problems().size(), 1000u);
+  ASSERT_EQ(machine.replica->problems().size(), 1001u);  // the last says that the list is cut
   EXPECT_EQ(machine.replica->explain(1, name_of(kFiles - 1), Kind::file, farm.now()).reason,
             PathReason::unreadable);
 
