@@ -429,6 +429,14 @@ TEST(ExpectedFailure, ASessionReturnsIfItEndsAfterAnInterruptedApply) {
                  "sessions end only by logging out, and for good");
 }
 
+TEST(ExpectedFailure, AConflictWithADeletionIsClosedAfterWeeks) {
+  expect_failure("conflict_with_a_deletion_is_closed", "no lost write");
+}
+
+TEST(ExpectedFailure, ADeletionOfASessionIsRepeatedAfterALongCut) {
+  expect_failure("session_deletion_is_repeated_after_a_cut", "safeguards keep still");
+}
+
 TEST(ExpectedFailure, AnUploadAcrossAPartitionOfTwoServersIsTruncated) {
   expect_failure("barrier_upload_crosses_a_split", "no short file");
 }
