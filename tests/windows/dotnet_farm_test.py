@@ -1,4 +1,4 @@
-"""Follows the README and cli/manual/applications.md with the real framework: scripts/test dotnet."""
+"""Follows the README and applications.md with the real framework: scripts/test dotnet."""
 import pathlib
 import shutil
 import subprocess
