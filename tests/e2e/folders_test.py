@@ -50,6 +50,7 @@ class Folders(e2e_case.ClusterTest):
         first, second, third = self.farm.nodes
         self.assertTrue(self.add(first))
         name = first.folder.name
+        self.wait_state(first, "media", "ok")  # the command does not wait for the first scan
         self.assertEqual({name: "ok", "media": "ok"}, self.states(first))
         self.wait_state(second, "media", "elsewhere")
         media = self.media(first)
