@@ -1,9 +1,9 @@
 """Follows cli/manual/tutorial.md on four servers, with real HAProxy, nginx, PHP, rsync and ufw.
 
 Everything comes from the page. A code block with a language is a file, and its first line says
-where it goes. In the other blocks, "web1# COMMAND" runs on that server, and the lines below it must
-be its whole output, except where a line "..." marks an omission. The old rsync job runs after every
-command, for as long as it is installed.
+where it goes. In the other blocks, "web1# COMMAND" runs on that server, and "each# COMMAND" on every
+web server. The lines below it must be its whole output, except where a line "..." marks an
+omission. The old rsync job runs after every command, for as long as it is installed.
 """
 import re
 
@@ -98,8 +98,9 @@ class Tutorial(e2e_case.ClusterTest):
             if language:
                 self.write_file(block)
                 continue
-            for step in commands(block):
-                self.type(*step)
+            for prompt, command, expected in commands(block):
+                for name in WEB_SERVERS if prompt == "each" else [prompt]:
+                    self.type(name, command, expected)
                 for name in WEB_SERVERS:
                     self.servers[name].run(RUN_CRON_JOB)
 

@@ -63,12 +63,13 @@ sidecar:
 
 # For the mode daemonSet.
 daemonSet:
-  # The directory on each machine. The default is /var/lib/syncline-NAMESPACE-RELEASE.
+  # The directory on each machine. The default is /var/lib/syncline-NAMESPACE-RELEASE. With
+  # SELinux, label it so that containers may use it.
   path: ""
   # Lets root give that directory to `user`. Turn it off if your machines come with PATH and
   # PATH/site, owned by that user. The pods then meet the standard "restricted".
   makeDirectory: true
-  # The namespace of your site, if it is not that of this release.
+  # The namespace of your site, if it is not that of this release. It needs its own pull secret.
   siteNamespace: ""
   # How long requests wait for a server that restarts. Web servers give up after 30 seconds.
   holdSeconds: 25
@@ -77,6 +78,7 @@ daemonSet:
   tolerations: []
   # Set this to system-node-critical on spot machines, and wherever machines shut down without a
   # drain. The kubelet then stops Syncline after your site's pods, and not together with them.
+  # Its shutdownGracePeriodCriticalPods limits the time that Syncline has for its handover.
   priorityClassName: ""
   resources:
     requests: {cpu: 50m, memory: 128Mi}
