@@ -63,7 +63,7 @@ if(SYNCLINE_MISSING)
   list(JOIN SYNCLINE_MISSING "\n  " missing)
   message(FATAL_ERROR "These libraries were not found:\n  ${missing}\n"
                       "On Debian, run `scripts/install-deps build`. For other systems, "
-                      "cli/manual/install.md lists the versions.")
+                      "CONTRIBUTING.md lists the versions.")
 endif()
 
 # Hashes with the widest vectors that the processor has; packages for x86 bring it.
