@@ -1,8 +1,8 @@
 """Follows cli/manual/tutorial.md on four servers, with real HAProxy, nginx, PHP, rsync and ufw.
 
 Everything comes from the page. A code block with a language is a file, and its first line says
-where it goes. In the other blocks, "web1# COMMAND" runs on that server, and "each# COMMAND" on every
-web server. The lines below it must be its whole output, except where a line "..." marks an
+where it goes. In the other blocks, "web1# COMMAND" runs on that server, and "each# COMMAND" on
+every web server. The lines below it must be its whole output, except where a line "..." marks an
 omission. The old rsync job runs after every command, for as long as it is installed.
 """
 import re
