@@ -130,6 +130,23 @@ bool listed(const History& history, const NodeView& node, const Write& w) {
   });
 }
 
+// Returns whether `w` is an edit that may have lost to an earlier removal on another node, and the
+// path has then stayed absent until `until_us`. A removal can win although it came first, because
+// it is dated when its node notices it, and by that node's clock.
+bool lost_to_earlier_removal(const History& history, const Tree& tree, const Write& w,
+                             std::uint64_t until_us) {
+  const auto is_rival = [&](const Write& other) {
+    return other.path == w.path && other.id < w.id && other.node != w.node && !other.after &&
+           !other.by_crash && !other.unfinished && other.before == w.before;
+  };
+  const auto creates_it_later = [&](const Write& other) {
+    return other.path == w.path && other.at_us >= until_us && other.after &&
+           (!other.before || other.before == w.before);
+  };
+  return std::ranges::any_of(history.writes(), is_rival) &&
+         (!tree.contains(w.path) || std::ranges::any_of(history.writes(), creates_it_later));
+}
+
 // Returns whether `w` lost a conflict at a path that an application removed, or that has had more
 // conflicts than stay open, and some node still has its bytes in the history. A removal before `w`
 // counts only if it took a version that the writer of `w` had not seen, because its node may hear
@@ -143,6 +160,11 @@ bool went_into_history(const World& world, const std::vector<NodeView>& nodes, c
     });
   });
   const std::uint64_t kept_us = world.conditions.history_days * 86'400 * kSecondUs;
+  // Such an edit is listed for the history's days, and then stays in the history for as many again.
+  const std::uint64_t listed_until_us = w.at_us + kept_us;
+  if (listed_until_us + (is_kept ? 0 : kept_us) <= world.passed_us &&
+      lost_to_earlier_removal(history, nodes.front().tree, w, listed_until_us))
+    return true;
   const std::size_t most = max_open_conflicts_of_a_path(1);
   const auto conflicts = std::ranges::count(nodes.front().conflicts, w.path, &ConflictView::path);
   std::size_t rivals = 0;

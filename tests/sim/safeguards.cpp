@@ -20,6 +20,12 @@ const char* name_of(Safeguard safeguard) {
 
 // ---- the events
 
+void Safeguards::on_step(const Step& step) {
+  steps_.push_back(step);
+  if (step.verb == Verb::log_in) login_us_.try_emplace(step.path, world_.queue.now_us());
+  if (step.verb == Verb::power) last_power_loss_us_ = world_.queue.now_us();
+}
+
 bool Safeguards::has_had_event(Safeguard safeguard, std::size_t node,
                                const std::string& path) const {
   constexpr std::size_t kMissingFilesMin = 100;          // as recovery.md promises
@@ -88,6 +94,15 @@ bool Safeguards::may_have_ended(const std::string& session) const {
   });
 }
 
+// Returns whether a power loss may have left a copy of the session without a record, and that copy
+// can be an hour old. A node that has not heard of the session cannot tell it from an ended one.
+bool Safeguards::may_be_old_orphan(const std::string& session) const {
+  constexpr std::uint64_t kOrphanAgeUs = 3'600 * kSecondUs;
+  const auto login = login_us_.find(session);
+  return login != login_us_.end() && last_power_loss_us_ >= login->second &&
+         login->second + kOrphanAgeUs <= world_.queue.now_us();
+}
+
 bool Safeguards::has_step(std::initializer_list<Verb> verbs,
                           std::optional<std::size_t> node) const {
   return std::ranges::any_of(steps_, [&](const Step& step) {
@@ -147,6 +162,9 @@ void Safeguards::on_version(std::size_t node, const Record& version) {
       version.folder == kSessionFolder ? Safeguard::ended_session : Safeguard::repeated_deletion;
   world_.stats.safeguards.insert(safeguard);
   if (has_had_event(safeguard, node, version.path)) return;
+  // A tombstone without a date loses to every version that a user has written, so it deletes only
+  // the orphan. Sessions::check() demands that the session itself survives.
+  if (version.folder == kSessionFolder && !is_dated && may_be_old_orphan(version.path)) return;
   world_.violation(kChecker, fmt::format("{} without its event: n{} sends the deletion of {}",
                                          name_of(safeguard), node, version.path));
 }

@@ -43,7 +43,7 @@ class Safeguards {
 
   explicit Safeguards(World& world) : world_(world) {}
 
-  void on_step(const Step& step) { steps_.push_back(step); }
+  void on_step(const Step& step);
   // Call this when a long time passes while the node runs, so that it has published all its writes.
   void on_rest(std::size_t node);
 
@@ -62,6 +62,7 @@ class Safeguards {
   bool has_had_event(Safeguard safeguard, std::size_t node, const std::string& path = "") const;
   bool was_removed_long_ago(const std::string& path) const;
   bool may_have_ended(const std::string& session) const;
+  bool may_be_old_orphan(const std::string& session) const;
   bool has_step(std::initializer_list<Verb> verbs, std::optional<std::size_t> node = {}) const;
   bool was_restored(std::optional<std::size_t> node = {}) const;
   bool was_reverted(std::size_t node) const;
@@ -73,6 +74,8 @@ class Safeguards {
   // By node: the number of all writes at each of its rests.
   std::map<std::size_t, std::vector<std::size_t>> rests_;
   std::set<std::string> replicated_sessions_;
+  std::map<std::string, std::uint64_t> login_us_;  // by session
+  std::optional<std::uint64_t> last_power_loss_us_;
   std::set<std::pair<Safeguard, std::size_t>> judged_;  // each with its node
 };
 

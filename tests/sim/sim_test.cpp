@@ -301,6 +301,35 @@ TEST(CheckerTest, ALoserExpiresOnlyAWeekAfterItsFileWasRemoved) {
   EXPECT_TRUE(is_lost(9));
 }
 
+TEST(CheckerTest, AnEditThatLostToAnEarlierRemovalIsListedForAWeekAndKeptForAnother) {
+  constexpr std::uint64_t kDayUs = 86'400 * kSecondUs;
+  const auto is_lost = [](std::uint64_t days, bool is_kept, std::uint64_t day_of_new_file = 0) {
+    const Schedule schedule = parse_schedule("set history_days 7").value();
+    World world(schedule, false);
+    const auto file = [&](const char* bytes) {
+      return State{FileType::file, world.history.content(bytes), 0644, {}};
+    };
+    world.history.wrote(1, 0, "a", std::nullopt, file("old"));
+    world.history.wrote(2, 0, "a", file("old"), std::nullopt);
+    world.history.wrote(3, 1, "a", file("old"), file("edit"));
+    NodeView node;
+    if (is_kept) node.conflicts.push_back({"a", "key", true, std::nullopt, file("edit")});
+    if (day_of_new_file > 0) {
+      world.history.wrote(day_of_new_file * kDayUs, 0, "a", std::nullopt, file("new"));
+      node.tree["a"].state = file("new");
+    }
+    world.passed_us = days * kDayUs;
+    check_all(world, {node});
+    return !world.violations.empty();
+  };
+  EXPECT_TRUE(is_lost(6, true));
+  EXPECT_FALSE(is_lost(8, true));
+  EXPECT_TRUE(is_lost(13, false));
+  EXPECT_FALSE(is_lost(15, false));
+  EXPECT_TRUE(is_lost(15, false, 6)) << "the conflict of a file that exists stays open";
+  EXPECT_FALSE(is_lost(15, false, 8));
+}
+
 // The checker recognises most actions by their messages, and must not go blind if one is reworded.
 TEST(CheckerTest, DetectsEachSafeguardWhenItActs) {
   const std::string snapshot =
@@ -348,6 +377,26 @@ TEST(CheckerTest, ASafeguardMayDeleteOnlyFilesThatAUserHasDeleted) {
   world.safeguards.on_step({0, 1, Verb::log_out, "s0", "", 0});
   EXPECT_FALSE(objects(kSessionFolder, "s0"));
   EXPECT_TRUE(objects(kSessionFolder, "s1"));
+}
+
+TEST(CheckerTest, OnlyAnUndatedDeletionMayHitAnOldSessionAfterAPowerLoss) {
+  const Schedule schedule;
+  World world(schedule, false);
+  const auto objects = [&](const char* path, Hlc hlc = {}) {
+    Record tombstone{.folder = kSessionFolder, .path = path, .cause = Cause::repeat};
+    tombstone.hlc = hlc;
+    world.safeguards.on_version(0, tombstone);
+    return !std::exchange(world.violations, {}).empty();
+  };
+  world.safeguards.on_step({0, 1, Verb::log_in, "before", "", 0});
+  world.safeguards.on_step({0, 2, Verb::power, "", "", 0});
+  world.queue.leap(3'000 * kSecondUs);
+  world.safeguards.on_step({0, 1, Verb::log_in, "after", "", 0});
+  EXPECT_TRUE(objects("before")) << "it is not an hour old yet";
+  world.queue.leap(4'000 * kSecondUs);
+  EXPECT_FALSE(objects("before"));
+  EXPECT_TRUE(objects("before", Hlc::at_ms(1)));
+  EXPECT_TRUE(objects("after"));
 }
 
 std::vector<std::filesystem::path> texts(const char* directory) {
@@ -427,14 +476,6 @@ TEST(ExpectedFailure, AFileReturnsIfItIsRemovedDuringAFailedApply) {
 TEST(ExpectedFailure, ASessionReturnsIfItEndsAfterAnInterruptedApply) {
   expect_failure("session_ends_after_an_interrupted_apply",
                  "sessions end only by logging out, and for good");
-}
-
-TEST(ExpectedFailure, AConflictWithADeletionIsClosedAfterWeeks) {
-  expect_failure("conflict_with_a_deletion_is_closed", "no lost write");
-}
-
-TEST(ExpectedFailure, ADeletionOfASessionIsRepeatedAfterALongCut) {
-  expect_failure("session_deletion_is_repeated_after_a_cut", "safeguards keep still");
 }
 
 TEST(ExpectedFailure, AnUploadAcrossAPartitionOfTwoServersIsTruncated) {
