@@ -2,7 +2,9 @@
 
 #include <fmt/format.h>
 
+#include "node/replica/api/cluster_rules_text.h"
 #include "protocol/rule.h"
+#include "protocol/text/decode.h"
 #include "storage/folder/ignore_file.h"
 
 namespace syncline {
@@ -10,12 +12,19 @@ namespace syncline {
 namespace {
 constexpr std::chrono::seconds kShortenedRulesWait{10};
 
-Result<IgnoreRules> read_rules(FileSystem& fs, const std::string& folder_path) {
-  return read_ignore_file(fs).map([&](const std::string& text) {
+Result<IgnoreRules> read_rules(FileSystem& fs, const std::string& folder_path,
+                               const std::string& of_cluster) {
+  return read_ignore_file(fs).map([&](const std::string& own) {
+    const std::string text = of_cluster.empty() ? own : decode_text(own) + of_cluster;
     IgnoreRules rules = IgnoreRules::parse(text, folder_path);
     if (rules.warnings().empty()) return rules;
     return IgnoreRules::parse(text, folder_path_for_rules(fs, folder_path));
   });
+}
+
+// Returns the rules that a send-only folder obeys after its own; see core::ClusterRules.
+std::string stored_cluster_rules(const FolderContext& context) {
+  return context.index.meta(cluster_rules_key(context.options.id)).value_or("");
 }
 }  // namespace
 
@@ -32,7 +41,7 @@ std::string IgnoreFollower::stored_name() const {
 
 Status IgnoreFollower::open(FileSystem& fs) {
   const std::optional<std::string> last = context_.index.meta(stored_name());
-  auto found = read_rules(fs, context_.options.path);
+  auto found = read_rules(fs, context_.options.path, stored_cluster_rules(context_));
   const bool is_unreadable = !found && found.error().code != Error::Code::busy &&
                              found.error().code != Error::Code::unsupported;
   if (is_unreadable && !last)
@@ -48,7 +57,9 @@ void IgnoreFollower::read(bool has_waited) {
   if (!folder) return shortened_.reset();
   context_.scheduler.run(
       std::string(kIgnoreFile), Priority::ordinary,
-      [folder, path = context_.options.path] { return read_rules(*folder->fs, path); },
+      [folder, path = context_.options.path, of_cluster = stored_cluster_rules(context_)] {
+        return read_rules(*folder->fs, path, of_cluster);
+      },
       [this, has_waited](Result<IgnoreRules> found) {
         if (!accepts(found, exclusions_.file_rules().text(), has_waited)) return;
         set_rules(*std::move(found));
@@ -75,15 +86,17 @@ bool IgnoreFollower::accepts(Result<IgnoreRules>& found, const std::string& last
     // The ignore file is not a regular file, which may be permanent. Keeping the previous rules is
     // no option then, because each server may have had different ones.
     problem_ = found.error().message + "; without it no file is ignored";
-    found = IgnoreRules{};
+    found = IgnoreRules::parse(stored_cluster_rules(context_));
   }
   if (!found) {
     if (found.error().code != Error::Code::busy)
       problem_ = found.error().message + "; the previous rules stay in effect until it can be read";
     return wait();
   }
-  if (!last.starts_with(found->text())) return true;
+  if (!RulesText(found->text()).is_beginning_of(RulesText(last))) return true;
   if (found->text() == last) return false;
+  // A send-only folder's own file has turned out to be the cluster's, so no rule goes.
+  if (found->text() + cluster_rules_text(*found) == last) return true;
   // The file was cut short or removed, and has stayed so for the whole wait. So that was intended,
   // and not a program in the middle of rewriting it.
   if (RULE(shortened_rules_apply_after_wait, has_waited && waited_on == found->text())) return true;

@@ -118,10 +118,13 @@ bool FolderPreview::compare(const PreviewAnswer& cluster) {
     // A directory matters only if the cluster has a file in its place.
     const bool has_leaf = there.kind == Kind::file || there.kind == Kind::symlink;
     if (file.stat.type == FileType::directory && !has_leaf) continue;
-    PreviewGroup& group =
-        is_equal(file, there, cluster.hash_key)
-            ? result_.equal
-            : outcome_of_difference(file.stat, there, cluster.forgotten_before_ms);
+    // A send-only folder's ignore file never replaces the cluster's; see Observer::observe().
+    const bool stays_here =
+        mode_ == FolderMode::send_only && file.path == kIgnoreFile && there.kind == Kind::file;
+    PreviewGroup& if_different =
+        stays_here ? result_.held
+                   : outcome_of_difference(file.stat, there, cluster.forgotten_before_ms);
+    PreviewGroup& group = is_equal(file, there, cluster.hash_key) ? result_.equal : if_different;
     if (&group == &result_.equal && file.stat.fingerprint.mtime_ns > there.mtime_ns)
       later_copies_.emplace_back(file, there.mtime_ns);
     ++group.files;

@@ -117,6 +117,62 @@ class RulesFirst(e2e_case.ClusterTest):
         second.command("folder", "add", there, "--yes")
         self.assert_only_the_shared_file_left(first, here)
 
+    def add_sender(self, own_rules=""):
+        """Returns the first server's folder with its rules, and the second's send-only one."""
+        first, second = self.farm.nodes
+        here, there = (node.folder.with_name("media") for node in self.farm.nodes)
+        first.command("folder", "add", here)
+        (here / ".synclineignore").write_text("/local.config\n/private/\n")
+        e2e_case.wait_until(
+            lambda: self.record_of(first, here / ".synclineignore"), "it is read", self.deadline(60)
+        )
+        self.bring_files(there)
+        if own_rules:
+            (there / ".synclineignore").write_text(own_rules)
+        added = second.command("folder", "add", there, "--yes", "--mode", "send-only")
+        self.assertNotIn("will replace", added)
+        self.assert_only_the_shared_file_left(first, here)
+        return here, there
+
+    def wait_ignored(self, node, path):
+        e2e_case.wait_until(
+            lambda: "is ignored" in node.cli("ignore", "check", path).stdout,
+            "the rule is in effect",
+            self.deadline(60),
+        )
+
+    def test_a_send_only_folder_obeys_the_rules_without_their_file(self):
+        first, second = self.farm.nodes
+        here, there = self.add_sender()
+        self.assertFalse((there / ".synclineignore").exists())
+        self.assertIn("are the cluster's", second.command("ignore", "list", "--folder", "media"))
+        done = second.cli("ignore", "add", "/own", "--folder", "media")
+        self.assertIn("would replace the rules of all servers", done.stderr)
+
+        self.say("it keeps them while it is alone after a restart")
+        for node in self.farm.nodes:
+            node.stop()
+        second.start()
+        second.wait_answering(self.deadline(30))
+        self.wait_ignored(second, there / "local.config")
+        self.assertNotIn("shortened", second.command("ignore", "list", "--folder", "media"))
+        first.start()
+        first.wait_answering(self.deadline(30))
+
+        self.say("it follows their changes")
+        (here / ".synclineignore").write_text("/later\n/local.config\n")
+        self.wait_ignored(second, there / "later")
+        e2e_case.wait_until((here / "private/1.pdf").exists, "it arrives", self.deadline(60))
+        self.assertIsNone(self.record_of(first, here / "local.config"))
+        (here / ".synclineignore").unlink()
+        e2e_case.wait_until((here / "local.config").exists, "it arrives", self.deadline(60))
+
+    def test_a_send_only_folder_adds_its_own_rules_and_replaces_none(self):
+        here, there = self.add_sender("/own\n")
+        self.assertEqual("/local.config\n/private/\n", (here / ".synclineignore").read_text())
+        self.assertEqual("/own\n", (there / ".synclineignore").read_text())
+        self.wait_ignored(self.farm.nodes[1], there / "own")
+
     def test_an_added_folder_waits_for_the_server_that_has_the_rules(self):
         first, second = self.farm.nodes
         here, there = (node.folder.with_name("media") for node in self.farm.nodes)

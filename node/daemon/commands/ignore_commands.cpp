@@ -6,7 +6,9 @@
 
 #include "node/daemon/folders/command_paths.h"
 #include "node/home/ignore_editor.h"
+#include "node/replica/api/cluster_rules_text.h"
 #include "node/replica/base/entries.h"
+#include "node/replica/base/missing_rules.h"
 #include "protocol/text/native_path.h"
 
 namespace syncline {
@@ -37,6 +39,13 @@ IgnoreListReply::Folder listed_ignore_rules(const LocalFolder& folder) {
     for (const IgnoreProblem& problem : *list)
       listed.problems.push_back({problem.line, problem.text});
   }
+  if (const RulesText text(rules.text()); !text.of_cluster.empty()) {
+    const auto line = static_cast<std::size_t>(std::ranges::count(text.own, '\n')) + 3;
+    listed.problems.push_back(
+        {line, fmt::format("the rules from line {} on are the cluster's, which this send-only "
+                           "folder obeys without having them in its file",
+                           line)});
+  }
   std::ranges::stable_sort(listed.problems, {}, &IgnoreLine::line);
   return listed;
 }
@@ -50,6 +59,13 @@ Status check_may_edit_rules(const LocalFolder& folder, ReplicaDriver& driver) {
                             folder.home.name));
   if (Status open = check_follows_ignore_file(folder); !open) return open;
   const PathEntry entry = driver.index().get(folder.id(), kIgnoreFile).value_or(PathEntry{});
+  if (folder.home.settings.mode == FolderMode::send_only &&
+      !core::hash_of_missing_rules(entry).is_zero())
+    return fail(Error::Code::refused,
+                fmt::format("the folder {} is send-only on this server and lacks the cluster's {}, "
+                            "so a change here would replace the rules of all servers; run this "
+                            "command on another server",
+                            folder.home.name, kIgnoreFile));
   if (entry.pending() || (!driver.replica().role().fully_synced && !core::shows_version(entry)))
     return fail(Error::Code::busy,
                 "this server does not have the cluster's ignore rules yet; try again in a moment, "

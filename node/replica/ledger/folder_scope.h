@@ -63,6 +63,9 @@ class FolderScope {
   Stage stage = Stage::syncing;
   bool lacks_ignore_rules = false;  // the cluster has an ignore file that is not in effect here
   bool has_unread_files = false;    // it was bootstrapped, and the reads that had waited go on
+  // Set by ClusterRules: the hash_of_missing_rules() that a send-only folder obeys, or nullopt
+  // while it has yet to.
+  std::optional<Hash128> obeyed_rules;
 
   bool recovering = false;        // the folder is recovering from a power loss; set by PowerLoss
   std::uint64_t progress_ms = 0;  // when a peer's bytes last arrived, or a version was applied

@@ -1,5 +1,6 @@
 #include "node/replica/observer/first_contact.h"
 
+#include "node/replica/base/missing_rules.h"
 #include "protocol/rule.h"
 
 namespace syncline::core {
@@ -25,7 +26,10 @@ bool FirstContact::has_logs() const {
 bool FirstContact::lacks_rules() {
   const std::string path(kIgnoreFile);
   const PathEntry entry = folder_.get(path);
-  if (live_kind(entry) != Kind::file || entry.held != Held::no) return false;
+  if (live_kind(entry) != Kind::file) return false;
+  if (entry.held != Held::no)
+    return RULE(new_sender_awaits_cluster_rules, folder_.policy.send_only()) &&
+           folder_.obeyed_rules != hash_of_missing_rules(entry);
   const Content& file = entry.live->content;
   const auto& rules = folder_.policy.rules;
   const Problems& problems = folder_.problems;

@@ -167,6 +167,7 @@ void Tree::set_clock_wrong(bool wrong) {
 
 void Tree::tick() {
   for (const std::string& path : folder_.problems.take_due_rereads()) folder_.table.mark(path);
+  cluster_rules_.tick();
   reader_.tick();
   folder_.damaged.tick();
   contents_.fetcher.tick();
@@ -254,6 +255,7 @@ bool Tree::has_current_rules() const {
   const std::string path(kIgnoreFile);
   const PathEntry entry = folder_.get(path);
   if (entry.pending() && !folder_.problems.is_stuck(path)) return false;
+  if (cluster_rules_.has_rules()) return true;  // the size is that of two files
   const std::uint64_t bytes = disk_kind(entry) == Kind::file ? entry.disk->state.content.size : 0;
   return !policy.rules || bytes == policy.rules->file_bytes() ||
          bytes > limits::ignore_file_bytes || folder_.problems.has_problem(path);

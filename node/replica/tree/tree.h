@@ -5,6 +5,7 @@
 #include "node/replica/observer/blocked_paths.h"
 #include "node/replica/observer/path_reader.h"
 #include "node/replica/peers/gossip.h"
+#include "node/replica/tree/cluster_rules.h"
 #include "node/replica/tree/outstanding_changes.h"
 
 namespace syncline::core {
@@ -75,7 +76,7 @@ class Tree {
   std::uint64_t next_tick_ms() const;
 
   // See the methods of Replica with these names.
-  Result<std::size_t> revert(const std::string& path) { return observer_.holds.revert(path); }
+  Status revert(const std::string& path) { return observer_.holds.revert(path); }
   Status repair(const std::string& path, const DiskState& known, const Hash128& found);
   bool reapply_owner(const std::string& path);
   PathView explain(const std::string& path, Kind on_disk = Kind::file);
@@ -133,6 +134,7 @@ class Tree {
   Scheduler scheduler_;
   OutstandingChanges changes_;
   BlockedPaths blocked_{folder_};
+  ClusterRules cluster_rules_{folder_, contents_.fetcher};
   bool clock_wrong_ = false;
   // The stored losing versions of conflicts may come from a snapshot, and be incomplete. So they
   // are hashed.

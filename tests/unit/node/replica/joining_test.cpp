@@ -1,6 +1,7 @@
 // What a new member keeps to itself: excluded files, and those that may have been deleted.
 #include <gmock/gmock.h>
 
+#include "node/replica/api/cluster_rules_text.h"
 #include "tests/unit/node/replica/farm.h"
 
 namespace syncline::testing::joining_cases {
@@ -42,6 +43,11 @@ class JoiningTest : public ::testing::Test {
   }
   void set_rules(std::string_view text) {
     farm_.feed(1, IgnoreChanged{1, std::make_shared<IgnoreRules>(IgnoreRules::parse(text))});
+  }
+  // Does what IgnoreFollower does in a send-only folder.
+  void follow_rules(const std::string& own) {
+    set_rules(own + farm_.machines[1].index->meta(cluster_rules_key(1)).value_or(""));
+    settle();
   }
   void scan(const std::vector<std::string>& paths) {
     ScanFound found{1, {}};
@@ -98,17 +104,48 @@ TEST_F(JoiningTest, NothingIsPublishedOrFetchedBeforeTheIgnoreRulesAreInEffect) 
   EXPECT_FALSE(is_published("local"));
 }
 
-TEST_F(JoiningTest, ASendOnlyMemberKeepsItsOwnIgnoreRules) {
+TEST_F(JoiningTest, ASendOnlyMemberObeysTheIgnoreRulesWithoutGettingTheFile) {
   farm_.upload(0, ".synclineignore", "/local\n");
+  replace_member(false, FolderMode::send_only);
+  for (const char* path : {"local", "shared"}) disk().app_write(path, path);
+  scan({"local", "shared"});
+  farm_.link_all();
+  settle();
+  EXPECT_FALSE(is_published("shared"));
+  follow_rules("");
+  EXPECT_TRUE(is_published("shared"));
+  EXPECT_FALSE(is_published("local"));
+  EXPECT_FALSE(disk().app_stat(".synclineignore"));
+  EXPECT_THAT(named(), IsEmpty());
+}
+
+TEST_F(JoiningTest, ASendOnlyMemberKeepsItsOwnIgnoreRulesToo) {
+  farm_.upload(0, ".synclineignore", "!\n/local\n");
   replace_member(true, FolderMode::send_only);
   disk().app_write(".synclineignore", "/own\n");
   set_rules("/own\n");
-  disk().app_write("shared", "shared");
-  scan({".synclineignore", "shared"});
+  for (const char* path : {"local", "own", "shared"}) disk().app_write(path, path);
+  scan({".synclineignore", "local", "own", "shared"});
   farm_.link_all();
   settle();
+  follow_rules("/own\n");
   EXPECT_EQ(farm_.shown(1, ".synclineignore"), "/own\n");
   EXPECT_TRUE(is_published("shared"));
+  EXPECT_FALSE(is_published("local"));
+  EXPECT_FALSE(is_published("own"));
+}
+
+TEST(RulesTextTest, EitherPartMayBeCutShort) {
+  const std::string cluster = cluster_rules_text(IgnoreRules::parse("/a\n/b\n"));
+  const std::string whole = "/own\n" + cluster;
+  const auto is_cut = [&](const std::string& text) {
+    return RulesText(text).is_beginning_of(RulesText(whole));
+  };
+  EXPECT_TRUE(is_cut(cluster));
+  EXPECT_TRUE(is_cut("/own\n"));
+  EXPECT_TRUE(is_cut("/own\n" + cluster_rules_text(IgnoreRules::parse("/a\n"))));
+  EXPECT_FALSE(is_cut("/own\n/more\n"));
+  EXPECT_FALSE(is_cut("/own\n" + cluster_rules_text(IgnoreRules::parse("/b\n"))));
 }
 
 TEST_F(JoiningTest, ItsOwnRulesOfTheSameSizeDoNotPassForTheClusters) {
