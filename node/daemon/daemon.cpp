@@ -19,6 +19,7 @@
 #include "node/daemon/commands/past_surveys.h"
 #include "node/daemon/commands/recoveries.h"
 #include "node/daemon/commands/refiller.h"
+#include "node/daemon/commands/revert.h"
 #include "node/daemon/commands/verifier.h"
 #include "node/daemon/first_start.h"
 #include "node/daemon/folders/more_folders.h"
@@ -433,7 +434,9 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
         check_ignored_path(r, folders_, driver_, scheduler_, answer);
       },
       [&](const RefillRequest& r) { refiller_.refill(r, answer); },
-      [&](const RevertRequest& r) { answer(folders_.revert(r)); }};
+      [&](const RevertRequest& r) {
+        revert_local_changes(r, folders_, driver_, scheduler_, answer);
+      }};
   std::visit(handlers, request);
 }
 

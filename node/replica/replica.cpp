@@ -265,7 +265,7 @@ std::vector<HeldView> Replica::held(FolderId folder, std::size_t limit) const {
   return views;
 }
 
-Result<std::size_t> Replica::revert(FolderId folder, const std::string& path, Now now) {
+Status Replica::revert(FolderId folder, const std::string& path, Now now) {
   core::Tree* tree = at(now).tree(folder);
   return tree ? tree->revert(path) : no_such_folder();
 }

@@ -174,8 +174,8 @@ class Replica {
   // example because of the folder's mode. The paths are in preorder.
   std::vector<HeldView> held(FolderId folder, std::size_t limit) const;
   // Discards the local changes at and below `path` ("": everywhere) in a receive-only folder.
-  // Returns their number. Error::not_found: there are none.
-  Result<std::size_t> revert(FolderId folder, const std::string& path, Now now);
+  // Error::not_found: there are none. Among many held paths, that goes unnoticed.
+  Status revert(FolderId folder, const std::string& path, Now now);
 
   // Reports whether `syncline verify` has found the bytes of `known` in the file. A damaged file is
   // listed as a problem until it is repaired. If `known` has no fingerprint, the report is about

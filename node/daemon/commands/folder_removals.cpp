@@ -19,8 +19,7 @@ static tl::unexpected<Error> removal_refusal(const std::string& name, const std:
 Result<ControlReply> FolderRemovals::decline(const std::string& name, const Error& unknown) {
   const FolderId id = folders_.latest_generation(name).id;
   if (!folders_.has_record(id) || folders_.find(id)) return tl::unexpected(unknown);
-  driver_.replica().forget_disk(id, "");
-  driver_.post(Tick{});  // commits
+  folders_.decline(id);
   return FolderReply{name, "", false};
 }
 

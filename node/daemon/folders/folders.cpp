@@ -3,7 +3,6 @@
 #include <fmt/ranges.h>
 #include <spdlog/spdlog.h>
 
-#include "node/daemon/folders/command_paths.h"
 #include "node/folder/recovery/failed_sync.h"
 #include "node/folder/recovery/tree_origin.h"
 #include "node/home/folder_directory.h"
@@ -19,6 +18,8 @@
 
 namespace syncline {
 
+static std::string forgotten_key(FolderId id) { return "forgotten/" + std::to_string(id); }
+
 void Folders::load() {
   driver_.index().add_listener(disk_changes_);
   driver_.index().add_listener(*this);
@@ -30,6 +31,11 @@ void Folders::load() {
         is_known && !kOnWindows ? rebuild_missing_record(home_.path, folder, state) : Status{};
     if (!recorded) spdlog::warn("{}", recorded.error().message);
     open_folder(folder);
+  }
+  for (const FolderId id : declined()) {
+    if (!find(id) && driver_.replica().has_had_folder(id) &&
+        !driver_.index().meta(forgotten_key(id)))
+      forgetting_.try_emplace(id);
   }
 }
 
@@ -67,6 +73,7 @@ void Folders::poll() {
     if (f->runner) f->runner->on_events_taken();
   }
   continue_removal();
+  continue_forgetting();
 }
 
 bool Folders::is_reading(const LocalFolder& folder) const {
@@ -242,8 +249,6 @@ Status Folders::save(const HomeFolder* added) const {
   return save_folder_states(home_.path, list);
 }
 
-static std::string forgotten_key(FolderId id) { return "forgotten/" + std::to_string(id); }
-
 // Creates the folder's runner without starting it.
 LocalFolder& Folders::open_folder(HomeFolder home) {
   LocalFolder& f = *folders_.emplace_back(std::make_unique<LocalFolder>());
@@ -386,6 +391,7 @@ Result<ControlReply> Folders::add(const FolderAddRequest& request, const ChooseG
   if (const Status marked = create_marker(**files, {home_.cluster.cluster, add->id}); !marked)
     return fail(marked.error().code,
                 fmt::format("folder {}: {}", add->settings.path, marked.error().message));
+  forgetting_.erase(add->id);
   forget_earlier_disk(driver_, add->id);
   // The id is saved first, because without it the next start would take the name's first
   // generation.
@@ -584,17 +590,20 @@ void Folders::continue_removal() {
   if (answer) answer(saved.map([&] { return ControlReply(reply); }));
 }
 
-Result<ControlReply> Folders::revert(const RevertRequest& request) {
-  const auto place = request.path.empty()
-                         ? named_or_only(request.folder).map([](LocalFolder* f) {
-                             return Target{f, ""};
-                           })
-                         : CommandPaths(driver_, *this).pin(request.folder, request.path);
-  if (!place) return tl::unexpected(place.error());
-  const auto reverted = driver_.replica().revert(place->folder->id(), place->path, current_time());
-  if (!reverted) return tl::unexpected(reverted.error());
-  driver_.post(Tick{});
-  return RevertReply{*reverted};
+// Does ahead of time, one page a turn, what add() would have to do in one step.
+void Folders::continue_forgetting() {
+  if (forgetting_.empty() || driver_.stalled()) return;
+  auto& [id, cursor] = *forgetting_.begin();
+  cursor = driver_.replica().forget_disk(id, cursor);
+  driver_.post(Tick{});  // commits
+  if (!cursor.empty()) return;
+  driver_.index().put_meta(forgotten_key(id), "1");
+  forgetting_.erase(forgetting_.begin());
+}
+
+void Folders::decline(FolderId id) {
+  if (!driver_.replica().has_had_folder(id)) forget_earlier_disk(driver_, id);
+  driver_.post(Tick{});  // commits
 }
 
 }  // namespace syncline

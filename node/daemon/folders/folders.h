@@ -82,10 +82,11 @@ class Folders final : private IndexListener {
                            const std::function<void()>& before_start);
   Result<ControlReply> pause(const FolderPauseRequest& request);
   Result<ControlReply> resume(const FolderResumeRequest& request);
-  Result<ControlReply> revert(const RevertRequest& request);
   // Answers once all work in the folder has ended and the index has forgotten its files.
   // Error::refused: it is the only folder.
   void remove(const FolderRemoveRequest& request, ControlAnswer answer);
+  // Records that this node is not meant to sync a folder that it does not have.
+  void decline(FolderId id);
   bool has_several() const;  // not counting those that are being removed
 
  private:
@@ -99,6 +100,7 @@ class Folders final : private IndexListener {
   Status prepare_resume(const LocalFolder& folder, const FolderResumeRequest& request);
   Status save(const HomeFolder* added = nullptr) const;
   void continue_removal();
+  void continue_forgetting();
 
   const Home& home_;
   Loop& loop_;
@@ -107,6 +109,9 @@ class Folders final : private IndexListener {
   const HashKey hash_key_{home_.cluster.hash_key};
   const std::shared_ptr<FolderSlots> slots_ = std::make_shared<FolderSlots>();
   std::vector<std::unique_ptr<LocalFolder>> folders_;  // the first is not being removed
+  // The folders that this node does not sync, and of which the index may still have files on the
+  // disk, each with the last path that has been forgotten.
+  std::map<FolderId, std::string> forgetting_;
   DiskChanges disk_changes_{[this](FolderId id) {
     if (FolderRunner* changed = runner(id)) changed->on_disk_change();
   }};

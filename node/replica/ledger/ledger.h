@@ -36,7 +36,10 @@ class Ledger {
 
   // Registers a folder that this node syncs. The result is valid until remove_policy().
   Policy& add_policy(FolderId folder, FolderMode mode);
-  void remove_policy(FolderId folder) { policies_.erase(folder); }
+  void remove_policy(FolderId folder) {
+    policies_.erase(folder);
+    searches_.erase(folder);
+  }
 
   // Returns an empty entry for an unknown path.
   PathEntry get(FolderId folder, std::string_view path) const {
@@ -69,7 +72,10 @@ class Ledger {
   // Notes that this node holds the logs up to these positions.
   void advance(const VersionVector& positions) { index_.advance(positions); }
   // Brings back a deleted or replaced directory at or above `path`, if a live path still needs it.
+  // The search for such a path among many ignored ones is left to continue_revivals().
   void revive_directories(FolderId folder, const std::string& path);
+  void continue_revivals(FolderId folder);
+  bool has_open_revivals(FolderId folder) const { return searches_.contains(folder); }
   // True if `version` is a file or symlink that this node wrote in the place of a directory, while
   // paths below it are still live. That happens when this node was restored from a backup, and
   // peers send it the versions that it wrote after that backup. The deletions of those paths have
@@ -114,7 +120,8 @@ class Ledger {
   void undo_loss(FolderId folder, const std::string& path);
   void prune_context(VersionVector& context) const;
   void keep_attributes(const Record& loser);
-  // These three are defined in revivals.cpp.
+  // These four are defined in revivals.cpp.
+  bool revive_if_needed(FolderId folder, const std::string& directory, std::string after);
   void revive(FolderId folder, std::string_view path);
   void narrow_revived_mode(const Record& unseen);
   bool undo_needless_revival(const Record& revival, const PathEntry& entry);
@@ -122,6 +129,9 @@ class Ledger {
   Env& env_;
   Index& index_;
   std::map<FolderId, Policy> policies_;
+  // The deleted directories that are still being searched, each with the last path that was read.
+  // No inner map is empty.
+  std::map<FolderId, std::map<std::string, std::string>> searches_;
 };
 
 }  // namespace syncline::core

@@ -127,11 +127,12 @@ static std::string end_of_subtree(std::string directory, const std::string& know
 // The search skips the subtree of a child that has a record, because that child would itself be
 // live if anything below it needed it. Otherwise removing a tree would decode each entry once for
 // every directory above it. Below a very long path nothing can be skipped.
-bool Policy::has_synced_child(const std::string& directory) const {
+Policy::ChildSearch Policy::search_synced_child(const std::string& directory, std::string after,
+                                                std::size_t max_entries) const {
   const std::size_t limit = directory.size() < kPathHeadBytes ? 4 : kPageEntries;
-  if (!index_.has_live_child(folder_, directory)) return false;
-  if (!has_rules()) return true;
-  for (std::string after;;) {
+  if (!index_.has_live_child(folder_, directory)) return {};
+  if (!has_rules()) return {.is_found = true};
+  for (std::size_t read = 0; read < max_entries; read += limit) {
     const auto page = index_.below(folder_, directory, after, limit);
     for (const auto& [path, entry] : page) {
       // Trusting the stored hold saves matching the rules. If it is out of date, the class Holds is
@@ -140,25 +141,18 @@ bool Policy::has_synced_child(const std::string& directory) const {
       if (SHORTCUT(entry.held == Held::ignored && !entry.behind() && !awaits_scan)) continue;
       // The folder has ignore rules, but this live path matches none, so it needs the directory.
       if (RULE(synced_child_keeps_directory, exists(entry) && !ignores(path, live_kind(entry))))
-        return true;
+        return {.is_found = true};
     }
-    if (page.size() < limit) return false;
+    if (page.size() < limit) return {};
     after = page.back().first;
     const std::string child = after.substr(0, after.find('/', directory.size() + 1));
     const PathEntry* entry = index_.peek(folder_, child);
     if (entry && entry->live) after = end_of_subtree(child, after);
   }
+  return {.resume_after = std::move(after)};
 }
 
 bool Policy::has_only_held(const std::string& directory) const {
-  // If all paths below are deleted, only a pending one can be removable. A huge directory that has
-  // gone is then judged without reading its tombstones.
-  if (SHORTCUT(index_.counts(folder_).tombstones > kPageEntries && has_rules() &&
-               directory.size() + 1 < kPathHeadBytes &&
-               !index_.has_live_child(folder_, directory))) {
-    const auto pending = index_.pending(folder_, directory, 1);
-    if (pending.empty() || !is_below(pending.front(), directory)) return true;
-  }
   bool has_entries = has_rules();  // the index does not know ignored files
   const auto is_removable = [&](const std::string& path, const PathEntry& entry) {
     // An entry that is only in the index, such as a tombstone, does not make the directory
@@ -169,7 +163,22 @@ bool Policy::has_only_held(const std::string& directory) const {
     return entry.held == Held::no && !only_holds_children && !is_local_leaf(entry) &&
            !ignores(path, entry);
   };
-  return !any_below(index_, folder_, directory, is_removable) && has_entries;
+  // The index orders very long paths by a hash, so their pending entries are not contiguous.
+  if (directory.size() + 1 >= kPathHeadBytes)
+    return !any_below(index_, folder_, directory, is_removable) && has_entries;
+  constexpr std::size_t kEntriesToRead = 256;
+  const auto first = index_.below(folder_, directory, "", kEntriesToRead);
+  for (const auto& [path, entry] : first) {
+    if (is_removable(path, entry)) return false;
+  }
+  if (first.size() < kEntriesToRead) return has_entries;
+  // A huge directory is judged by its pending paths, because a synced path that is to stay brings
+  // the directory back anyway. If that errs, the removal of a child ends the hold.
+  for (const std::string& path : index_.pending(folder_, directory, kEntriesToRead)) {
+    if (is_below(path, directory) && is_removable(path, *index_.peek(folder_, path))) return false;
+  }
+  const IndexCounts counts = index_.counts(folder_);
+  return has_entries || counts.unpublished + counts.unapplied > 0;
 }
 
 bool Policy::is_still_kept(const std::string& path, const PathEntry& entry) const {

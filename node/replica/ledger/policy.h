@@ -47,7 +47,16 @@ class Policy {
   // True if `directory` must exist because a path below it exists according to its live version.
   // Ignored paths do not count, because the index lists them as existing even after an application
   // has removed them.
-  bool has_synced_child(const std::string& directory) const;
+  bool has_synced_child(const std::string& directory) const {
+    return search_synced_child(directory, "", SIZE_MAX).is_found;
+  }
+  // The same in slices: reads about `max_entries` of the entries that follow `after`.
+  struct ChildSearch {
+    bool is_found = false;
+    std::string resume_after{};  // empty if the search has ended
+  };
+  ChildSearch search_synced_child(const std::string& directory, std::string after,
+                                  std::size_t max_entries) const;
   // True if `directory` may be non-empty, but only because of held or ignored entries, which the
   // node never removes.
   bool has_only_held(const std::string& directory) const;

@@ -19,7 +19,7 @@ void Ledger::revive_directories(FolderId folder, const std::string& path) {
   const PathEntry* entry = index_.peek(folder, path);
   if (!entry || !entry->live) return;
   const Kind kind = live_kind(*entry);
-  if (kind != Kind::directory && policy.has_synced_child(path)) return revive(folder, path);
+  if (kind != Kind::directory && revive_if_needed(folder, path, "")) return;
   if (kind == Kind::deleted || policy.ignores(path, kind)) return;
   // Check the nearest ancestor that has a record. Nearer ones may have none, if the node that
   // created them crashed before it published them.
@@ -28,6 +28,29 @@ void Ledger::revive_directories(FolderId folder, const std::string& path) {
     if (!above || !above->live) continue;
     if (live_kind(*above) != Kind::directory) revive(folder, parent);
     return;
+  }
+}
+
+// Searches one slice of the directory. Returns true if it has revived the directory.
+bool Ledger::revive_if_needed(FolderId folder, const std::string& directory, std::string after) {
+  constexpr std::size_t kEntriesPerSlice = 64;  // one step may delete hundreds of directories
+  auto search =
+      policy_of(folder).search_synced_child(directory, std::move(after), kEntriesPerSlice);
+  if (search.is_found) revive(folder, directory);
+  if (RULE(long_search_is_continued, !search.resume_after.empty()))
+    searches_[folder][directory] = std::move(search.resume_after);
+  return search.is_found;
+}
+
+void Ledger::continue_revivals(FolderId folder) {
+  constexpr int kSlicesPerTick = 32;
+  for (int slice = 0; slice < kSlicesPerTick && has_open_revivals(folder); ++slice) {
+    auto& open = searches_.at(folder);
+    auto search = open.extract(open.begin());
+    if (open.empty()) searches_.erase(folder);
+    const PathEntry* entry = index_.peek(folder, search.key());
+    if (entry && entry->live && live_kind(*entry) != Kind::directory)
+      revive_if_needed(folder, search.key(), std::move(search.mapped()));
   }
 }
 

@@ -65,6 +65,7 @@ void Holds::on_scan_finished() {
 }
 
 bool Holds::tick() {
+  folder_.ledger.continue_revivals(folder_.id);
   if (const auto first = held_passes_.begin(); first != held_passes_.end()) {
     if (visit_page(first->second)) held_passes_.erase(first);
   }
@@ -113,26 +114,16 @@ static bool is_local_change_below(const std::string& top, const std::string& pat
                entry.held != Held::unpublished || !is_at_or_below(path, top));
 }
 
-std::size_t Holds::count_local_changes(const std::string& path) {
-  if (path.empty()) return folder_.counts().unpublished;
-  std::size_t count = 0;
-  HeldPass pass{"", "", [&](const std::string& held, const PathEntry& entry) {
-                  count += is_local_change_below(path, held, entry);
-                }};
-  while (!visit_page(pass)) {
-  }
-  return count;
-}
-
-Result<std::size_t> Holds::revert(const std::string& path) {
-  const std::size_t count = count_local_changes(path);
-  if (count == 0)
-    return fail(Error::Code::not_found, "nothing was changed here that could be reverted");
-  begin_pass({Purpose::revert, path}, "",
-             [this, path](const std::string& held, const PathEntry& entry) {
-               if (is_local_change_below(path, held, entry)) folder_.paths.revert(held);
-             });
-  return count;
+Status Holds::revert(const std::string& path) {
+  const PassId id{Purpose::revert, path};
+  const auto has_found = std::make_shared<bool>(false);
+  begin_pass(id, "", [this, path, has_found](const std::string& held, const PathEntry& entry) {
+    if (!is_local_change_below(path, held, entry)) return;
+    *has_found = true;
+    folder_.paths.revert(held);
+  });
+  if (*has_found || held_passes_.contains(id)) return {};
+  return fail(Error::Code::not_found, "nothing was changed here that could be reverted");
 }
 
 }  // namespace syncline::core

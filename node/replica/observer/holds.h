@@ -17,13 +17,15 @@ class Holds {
   // Releases the paths below `path` that could not be created while a file that is not synced was
   // at `path`.
   void release_below(const std::string& path);
-  // Discards the local changes at and below `path` in a receive-only folder. Returns their number,
-  // or Error::not_found if there are none. Many changes take further ticks; see idle().
-  Result<std::size_t> revert(const std::string& path);
+  // Discards the local changes at and below `path` in a receive-only folder. Many held paths take
+  // further ticks; see idle(). Error::not_found: it is certain at once that there are none.
+  Status revert(const std::string& path);
 
   // Continues the running passes. Returns true when a Sweep has ended that may have released paths.
   bool tick();
-  bool idle() const { return !sweep_ && held_passes_.empty(); }
+  bool idle() const {
+    return !sweep_ && held_passes_.empty() && !folder_.ledger.has_open_revivals(folder_.id);
+  }
 
  private:
   // A pass over all entries of the folder, one page per tick. New rules cause two passes. The first
@@ -44,7 +46,6 @@ class Holds {
 
   void begin_pass(PassId id, const std::string& directory, Visit visit);
   bool visit_page(HeldPass& pass);
-  std::size_t count_local_changes(const std::string& path);
   std::string rules_key() const { return "ignore/" + std::to_string(folder_.id); }
 
   FolderScope& folder_;

@@ -397,7 +397,6 @@ TEST_F(ReceiveOnly, RevertRestoresTheClustersVersions) {
   EXPECT_FALSE(none);
   const auto one = farm_.machines[1].replica->revert(1, "dir", farm_.now());
   ASSERT_TRUE(one);
-  EXPECT_EQ(*one, 2u);
   farm_.feed(1, Tick{});
   for (int i = 0; i < 10; ++i) farm_.advance(500);
   EXPECT_FALSE(farm_.machines[1].disk->stat("dir"));

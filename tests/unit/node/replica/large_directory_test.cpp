@@ -284,7 +284,7 @@ class ManyLocalChangesTest : public ::testing::Test {
 };
 
 TEST_F(ManyLocalChangesTest, AreRevertedInSlices) {
-  EXPECT_EQ(farm_.machines[0].replica->revert(1, "", farm_.now()).value_or(0), kFiles);
+  EXPECT_TRUE(farm_.machines[0].replica->revert(1, "", farm_.now()));
   expect_to_end_in_slices();
   EXPECT_FALSE(farm_.machines[0].disk->app_stat("699"));
 }

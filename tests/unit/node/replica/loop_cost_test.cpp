@@ -89,6 +89,56 @@ TEST_F(LoopCostTest, ADirectoryThatIgnoredFilesKeepIsJudgedWithoutItsTombstones)
   EXPECT_LT(kv_->items, kFiles / 2);
 }
 
+TEST_F(LoopCostTest, ADirectoryOfManyIgnoredFilesIsJudgedWithoutReadingThemAll) {
+  constexpr std::size_t kFiles = 1500;
+  farm_.feed(0, ScanFinished{1});
+  make_directory("d");
+  for (std::size_t n = 0; n < kFiles; ++n) farm_.upload(0, "d/" + std::to_string(n) + ".tmp", "");
+  begin_counting("*.tmp\n");
+  core::Env env(*farm_.machines[0].index, {});
+  const core::MemberIds members(env);
+  core::Policy policy(env.index, members, 1, FolderMode::send_receive);
+  policy.rules = std::make_shared<IgnoreRules>(IgnoreRules::parse("*.tmp\n"));
+  kv_->items = 0;
+  EXPECT_TRUE(policy.has_only_held("d"));
+  EXPECT_LT(kv_->items, kFiles / 2);
+  kv_->items = 0;
+  EXPECT_NE(policy.search_synced_child("d", "", 64).resume_after, "");
+  EXPECT_LT(kv_->items, kFiles / 2);
+}
+
+TEST(LongSearchTest, ASyncedFileBehindManyIgnoredOnesBringsItsDirectoryBack) {
+  constexpr std::size_t kFiles = 200;
+  ReplicaFarm farm(2, true);
+  const auto settle = [&] {
+    for (int n = 0; n < 20; ++n) farm.advance(200);
+  };
+  const auto name = [](std::size_t n) { return "d/" + std::to_string(n) + ".tmp"; };
+  for (std::size_t n = 0; n < 2; ++n) farm.feed(n, ScanFinished{1});
+  farm.link_all();
+  MemoryFileSystem& disk = *farm.machines[0].disk;
+  disk.app_make_directory("d");
+  farm.observe(0, "d");
+  for (std::size_t n = 0; n < kFiles; ++n) farm.upload(0, name(n), "");
+  settle();
+  for (std::size_t n = 0; n < 2; ++n) {
+    farm.feed(n, IgnoreChanged{1, std::make_shared<IgnoreRules>(IgnoreRules::parse("*.tmp\n"))});
+    farm.feed(n, ScanFinished{1});
+  }
+  settle();
+  farm.held = [](const ReplicaFarm::Packet& packet) {
+    return packet.to == 0 && packet.is<Entries>();
+  };
+  farm.upload(1, "d/last", "");
+  settle();
+  for (std::size_t n = 0; n < kFiles; ++n) disk.app_remove(name(n));
+  disk.app_remove("d");
+  farm.observe(0, "d");
+  settle();
+  ASSERT_EQ(farm.machines[0].index->get(1, "d")->live->content.kind, Kind::deleted);
+  EXPECT_EQ(farm.machines[1].index->get(1, "d")->live->cause, Cause::revival);
+}
+
 // The index has no key range for just the entries of such a directory.
 TEST_F(LoopCostTest, ANewPathBelowAVeryLongOneDoesNotReadItsSiblings) {
   constexpr std::size_t kPaths = 100;
