@@ -18,8 +18,7 @@ constexpr std::chrono::seconds kReopen{3}, kReopenWithScan{60};
 constexpr std::chrono::seconds kCheckSoon{1}, kCheckIdle{10};
 
 constexpr std::chrono::milliseconds kCloseRetry{50}, kForgetRetry{100}, kLongestMove{500};
-constexpr std::size_t kUnscannedPathsMax = 1024;  // the periodic scan takes care of more
-constexpr std::size_t kUnwatchedScansMax = 256;   // with more unwatched directories, all is scanned
+constexpr std::size_t kUnwatchedScansMax = 256;  // with more unwatched directories, all is scanned
 
 // True if a worker still uses the folder. Two references belong to the FolderSlot and the caller.
 bool is_held_by_tasks(const std::shared_ptr<OpenFolder>& folder) { return folder.use_count() > 2; }
@@ -361,7 +360,7 @@ void ChangeDetector::check_up() {
   if (has_unwatched_paths()) blind_scans_.plan();
   if (!scanning() && !context_.index.is_recovering(options().id)) events_.forget_old_removals();
   if (!scanning() && in_service()) {
-    for (const auto& [path, problem] : std::exchange(agenda_.unscanned, {})) request_scan(path);
+    for (const auto& [path, problem] : agenda_.take_due_unscanned()) request_scan(path);
   }
   const bool watcher_has_work = watcher_ && !watcher_->settled();
   if (watcher_has_work) drain_watcher();
@@ -616,9 +615,7 @@ void ChangeDetector::on_slice(ScanSlice slice, bool is_full_scan) {
   std::vector<Observation> problems;
   for (ScanProblem& problem : slice.problems) {
     // A later read of a directory succeeds without finding the files in it.
-    if (RULE(failed_scan_is_repeated, problem.is_disk_error) &&
-        agenda_.unscanned.size() < kUnscannedPathsMax)
-      agenda_.unscanned[problem.path] = problem;
+    if (RULE(failed_scan_is_repeated, problem.is_disk_error)) agenda_.note_unscanned(problem);
     problems.push_back(reads_.on_problem(std::move(problem)));
   }
   context_.tell(ScanFound{options().id, std::move(slice.reads), std::move(problems)});
@@ -642,7 +639,6 @@ void ChangeDetector::note_uncounted(const std::vector<ScanProblem>& problems) {
   if (condition_.state == LifeState::watched) return;
   for (const ScanProblem& problem : problems) {
     if (problem.kind == ProblemKind::private_directory &&
-        agenda_.uncounted.size() < kUnscannedPathsMax &&
         context_.index.has_live_child(options().id, problem.path))
       agenda_.uncounted.insert(problem.path);
   }
@@ -712,7 +708,7 @@ void ChangeDetector::check_invariants(InvariantReport& report) const {
   expect(flushes_.empty() || (watcher_ && drains_planned_ > 0), "a drain will answer each flush");
   expect(scans_.empty() || scanning(), "a queued scan counts as scanning");
   expect(scans_.empty() || !marker_.delays_scans(), "no scan runs until deletions have ceased");
-  expect(agenda_.unscanned.size() <= kUnscannedPathsMax,
+  expect(agenda_.unscanned.size() <= ScanAgenda::kMaxUnscanned + 1,
          "the unscanned paths are within their limit");
   expect(reported_scans_.ordered_upto <= agenda_.ticket, "only ordered scans are reported");
 }

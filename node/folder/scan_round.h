@@ -4,6 +4,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "node/folder/scan_meter.h"
 #include "node/loop/scheduler.h"
@@ -32,6 +33,8 @@ struct ScanRound {
 
 // What the coming rounds have to settle. It outlasts a round that is cut short.
 struct ScanAgenda {
+  static constexpr std::size_t kMaxUnscanned = 1024;  // one entry for "" stands for all others
+
   bool is_awaited = true;         // the replica waits for a ScanFinished
   bool has_missed_files = false;  // since it was opened, a scan has found too many files missing
   bool has_missed_reads = false;  // a read was refused while the folder was out of service
@@ -41,6 +44,21 @@ struct ScanAgenda {
   // files that went missing there while the node was not watching.
   std::set<std::string> uncounted;
   bool counts_missing_files = false;  // one of them has been opened during this round
+
+  void note_unscanned(ScanProblem problem) {
+    if (unscanned.size() >= kMaxUnscanned) {
+      problem.path.clear();
+      problem.reason = "further directories cannot be scanned either: " + problem.reason;
+      problem.unreadable = false;  // so that `status` shows it
+    }
+    unscanned[problem.path] = problem;
+  }
+  // Returns the paths to scan again. A disk that goes on failing is spared the full scan.
+  std::map<std::string, ScanProblem> take_due_unscanned() {
+    auto due = std::exchange(unscanned, {});
+    if (due.size() >= kMaxUnscanned) unscanned.insert(due.extract(""));
+    return due;
+  }
 };
 
 }  // namespace syncline

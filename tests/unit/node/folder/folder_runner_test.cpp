@@ -119,6 +119,18 @@ TEST_F(FolderRunnerTest, AReadMayOutliveTheRunner) {
   done.get_future().wait();
 }
 
+TEST(ScanAgendaTest, AFullScanMakesUpForTheDirectoriesThatAreNotListed) {
+  ScanAgenda agenda;
+  for (int round = 0; round < 2; ++round) {
+    for (std::size_t n = 0; n <= ScanAgenda::kMaxUnscanned; ++n)
+      agenda.note_unscanned({.path = std::to_string(n), .reason = "I/O error"});
+    EXPECT_LE(agenda.unscanned.size(), ScanAgenda::kMaxUnscanned + 1);
+    EXPECT_FALSE(agenda.take_due_unscanned().contains("")) << "the disk still fails";
+  }
+  EXPECT_TRUE(agenda.take_due_unscanned().contains(""));
+  EXPECT_TRUE(agenda.unscanned.empty());
+}
+
 TEST_F(FolderRunnerTest, NoTimerOutlivesTheRunner) {
   destroy();
   loop_.alarm([this] { loop_.stop(); })
