@@ -41,7 +41,9 @@ NodeId MassChangeGuard::writer_to_watch(const Record& version, std::uint64_t at_
   // Once the alarm is open, only a change that is dated before its start counts, because that may
   // move the start back. Changes arrive out of order, since the writer reads several paths at once.
   // Without this, a rejection or a rewind to the alarm's time would miss such a change.
-  const bool counts = !own.is_mass || RULE(late_change_moves_alarm, at_ms <= own.period.first_ms);
+  // Without a history no Census can correct the alarm's counts, so the meter goes on.
+  const bool counts = !own.is_mass || RULE(meter_counts_without_history, store_.policy.days == 0) ||
+                      RULE(late_change_moves_alarm, at_ms <= own.period.first_ms);
   return counts ? writer : NodeId{};
 }
 
@@ -66,6 +68,8 @@ void MassChangeGuard::on_replaced(const PastVersion& past, const Record& success
   meter.add(past.until_ms, past.record, successor.content, folder_bytes);
   const auto change = meter.judge(store_.policy, store_.space.quota());
   MassChange own = book_.own(writer);
+  if (change && own.is_mass && store_.policy.days == 0)
+    publish_ms_ = std::min(publish_ms_, folder_.now_ms() + kCountSettlesMs);
   if (!change || (own.is_mass && change->period.first_ms >= own.period.first_ms)) return;
   if (RULE(deletions_await_new_names, successor.content.kind == Kind::deleted && !own.is_mass &&
                                           store_.policy.mass_change != MassChangeMode::hold)) {
@@ -219,7 +223,17 @@ void MassChangeGuard::end_if_undone(const MassChange& alarm, const Peers& peers)
 // raised. Nodes whose history does not reach back that far cannot count, and show these numbers.
 void MassChangeGuard::publish_counts() {
   publish_ms_ = kNever;
-  for (const MassChange& alarm : book_.open()) book_.correct_report(alarm);
+  for (MassChange alarm : std::vector(book_.open())) {
+    const auto meter = store_.policy.days == 0 ? meters_.find(alarm.writer) : meters_.end();
+    const auto metered = meter == meters_.end()
+                             ? std::nullopt
+                             : meter->second.judge(store_.policy, store_.space.quota());
+    if (metered && metered->files > alarm.files) {
+      alarm.files = metered->files;
+      alarm.bytes = metered->bytes;
+    }
+    book_.correct_report(alarm);
+  }
 }
 
 // Updates this node's alarm reports when it starts or stops holding changes back, and when its

@@ -151,6 +151,16 @@ TEST_F(UndoneTest, AHeldDeletionOfANewerUploadKeepsTheAlarm) {
   EXPECT_EQ(farm.shown(1, "upload"), bytes('u'));
 }
 
+TEST_F(UndoneTest, AClusterWithoutAnyHistoryCountsAllFiles) {
+  start({.days = 0, .mass_change_files = 2});
+  write_old("abcde");
+  for (const char* path : {"p0", "p1", "p2"}) remove(path);
+  pass(10);
+  for (const char* path : {"p3", "p4"}) remove(path);
+  pass(10);
+  EXPECT_THAT(counts(), Each(5u));
+}
+
 TEST_F(UndoneTest, ANodeWithoutTheHistoryShowsTheSameCountAndProlongsNoWarning) {
   start({.mass_change_files = 2});
   farm.history.days = 0;
