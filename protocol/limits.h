@@ -57,6 +57,8 @@ inline constexpr std::size_t inline_content_bytes = 256 * 1024;  // sent with it
 inline constexpr std::size_t range_bytes = 256 * 1024;           // one Piece
 inline constexpr std::size_t entries_per_message = 2048;
 inline constexpr std::size_t wants_per_message = 512;
+inline constexpr std::size_t offers_per_message = 512;
+inline constexpr std::size_t offered_pieces = 16'384;  // remembered per folder, which is 4 GiB
 inline constexpr std::size_t needs_per_message = 1024;
 inline constexpr std::size_t error_text_bytes = 1024;
 

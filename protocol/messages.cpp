@@ -511,13 +511,26 @@ void get(Reader& r, RollAnswer& m) {
     m.forgotten.push_back(r.varint());
 }
 
+void put(Writer& w, const Have& m) {
+  w.varint(m.folder), w.id(m.hash), w.varint(m.offsets.size());
+  for (const std::uint64_t offset : m.offsets) w.varint(offset);
+}
+void get(Reader& r, Have& m) {
+  m.folder = static_cast<FolderId>(r.count(UINT32_MAX));
+  m.hash = r.id<Hash128>();
+  for (std::size_t n = r.count(limits::offers_per_message); n > 0 && r.ok(); --n) {
+    m.offsets.push_back(r.count(limits::file_bytes));
+    if (m.offsets.back() % limits::range_bytes != 0) r.fail();
+  }
+}
+
 constexpr const char* kNames[] = {
     "Hello",       "Announce",      "Digest",        "AskVector",    "Need",         "Entries",
     "Want",        "Piece",         "Unavailable",   "Probe",        "ProbeAnswer",  "ClockRefusal",
     "Lookup",      "LookupAnswer",  "Settle",        "Settled",      "HistoryQuery", "HistoryPage",
     "VectorPage",  "PositionQuery", "PositionReply", "Ping",         "Pong",         "HistoryOffer",
     "OfferAnswer", "TreeQuery",     "TreeSum",       "UploadNotice", "Withdrawal",   "ChangesQuery",
-    "RollCall",    "RollAnswer"};
+    "RollCall",    "RollAnswer",    "Have"};
 static_assert(std::size(kNames) == std::variant_size_v<Message>);
 
 template <std::size_t... I>

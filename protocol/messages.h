@@ -366,11 +366,21 @@ struct RollAnswer {
   bool operator==(const RollAnswer&) const = default;
 };
 
-using Message = std::variant<Hello, Announce, Digest, AskVector, Need, Entries, Want, Piece,
-                             Unavailable, Probe, ProbeAnswer, ClockRefusal, Lookup, LookupAnswer,
-                             Settle, Settled, HistoryQuery, HistoryPage, VectorPage, PositionQuery,
-                             PositionReply, Ping, Pong, HistoryOffer, OfferAnswer, TreeQuery,
-                             TreeSum, UploadNotice, Withdrawal, ChangesQuery, RollCall, RollAnswer>;
+// Offers pieces that the sender has received for a download that other nodes make too. It would
+// answer a Want for them. This is only a hint, and has no answer.
+struct Have {
+  FolderId folder = 0;
+  Hash128 hash;
+  std::vector<std::uint64_t> offsets{};  // multiples of limits::range_bytes
+  bool operator==(const Have&) const = default;
+};
+
+using Message =
+    std::variant<Hello, Announce, Digest, AskVector, Need, Entries, Want, Piece, Unavailable, Probe,
+                 ProbeAnswer, ClockRefusal, Lookup, LookupAnswer, Settle, Settled, HistoryQuery,
+                 HistoryPage, VectorPage, PositionQuery, PositionReply, Ping, Pong, HistoryOffer,
+                 OfferAnswer, TreeQuery, TreeSum, UploadNotice, Withdrawal, ChangesQuery, RollCall,
+                 RollAnswer, Have>;
 
 Bytes encode(const Message& message);
 // Like encode(), but shares large contents instead of copying them.

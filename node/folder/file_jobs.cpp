@@ -29,6 +29,7 @@ struct Runner {
   }
 
   FileOutcome operator()(const ReadJob& job) {
+    if (job.from_staging) return folder.staging().read(job.version, job.offset, job.size);
     if (job.path.empty()) return folder.versions().read(job.version, job.offset, job.size);
     return folder.read(job.path, job.expect, job.offset, job.size);
   }

@@ -93,6 +93,7 @@ void Replica::Dispatcher::dispatch(const Event& event) {
         probes.check_all();
       },
       [&](const ChangesFlushed& e) { positions.on(e); },
+      [&](const UploadLimit& e) { env.has_upload_limit = e.is_set; },
       [](const Tick&) {},
       to_its_tree,
   };
@@ -127,6 +128,9 @@ void Replica::Dispatcher::dispatch(Peer& peer, Message& message) {
       },
       [&](Piece& m) { on_content(peer, m.id, &m); },
       [&](Unavailable& m) { on_content(peer, m.id, nullptr); },
+      [&](Have& m) {
+        if (auto* concerned = tree(m.folder)) concerned->contents().fetcher.on_have(peer.node, m);
+      },
       [&](Probe& m) { probes.on_probe(peer.node, std::move(m)); },
       [&](Lookup& m) { lookups.on_lookup(peer.node, m); },
       [&](Settle& m) {
@@ -188,6 +192,7 @@ void Replica::Dispatcher::on_want(const NodeId& peer, const Want::Item& want) {
 }
 
 void Replica::Dispatcher::on_content(const Peer& peer, std::uint64_t id, const Piece* piece) {
+  if (piece) shared.wants.note_answer(peer.node, id);
   const auto want = shared.wants.take(peer.node, id);
   if (!want) return;
   if (piece) shared.wants.note_delivery(peer, *want, piece->bytes.size());

@@ -169,6 +169,8 @@ struct OrphanedWrite {
 struct StageProgress {
   // how many bytes from the start of the file have arrived without a gap
   std::uint64_t have_bytes = 0;
+  // The begin and the end of each piece that has arrived beyond those. A restart forgets them.
+  std::vector<std::pair<std::uint64_t, std::uint64_t>> later{};
 };
 
 // A synced folder, and the only code that changes its tree. Its working files are in a separate

@@ -16,8 +16,8 @@ namespace syncline {
 namespace names = folder_names;
 
 // How often the progress file, which records how much of a part has arrived, is updated, in bytes.
-// A restart loses at most this much progress.
-constexpr std::uint64_t kSaveProgressEvery = 16 << 20;
+// A restart loses at most this much, and the pieces beyond the first gap.
+constexpr std::uint64_t kSaveProgressEvery = 1 << 20;
 // At most this many files are hashed while they arrive. The others are read back when complete.
 constexpr std::ptrdiff_t kHashersMax = 32;
 
@@ -113,7 +113,10 @@ StageProgress Staging::progress(const Hash128& hash) {
   {
     const std::lock_guard lock(mutex_);
     const auto found = parts_.find(hash);
-    if (found != parts_.end()) return {found->second.have};
+    if (found != parts_.end()) {
+      const Part& known = found->second;
+      return {known.have, {known.later.begin(), known.later.end()}};
+    }
   }
   if (const auto whole = fs_.stat(names::staged(hash))) return {whole->fingerprint.size};
   if (!fs_.stat(names::part(hash))) return {};
@@ -195,10 +198,10 @@ Status Staging::write(const Hash128& hash, std::uint64_t offset, BytesView piece
     part.hasher.reset();  // the file may now differ from what was hashed
     return written;
   }
-  std::uint64_t& end = part.later[offset];
-  end = std::max<std::uint64_t>(end, offset + piece.size());
   {
-    const std::lock_guard lock(mutex_);  // progress() may read `have` on another thread
+    const std::lock_guard lock(mutex_);  // progress() may run on another thread
+    std::uint64_t& end = part.later[offset];
+    end = std::max<std::uint64_t>(end, offset + piece.size());
     while (!part.later.empty() && part.later.begin()->first <= part.have) {
       part.have = std::max(part.have, part.later.begin()->second);
       part.later.erase(part.later.begin());
@@ -208,6 +211,17 @@ Status Staging::write(const Hash128& hash, std::uint64_t offset, BytesView piece
   // A failure is harmless, because the older value in the progress file is still a lower bound.
   if (part.saved && part.have >= *part.saved + kSaveProgressEvery) (void)note(hash, part);
   return {};
+}
+
+// Tries the names in the order in which finish() gives them, so that a rename cannot hide the file.
+Result<SharedBytes> Staging::read(const Hash128& hash, std::uint64_t offset, std::size_t size) {
+  const auto read_from = [&](const std::string& name) -> Result<SharedBytes> {
+    const auto file = fs_.open(name);
+    if (!file) return tl::unexpected(file.error());
+    return read_part(**file, offset, size);
+  };
+  if (auto bytes = read_from(names::part(hash))) return bytes;
+  return read_from(names::staged(hash));
 }
 
 static std::shared_ptr<const Signature> wanted_signature(SignatureBuilder& builder,

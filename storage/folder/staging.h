@@ -39,6 +39,9 @@ class Staging {
   // unknown. Fails with Error::full beyond limits::staged_parts or limits::staged_gaps.
   Status write(const Hash128& hash, std::uint64_t offset, BytesView piece, std::uint64_t size = 0,
                SignatureFor use = SignatureFor::overwrite);
+  // Reads from a part, or from the staged file that it has become. May run beside other calls for
+  // the same hash. The caller must know that the range was written; its bytes are not verified.
+  Result<SharedBytes> read(const Hash128& hash, std::uint64_t offset, std::size_t size);
   // Verifies size and hash. On a mismatch, removes the staging file and fails with Error::invalid.
   Status finish(const Hash128& hash, std::uint64_t size);
   // Stages a verified copy of the file `from` in the synced folder.

@@ -14,6 +14,7 @@ COLUMNS = {
 WORK = {
     "upload": "an upload of 64 KiB",
     "album-3": "300 photos, three servers",
+    "share-photos": "100 photos, five servers at 100 Mbit/s",
     "small": "10,000 small files",
     "file": "one file of 1 GiB",
     "insert": "an insertion into it",

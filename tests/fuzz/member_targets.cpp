@@ -94,6 +94,7 @@ Seeds message_seeds() {
       ChangesQuery{1, 1, "d/g"},
       RollCall{1, 1, {{"d/g", {{}, 1}}}},
       RollAnswer{1, false, {0}},
+      Have{1, old, {0, 3 * limits::range_bytes}},
       HistoryQuery{1, 1, "d", true, {1, kNowMs}, "d"},
       HistoryPage{1, 1, {{.record = {.folder = 1, .path = "f", .dot = {kSender, 1}}}}, "f"}};
   Seeds seeds;

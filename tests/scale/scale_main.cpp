@@ -17,12 +17,13 @@ constexpr std::size_t kSmallTree = 1'000;
 
 std::string kinds(const Traffic& traffic) {
   static constexpr const char* names[] = {
-      "hello",          "announce",      "digest",       "ask",           "need",
-      "entries",        "want",          "piece",        "unavailable",   "probe",
-      "probe_answer",   "refusal",       "lookup",       "lookup_answer", "settle",
-      "settled",        "history_query", "history_page", "vector_page",   "position_query",
-      "position_reply", "ping",          "pong",         "history_offer", "offer_answer",
-      "tree_query",     "tree_sum"};
+      "hello",          "announce",      "digest",        "ask",           "need",
+      "entries",        "want",          "piece",         "unavailable",   "probe",
+      "probe_answer",   "refusal",       "lookup",        "lookup_answer", "settle",
+      "settled",        "history_query", "history_page",  "vector_page",   "position_query",
+      "position_reply", "ping",          "pong",          "history_offer", "offer_answer",
+      "tree_query",     "tree_sum",      "upload_notice", "withdrawal",    "changes_query",
+      "roll_call",      "roll_answer",   "have"};
   static_assert(std::size(names) == std::variant_size_v<Message>);
   std::string out;
   for (std::size_t kind = 0; kind < traffic.kinds.size(); ++kind) {

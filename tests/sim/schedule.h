@@ -152,8 +152,9 @@ struct Conditions {
   std::uint64_t next_release = 0;
   // Bit n set: node n has a Windows disk. The other nodes then sync owners.
   std::uint64_t windows = 0;
-  std::uint64_t ephemeral = 0;  // bit n set: node n is ephemeral
-  std::uint64_t faultless = 0;  // 1: nothing fails, so the IdlenessChecker watches
+  std::uint64_t ephemeral = 0;   // bit n set: node n is ephemeral
+  std::uint64_t faultless = 0;   // 1: nothing fails, so the IdlenessChecker watches
+  std::uint64_t bad_offers = 0;  // 1: see BadOffers
   QueueLimits queues{};
 };
 
@@ -221,6 +222,8 @@ Schedule make_absence_schedule(std::uint64_t seed);
 Schedule make_members_schedule(std::uint64_t seed);
 // Has two to seven nodes, some of which join late, and bursts larger than every budget. No faults.
 Schedule make_burst_schedule(std::uint64_t seed);
+// Adds files of several pieces on slow lines, and receivers that are unreliable for each other.
+Schedule make_sharing_schedule(std::uint64_t seed);
 // Has small disks, and an application that tries to destroy the uploads beyond a rewind.
 Schedule make_hostile_schedule(std::uint64_t seed);
 // Applies every kind of change with a fault (Verb::crash or glitch) at each operation in turn.

@@ -169,6 +169,7 @@ std::uint64_t* conditions_field(Conditions& w, std::string_view name) {
   if (name == "many_logs") return &w.many_logs;
   if (name == "one_near") return &w.one_near;
   if (name == "faultless") return &w.faultless;
+  if (name == "bad_offers") return &w.bad_offers;
   if (name == "ephemeral") return &w.ephemeral;
   if (name == "history") return &w.history;
   if (name == "history_days") return &w.history_days;
@@ -251,13 +252,15 @@ std::string to_text(const Schedule& schedule) {
   std::string out = fmt::format("seed {}\nnodes {}\n", schedule.seed, schedule.nodes);
   Conditions w = schedule.conditions, usual;
   for (const char* name :
-       {"latency_us_min", "latency_us_max",   "rate_bytes_ms", "lane_bytes_max",   "job_us_max",
-        "watch_us_max",   "skew_ms_max",      "drift_ppm_max", "ambush_per_mille", "sync_ms",
-        "no_leases",      "no_exchange",      "late_nodes",    "next_release",     "one_near",
-        "faultless",      "owners",           "windows",       "receive_only",     "send_only",
-        "modes_end",      "history",          "rewinds",       "hostile",          "disk_bytes",
-        "mass_change",    "many_logs",        "ephemeral",     "window_bytes",     "sessions",
-        "history_days",   "mass_change_files"}) {
+       {"latency_us_min",   "latency_us_max", "rate_bytes_ms", "lane_bytes_max",
+        "job_us_max",       "watch_us_max",   "skew_ms_max",   "drift_ppm_max",
+        "ambush_per_mille", "sync_ms",        "no_leases",     "no_exchange",
+        "late_nodes",       "next_release",   "one_near",      "faultless",
+        "owners",           "windows",        "receive_only",  "send_only",
+        "modes_end",        "history",        "rewinds",       "hostile",
+        "disk_bytes",       "mass_change",    "many_logs",     "ephemeral",
+        "window_bytes",     "sessions",       "history_days",  "mass_change_files",
+        "bad_offers"}) {
     if (*conditions_field(w, name) != *conditions_field(usual, name)) {
       out += fmt::format("set {} {}\n", name, *conditions_field(w, name));
     }

@@ -25,6 +25,7 @@ struct Totals {
                 holds = 0, enlarged_disks = 0, unverified_disks = 0;
   std::uint64_t seen_after_barriers = 0, chunks = 0, refused_chunks = 0;
   std::uint64_t rollbacks = 0, agreed_paths = 0, ended_sessions = 0;
+  std::uint64_t shared_pieces = 0, bad_offers = 0, bad_pieces = 0;
   std::map<Safeguard, std::uint64_t> safeguards;  // the schedules in which each has acted
 
   void add(const Outcome& o) {
@@ -34,6 +35,9 @@ struct Totals {
     rollbacks += o.stats.rollbacks;
     agreed_paths += o.stats.agreed_paths;
     ended_sessions += o.stats.ended_sessions;
+    shared_pieces += o.stats.shared_pieces;
+    bad_offers += o.stats.bad_offers;
+    bad_pieces += o.stats.bad_pieces;
     for (const Safeguard safeguard : o.stats.safeguards) ++safeguards[safeguard];
     ++runs;
     kept_versions += o.stats.kept_versions;
@@ -117,6 +121,9 @@ int run_many(const Run& run, std::uint64_t first, std::uint64_t count, double mi
     fmt::print("checked {} agreed paths across {} rollbacks\n", totals.agreed_paths,
                totals.rollbacks);
   if (totals.ended_sessions > 0) fmt::print("checked {} ended sessions\n", totals.ended_sessions);
+  if (totals.shared_pieces > 0)
+    fmt::print("receivers passed on {} pieces; {} of them and {} offers were spoilt\n",
+               totals.shared_pieces, totals.bad_pieces, totals.bad_offers);
   for (const auto& [safeguard, schedules] : totals.safeguards)
     fmt::print("the safeguard \"{}\" acted in {} schedules\n", name_of(safeguard), schedules);
   if (totals.holds > 0)
@@ -159,7 +166,7 @@ int main(int argc, char** argv) {
   bool trace = false, fair = false, mixed = false, history = false, strict = false, windows = false;
   bool barriers = false, intruders = false, rollbacks = false, small_limits = false;
   bool bursts = false, hostile = false, elastic = false, many_logs = false, choked = false;
-  bool absences = false, overlaps = false, upkeep = false;
+  bool absences = false, overlaps = false, upkeep = false, sharing = false;
   std::size_t events = 1000, replacements = 0;
   bool rules = false;
   std::uint64_t reseeds = 0;
@@ -185,6 +192,7 @@ int main(int argc, char** argv) {
   app.add_flag("--barriers", barriers, "instead of a profile: requests and uploads in chunks");
   app.add_flag("--rollbacks", rollbacks, "instead of a profile: disks and machines go back");
   app.add_flag("--upkeep", upkeep, "instead of a profile: new disks, and pauses beside renames");
+  app.add_flag("--sharing", sharing, "instead of a profile: large files, and unreliable offers");
   app.add_flag("--absences", absences,
                "instead of a profile: sessions, and servers that are away for hours or months");
   app.add_flag("--hostile", hostile, "only this: small disks, and one hostile application");
@@ -233,6 +241,8 @@ int main(int argc, char** argv) {
     if (upkeep) return make_upkeep_schedule(number);
     if (absences)
       return fair ? make_fair(make_absence_schedule(number)) : make_absence_schedule(number);
+    if (sharing)
+      return fair ? make_fair(make_sharing_schedule(number)) : make_sharing_schedule(number);
     if (hostile) return make_hostile_schedule(number);
     const std::size_t turn = mixed ? number % (profiles.size() + 1)
                                    : static_cast<std::size_t>(chosen - profiles.begin());

@@ -89,6 +89,21 @@ TEST(RollbackSeedTest, ARestoredOldCopyIsNeverPublishedAsNew) {
   EXPECT_GT(all.agreed_paths, 400u);
 }
 
+TEST(SharingSeedTest, NoDownloadDependsOnAnOffer) {
+  Stats all;
+  for (std::uint64_t seed = 1; seed <= 40; ++seed) {
+    const Schedule schedule = make_fair(make_sharing_schedule(seed));
+    const Outcome outcome = simulate(schedule);
+    ASSERT_TRUE(outcome.violations.empty()) << report(schedule);
+    all.shared_pieces += outcome.stats.shared_pieces;
+    all.bad_offers += outcome.stats.bad_offers;
+    all.bad_pieces += outcome.stats.bad_pieces;
+  }
+  EXPECT_GT(all.shared_pieces, 200u);
+  EXPECT_GT(all.bad_offers, 200u);
+  EXPECT_GT(all.bad_pieces, 20u);
+}
+
 TEST(UpkeepSeedTest, RoutineWorkCausesNoAlarmAndNoConflict) {
   expect_all_hold(1, make_upkeep_schedule, "--upkeep ");
 }

@@ -199,7 +199,13 @@ void Simulator::received(std::size_t node, std::size_t peer, Lane, Bytes message
                                                  node, message_text(message)));
     }
   }
+  if (decoded && bad_offers_.intercept(node, peer, *decoded)) return;
   nodes_[node]->feed(Received{node_id(peer), std::move(message)});
+}
+
+// Hands a node a message that the network has not carried in this form.
+void Simulator::deliver(std::size_t node, std::size_t peer, const Message& message) {
+  if (nodes_[node]->running()) nodes_[node]->feed(Received{node_id(peer), encode(message)});
 }
 
 // ---- the schedule

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "tests/sim/agreements.h"
+#include "tests/sim/bad_offers.h"
 #include "tests/sim/barriers.h"
 #include "tests/sim/idleness.h"
 #include "tests/sim/membership.h"
@@ -32,6 +33,7 @@ class Simulator : private Network::User {
   void writable(std::size_t node, std::size_t peer, Lane lane) override;
 
   void watch(std::size_t from, std::size_t to, const Message& message);
+  void deliver(std::size_t node, std::size_t peer, const Message& message);
   void perform(const Step& step);
   void settle();
   void come_to_rest();
@@ -64,6 +66,7 @@ class Simulator : private Network::User {
   DotRegister dots_;
   DotRegister::Overwritten is_overwritten_;
   DebtRegister debts_;
+  BadOffers bad_offers_{world_, std::bind_front(&Simulator::deliver, this)};
   IdlenessChecker idleness_{world_, network_, debts_, nodes_};
   std::vector<std::uint64_t> claims_checked_;  // Per node, the last start that was checked.
   std::uint64_t stopped_us_ = 0;               // time that settles have taken out of the schedule

@@ -84,6 +84,11 @@ struct MessageText {
   }
   std::string operator()(const RollCall& m) const { return fmt::format("RollCall #{}", m.id); }
   std::string operator()(const RollAnswer& m) const { return fmt::format("RollAnswer #{}", m.id); }
+  std::string operator()(const Have& m) const {
+    std::string text = "Have " + short_hash(m.hash);
+    for (const std::uint64_t offset : m.offsets) text += fmt::format(" {}", offset);
+    return text;
+  }
   std::string operator()(const ChangesQuery& m) const {
     return fmt::format("ChangesQuery #{} {}", m.id, m.path);
   }
@@ -222,6 +227,9 @@ std::string to_text(const FileOutcome& outcome) {
 std::string to_text(const Event& event, const World&) {
   struct Text {
     std::string operator()(const LinkUp& e) const { return "link up " + peer_text(e.peer); }
+    std::string operator()(const UploadLimit& e) const {
+      return e.is_set ? "an upload limit" : "no upload limit";
+    }
     std::string operator()(const LinkPath& e) const {
       return fmt::format("{} is {} ms away", peer_text(e.peer), e.rtt_ms);
     }

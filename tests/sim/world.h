@@ -82,6 +82,7 @@ struct Stats {
   std::uint64_t staying_requests = 0, seen_by_jobs = 0;                   // likewise
   std::uint64_t rollbacks = 0, agreed_paths = 0;                          // see Agreements
   std::uint64_t ended_sessions = 0;                                       // that had to stay ended
+  std::uint64_t shared_pieces = 0, bad_offers = 0, bad_pieces = 0;        // see BadOffers
   std::set<Safeguard> safeguards;                                         // that have acted
   // Counts unsynced writes that were lost after a power loss, although the disk had kept them.
   std::uint64_t losses = 0;

@@ -52,6 +52,7 @@ void Links::apply_rate() {
     spdlog::info("uploads: {}", rate == 0 ? "no limit" : fmt::format("at most {} bytes/s", rate));
   rate_ = rate;
   transport_->set_upload_rate(rate);
+  driver_.post(UploadLimit{rate > 0});
 }
 
 static std::string down_key(const NodeId& peer) { return "down/" + to_hex(peer); }

@@ -61,6 +61,7 @@ struct ReadJob {
   Hash128 version{};
   std::uint64_t offset = 0;
   std::uint32_t size = 0;
+  bool from_staging = false;  // with an empty `path`: reads the download of `version` instead
 };
 // Asks how much of a content is in staging already, to resume a download. Returns StageProgress.
 struct StageProgressJob {
@@ -183,6 +184,10 @@ struct LinkPath {
   NodeId peer;
   std::uint32_t rtt_ms = 0;
 };
+// A limit on the rate at which this node sends has come into force, or has ended.
+struct UploadLimit {
+  bool is_set = false;
+};
 struct LinkDown {
   NodeId peer;
 };
@@ -284,10 +289,10 @@ struct ChangesFlushed {
 // Brings no news, but lets the replica run its timers and return its pending effects.
 struct Tick {};
 
-using Event =
-    std::variant<LinkUp, LinkPath, LinkDown, Received, SendRefused, LaneWritable, PathsChanged,
-                 ScanFound, ScansChanged, Observed, FileDone, Durable, FolderStopped, ScanFinished,
-                 DiskOpened, IgnoreChanged, OrphanedWriteFound, KeptFound, Tick, ChangesFlushed>;
+using Event = std::variant<LinkUp, LinkPath, LinkDown, Received, SendRefused, LaneWritable,
+                           PathsChanged, ScanFound, ScansChanged, Observed, FileDone, Durable,
+                           FolderStopped, ScanFinished, DiskOpened, IgnoreChanged,
+                           OrphanedWriteFound, KeptFound, Tick, ChangesFlushed, UploadLimit>;
 
 // ---- Effects: the output of Replica::step()
 //

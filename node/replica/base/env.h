@@ -43,6 +43,7 @@ class Env {
   std::uint64_t ticked_ms = 0;    // the time of the last tick
   std::uint64_t last_change = 0;  // the latest sequence number in any folder's ChangeQueue
   std::set<FolderId> disposable;  // the folders for session files; see Replica::set_disposable()
+  bool has_upload_limit = false;  // see UploadLimit
 
   // Returns the path for use in logs and messages. The names of session files are secret.
   std::string shown(FolderId folder, const std::string& path) const {

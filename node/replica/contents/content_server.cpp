@@ -25,14 +25,8 @@ void ContentServer::serve(const NodeId& peer, const Want::Item& want) {
                             Piece{want.id, delta->size(), delta->part(want.offset, want.length)});
   }
   if (want.offset + want.length > want.size) return deny(peer, want);
-  if (extend_last_read(peer, want)) return;
-  const bool at_its_path = disk_state(folder_.peek(want.path)).content.hash == want.hash;
-  if (const std::string path = at_its_path ? want.path : folder_.path_with(want.hash);
-      !path.empty()) {
-    const DiskState file = disk_state(folder_.peek(path));
-    if (file.content.size == want.size)
-      return start_read(peer, want, {.path = path, .expect = file.fingerprint});
-  }
+  if (extend_last_read(peer, want) || read_from_folder(peer, want)) return;
+  if (partners_.has_offered(want)) return start_read(peer, want, {.from_staging = true});
   if (kept_.may_have(want.hash)) return start_read(peer, want, {});
   // During the recovery from a power loss, the disk may have a file with these contents that the
   // index does not know yet.
@@ -41,6 +35,17 @@ void ContentServer::serve(const NodeId& peer, const Want::Item& want) {
   } else {
     deny(peer, want);
   }
+}
+
+// Returns false if the index knows no file with these contents.
+bool ContentServer::read_from_folder(const NodeId& peer, const Want::Item& want) {
+  const bool at_its_path = disk_state(folder_.peek(want.path)).content.hash == want.hash;
+  const std::string path = at_its_path ? want.path : folder_.path_with(want.hash);
+  if (path.empty()) return false;
+  const DiskState file = disk_state(folder_.peek(path));
+  if (file.content.size != want.size) return false;
+  start_read(peer, want, {.path = path, .expect = file.fingerprint});
+  return true;
 }
 
 void ContentServer::start_read(const NodeId& peer, const Want::Item& want, ReadJob source) {
@@ -64,7 +69,9 @@ bool ContentServer::extend_last_read(const NodeId& peer, const Want::Item& want)
   const bool adjacent = read.peer == peer && range.version == want.hash &&
                         read.wants.back().size == want.size &&
                         range.offset + range.size == want.offset;
-  if (!adjacent || range.size + want.length > limits::message_bytes) return false;
+  // In staging, the next piece may not have arrived.
+  if (!adjacent || range.from_staging || range.size + want.length > limits::message_bytes)
+    return false;
   range.size += want.length;
   read.wants.push_back(want);
   ++reading_[peer];
@@ -91,6 +98,8 @@ void ContentServer::on_read(std::uint64_t number, const Result<SharedBytes>& byt
 
 void ContentServer::on_read_failed(const NodeId& peer, const Want::Item& want,
                                    const ReadJob& source) {
+  // The download may have ended since, and its file is then in the folder.
+  if (source.from_staging && read_from_folder(peer, want)) return;
   const bool in_tree = !folder_.path_with(want.hash).empty();
   if (!source.path.empty()) {
     folder_.table.mark(source.path);

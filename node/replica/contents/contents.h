@@ -8,12 +8,14 @@ namespace syncline::core {
 struct Contents {
   Contents(FolderScope& folder, const Peers& peers, Wants& wants, const DeltaCache& deltas,
            const Tasks& tasks)
-      : fetcher(folder, peers, wants, locks),
+      : partners(folder, peers, wants, locks),
+        fetcher(folder, peers, wants, locks, partners),
         history(folder, peers, tasks, fetcher),
         kept(folder, fetcher, history, tasks),
-        server(folder, kept, deltas) {}
+        server(folder, kept, deltas, partners) {}
 
   StagingLocks locks;
+  Partners partners;
   Fetcher fetcher;
   HistoryStore history;
   KeptVersions kept;

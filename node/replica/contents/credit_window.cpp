@@ -15,8 +15,10 @@ constexpr std::uint64_t kNearCreditBytes = 6 << 20, kCreditBytesPerMs = 256 << 1
 // busy processor or disk on either side.
 constexpr std::uint64_t kCreditRoundTrips = 3, kCreditSlackMs = 300, kMaxCreditRttMs = 1'000;
 
+CreditWindow::CreditWindow() : CreditWindow(kMinCreditBytes, kCreditSlackMs) {}
+
 std::uint64_t CreditWindow::bytes(std::uint32_t rtt_ms) const {
-  return std::clamp(measured_bytes_, kMinCreditBytes,
+  return std::clamp(measured_bytes_, min_bytes_,
                     std::min(kMaxCreditBytes, kNearCreditBytes + rtt_ms * kCreditBytesPerMs));
 }
 
@@ -24,7 +26,7 @@ void CreditWindow::on_delivered(const Mark& requested, std::uint64_t bytes, std:
                                 std::uint32_t rtt_ms) {
   delivered_bytes_ += bytes;
   const std::uint64_t allowed_ms =
-      kCreditRoundTrips * std::min<std::uint64_t>(rtt_ms, kMaxCreditRttMs) + kCreditSlackMs;
+      kCreditRoundTrips * std::min<std::uint64_t>(rtt_ms, kMaxCreditRttMs) + slack_ms_;
   const std::uint64_t elapsed_ms = now_ms - requested.at_ms;
   // A sample at most doubles the bytes that it has seen, because a traffic shaper lets the first
   // ones pass at full speed.

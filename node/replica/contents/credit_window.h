@@ -18,6 +18,12 @@ class CreditWindow {
     std::uint64_t delivered_bytes = 0, at_ms = 0;
   };
 
+  // For the requests to one peer.
+  CreditWindow();
+  // The credit is what arrives in three round trips and `slack_ms`, but at least `min_bytes`.
+  CreditWindow(std::uint64_t min_bytes, std::uint64_t slack_ms)
+      : min_bytes_(min_bytes), slack_ms_(slack_ms) {}
+
   // Returns the credit for a connection with this round-trip time.
   std::uint64_t bytes(std::uint32_t rtt_ms) const;
   Mark mark(std::uint64_t now_ms) const { return {delivered_bytes_, now_ms}; }
@@ -26,6 +32,7 @@ class CreditWindow {
                     std::uint32_t rtt_ms);
 
  private:
+  std::uint64_t min_bytes_, slack_ms_;
   std::uint64_t delivered_bytes_ = 0;
   std::uint64_t measured_bytes_ = 0;  // the credit before its limits
 };

@@ -42,6 +42,8 @@ bool Fetcher::start(FetchRequest request) {
                        ? priority_of_awaited_transfer(fetch.request.size)
                        : fetch.request.priority;
   choose_peer(fetch);
+  partners_.withdraw(fetch.request.hash);  // the file of an earlier attempt may be gone
+  start_sharing(fetch);
   resume(fetch);
   return true;
 }
@@ -70,8 +72,8 @@ void Fetcher::choose_peer(Fetch& fetch) {
   const Dot& version = fetch.request.version;
   const NodeId writer = folder_.ledger.members.node_of(version.actor);
   const auto rank = [&](const Peer& peer) {
-    const bool has_bytes = peer.node == writer ||
-                           (!fetch.is_delta() && peer.ready && peer.catch_up_goal.covers(version));
+    const bool has_bytes =
+        peer.node == writer || (!fetch.is_delta() && has_long_had(peer, version));
     const Wants::Service service = wants_.service(peer.node);
     const bool is_last_resort = peer.role.archive && peer.node != writer;
     return std::tuple(service.silent, is_last_resort, !has_bytes, !peer.vector.covers(version),
@@ -104,6 +106,29 @@ bool Fetcher::Fetch::can_ask() const {
          (!is_bulk() || asked + kAskBytes <= written + kMaxAheadBytes);
 }
 
+// Returns the offset before which pieces may be requested.
+std::uint64_t Fetcher::Fetch::window_end() const {
+  return std::min(total, written + kMaxAheadBytes);
+}
+
+std::uint32_t Fetcher::Fetch::piece_bytes(std::uint64_t offset) const {
+  return static_cast<std::uint32_t>(std::min<std::uint64_t>(total - offset, limits::range_bytes));
+}
+
+// True if the piece is in staging, or on its way there from memory.
+bool Fetcher::Fetch::has(std::uint64_t offset) const {
+  return offset < written || beyond_gap.contains(offset) || arrived.contains(offset) ||
+         std::ranges::count(writing, offset) > 0;
+}
+
+// Notes that `peer` need not be asked for the piece any more.
+void Fetcher::Fetch::mark_asked(std::uint64_t offset) {
+  if (offset > asked) plan->taken.insert(offset);
+  if (offset != asked) return;
+  do asked += piece_bytes(asked);
+  while (plan ? plan->taken.erase(asked) > 0 : beyond_gap.contains(asked));
+}
+
 // Only fresh changes take turns, first by kind and then by directory. In the backlog, nobody waits
 // for a particular file, and a file that is finished soon makes room for the next.
 std::string Fetcher::Fetch::path_for_turns(Priority queue) const {
@@ -112,13 +137,20 @@ std::string Fetcher::Fetch::path_for_turns(Priority queue) const {
 }
 
 // A very large file gets a new rank for each step, so that it lets the others of its directory
-// pass.
+// pass. So does a file with nothing left of this node's share. Call this again whenever the next
+// piece of a queued fetch may have changed.
 void Fetcher::enqueue(Fetch& fetch) {
-  if (fetch.place || !fetch.can_ask()) return;
-  const std::uint64_t rank = fetch.total > kMaxUninterruptedBytes ? ++last_serial_ : fetch.serial;
-  fetch.place = Place{fetch.priority, rank};
+  if (!fetch.can_ask()) return dequeue(fetch);
+  const PieceClaim claim = fetch.plan ? choose_pieces(fetch, 1).claim : PieceClaim::own;
+  if (fetch.place && fetch.place->claim == claim) return;
+  const std::uint64_t turn = fetch.total > kMaxUninterruptedBytes ? ++last_serial_ : fetch.serial;
+  const std::uint64_t passing = fetch.plan ? fetch.plan->passing(claim) : 0;
+  const std::uint64_t rank = (turn + passing) * SharePlan::kMaxPassing + passing;  // is unique
+  // Leaving the queue first would end the turn of a directory that has no other file.
   queues_[fetch.peer][fetch.priority].insert(fetch.path_for_turns(fetch.priority), rank,
                                              fetch.request.hash);
+  dequeue(fetch);
+  fetch.place = Place{fetch.priority, rank, claim};
 }
 
 void Fetcher::dequeue(Fetch& fetch) {
@@ -150,6 +182,7 @@ void Fetcher::ask() {
     }
   }
   std::erase_if(queues_, [](const auto& queues) { return queues.second.empty(); });
+  ask_partners();
 }
 
 // Returns how much a fetch requests at once. The credit must hold several such steps, or the
@@ -159,44 +192,78 @@ std::uint64_t Fetcher::step_bytes(const Peer& peer) const {
   return std::clamp<std::uint64_t>(pieces * limits::range_bytes, limits::range_bytes, kAskBytes);
 }
 
-// Requests the next step of a queued fetch. Returns false if flow control does not allow that yet.
-bool Fetcher::take_turn(Fetch& fetch, const Peer& peer) {
+// Returns what to ask the fetch's peer for next: pieces for about `bytes`. can_ask() must be true.
+PieceChoice Fetcher::choose_pieces(const Fetch& fetch, std::uint64_t bytes) const {
   const FetchRequest& request = fetch.request;
+  if (fetch.plan) {
+    return fetch.plan->choose(
+        fetch.asked, fetch.window_end(), (bytes + limits::range_bytes - 1) / limits::range_bytes,
+        partners_.share_of(request.version, fetch.peer), offers_.of(request.hash));
+  }
+  PieceChoice choice;
+  const std::uint64_t end = std::min(fetch.total, fetch.asked + bytes);
+  for (auto offset = fetch.asked; offset < end; offset += limits::range_bytes) {
+    if (!fetch.beyond_gap.contains(offset)) choice.offsets.push_back(offset);
+  }
+  return choice;
+}
+
+// False if the peer has too many requests outstanding, which could overflow its send queue, or if
+// our disk is not keeping up.
+bool Fetcher::has_capacity(const Peer& peer, std::uint64_t bytes, bool urgent) const {
+  return !RULE(fetch_needs_credit, !wants_.has_credit(peer, bytes, urgent) ||
+                                       (!urgent && unwritten_ >= kMaxUnwrittenBytes));
+}
+
+// Returns the id of the request.
+std::uint64_t Fetcher::request_piece(const Fetch& fetch, const NodeId& peer, std::uint64_t offset,
+                                     bool urgent) {
+  const FetchRequest& request = fetch.request;
+  return wants_.add(peer, {0, folder_.id, request.path, request.hash, request.size,
+                           request.delta_base, fetch.is_delta() ? Encoding::delta : Encoding::raw,
+                           offset, fetch.piece_bytes(offset), urgent});
+}
+
+// Requests the next step of a queued fetch, or lets another one go first. Returns false if flow
+// control does not allow a step yet.
+bool Fetcher::take_turn(Fetch& fetch, const Peer& peer) {
   const bool urgent = fetch.priority == Priority::awaited;
   const std::uint64_t step = urgent ? kAskBytes : step_bytes(peer);
-  const std::uint64_t end = std::min(fetch.total, fetch.asked + step);
-  // Wait if the peer has too many requests outstanding, which could overflow its send queue, or if
-  // our disk is not keeping up.
-  if (RULE(fetch_needs_credit, !wants_.has_credit(peer, end - fetch.asked, urgent) ||
-                                   (!urgent && unwritten_ >= kMaxUnwrittenBytes)))
-    return false;
-  if (fetch.unanswered == 0) fetch.progress_ms = folder_.now_ms();
-  const bool is_photo = request.kind == TransferKind::photo;
-  queues_.at(peer.node)
-      .at(fetch.place->priority)
-      .charge(end - fetch.asked, is_photo ? kPhotoStepsPerTurn * step : step,
-              is_photo && end < fetch.total ? kMaxPhotoTurnBytes : step);
-  while (fetch.asked < end) {
-    const auto length =
-        static_cast<std::uint32_t>(std::min<std::uint64_t>(end - fetch.asked, limits::range_bytes));
-    fetch.last_want = wants_.add(
-        peer.node,
-        {0, folder_.id, request.path, request.hash, request.size, request.delta_base,
-         fetch.is_delta() ? Encoding::delta : Encoding::raw, fetch.asked, length, urgent});
-    fetch.asked += length;
-    ++fetch.unanswered;
+  if (!has_capacity(peer, 1, urgent)) return false;  // most events end here, before the choice
+  const PieceChoice choice = choose_pieces(fetch, step);
+  std::uint64_t bytes = 0;
+  for (const std::uint64_t offset : choice.offsets) bytes += fetch.piece_bytes(offset);
+  if (!has_capacity(peer, bytes, urgent)) return false;
+  FairQueue& queue = queues_.at(peer.node).at(fetch.place->priority);
+  // While the other directories have their turns, the partners' shares of this file can arrive.
+  if (RULE(shared_file_yields_a_turn,
+           choice.claim != PieceClaim::own && !std::exchange(fetch.plan->has_yielded, true))) {
+    queue.charge(0, UINT64_MAX, 0);
+    enqueue(fetch);
+    return true;
   }
-  // Leaving the queue would end the turn of a directory that has no other file.
-  if (fetch.can_ask() && fetch.total <= kMaxUninterruptedBytes) return true;
-  dequeue(fetch);
+  if (fetch.unanswered == 0) fetch.progress_ms = folder_.now_ms();
+  for (const std::uint64_t offset : choice.offsets) {
+    fetch.last_want = request_piece(fetch, peer.node, offset, urgent);
+    fetch.mark_asked(offset);
+    ++fetch.unanswered;
+    if (fetch.plan && choice.claim != PieceClaim::offered) fetch.plan->to_offer.insert(offset);
+  }
+  const bool is_photo = fetch.request.kind == TransferKind::photo;
+  queue.charge(bytes, is_photo ? kPhotoStepsPerTurn * step : step,
+               is_photo && fetch.asked < fetch.total ? kMaxPhotoTurnBytes : step);
+  if (fetch.total > kMaxUninterruptedBytes) dequeue(fetch);
   enqueue(fetch);
   return true;
 }
 
 void Fetcher::on_answer(const NodeId& peer, const Wants::Outstanding& want, const Piece* piece) {
   const auto it = fetches_.find(want.hash);
-  if (it == fetches_.end() || it->second.peer != peer) return;
+  // An answer to a cancelled request frees credit too.
+  may_take_offers_ |= it == fetches_.end() || it->second.peer != peer;
+  if (it == fetches_.end()) return;
   Fetch& fetch = it->second;
+  if (fetch.peer != peer) return on_partner_answer(fetch, peer, want, piece);
   --fetch.unanswered;
   if (fetch.phase != Fetch::Phase::receiving) return;
   if (piece) return take_piece(fetch, want, *piece);
@@ -226,11 +293,20 @@ void Fetcher::take_piece(Fetch& fetch, const Wants::Outstanding& want, const Pie
   if (piece.total == 0) fetch.postponed.insert(fetch.peer);
   if (piece.total != fetch.total || piece.bytes.size() != want.length) return fail_over(fetch);
   if (!fetch.is_bulk()) return finish(fetch, {.ok = true, .bytes = piece.bytes});
-  if (fetch.arrived.try_emplace(want.offset, piece.bytes).second) {
-    fetch.unwritten += want.length;
-    unwritten_ += want.length;
-  }
+  if (store(fetch, want.offset, piece.bytes) && fetch.plan &&
+      partners_.note_source_piece(fetch.request.version, fetch.peer))
+    on_shares_changed();
+}
+
+// Returns false for a piece that has come twice, from the source and from a partner. Writing it
+// again would make Staging hash the whole file once more.
+bool Fetcher::store(Fetch& fetch, std::uint64_t offset, const SharedBytes& bytes) {
+  if (fetch.has(offset)) return false;
+  fetch.arrived.emplace(offset, bytes);
+  fetch.unwritten += bytes.size();
+  unwritten_ += bytes.size();
   if (fetch.writing.empty()) write_arrived(fetch);
+  return true;
 }
 
 void Fetcher::write_arrived(Fetch& fetch) {
@@ -249,6 +325,13 @@ void Fetcher::on_resumed(Fetch& fetch, const StageProgress& progress) {
   fetch.progress_ms = folder_.now_ms();
   fetch.written = fetch.asked = std::min(progress.have_bytes, fetch.total);
   fetch.beyond_gap.clear();
+  // A shared attempt leaves most of its pieces beyond a gap.
+  for (const auto& [begin, end] : progress.later) {
+    if (begin < fetch.total && end == begin + fetch.piece_bytes(begin))
+      fetch.beyond_gap.insert(begin);
+  }
+  if (fetch.plan) fetch.plan->taken = fetch.beyond_gap;
+  may_take_offers_ = true;
   proceed(fetch);
 }
 
@@ -264,13 +347,15 @@ void Fetcher::on_written(Fetch& fetch, const Result<Staged>& result) {
   if (!result) return on_disk_error(fetch, result.error());
   fetch.progress_ms = folder_.now_ms();
   for (const std::uint64_t offset : offsets) {
-    const std::uint64_t bytes = std::min<std::uint64_t>(fetch.total - offset, limits::range_bytes);
+    const std::uint64_t bytes = fetch.piece_bytes(offset);
     fetch.unwritten -= bytes;
     unwritten_ -= bytes;
     fetch.beyond_gap.insert(offset);
   }
   while (fetch.beyond_gap.erase(fetch.written) > 0)
     fetch.written = std::min(fetch.total, fetch.written + limits::range_bytes);
+  if (fetch.plan) offer_written(fetch, offsets);
+  may_take_offers_ |= fetch.total > kMaxAheadBytes;  // its window may have moved
   if (fetch.arrived.empty()) return proceed(fetch);
   write_arrived(fetch);
   enqueue(fetch);
@@ -279,7 +364,10 @@ void Fetcher::on_written(Fetch& fetch, const Result<Staged>& result) {
 // Takes the next step of a fetch that goes to a staging file. No disk job of it may be running.
 void Fetcher::proceed(Fetch& fetch) {
   if (fetch.written < fetch.total) return fetch.peer.is_zero() ? fail_over(fetch) : enqueue(fetch);
-  dequeue(fetch);
+  // Partners may have delivered pieces that the source has been asked for too.
+  if (RULE(redundant_piece_is_progress, fetch.unanswered > 0))
+    wants_.note_redundant(fetch.peer, fetch.last_want);
+  cancel_wants(fetch);
   fetch.phase = Fetch::Phase::verifying;
   start_job(
       fetch, Priority::bulk,
@@ -295,6 +383,11 @@ void Fetcher::on_verified(Fetch& fetch, const Result<Staged>& result) {
   if (error.code != Error::Code::invalid) return on_disk_error(fetch, error);
   fetch.phase = Fetch::Phase::receiving;
   fetch.written = 0;
+  partners_.withdraw(fetch.request.hash);
+  // Any partner may have sent the wrong bytes, so ask the source again, and nobody else.
+  if (RULE(partner_may_be_wrong,
+           std::exchange(fetch.has_partners_bytes, false) && peers_.greeted(fetch.peer)))
+    return resume(fetch);
   fail_over(fetch);
 }
 
@@ -344,6 +437,7 @@ void Fetcher::cancel_wants(Fetch& fetch) {
   dequeue(fetch);
   if (std::exchange(fetch.unanswered, 0) > 0)
     wants_.cancel(fetch.peer, folder_.id, fetch.request.hash);
+  stop_sharing(fetch);
 }
 
 void Fetcher::finish(Fetch& fetch, FetchResult result) {
@@ -359,6 +453,7 @@ void Fetcher::cancel(const Hash128& hash) {
   auto fetch = fetches_.extract(hash);
   if (!fetch) return;
   cancel_wants(fetch.mapped());
+  offers_.erase(fetch.key());
   unwritten_ -= fetch.mapped().unwritten;
 }
 
@@ -375,6 +470,7 @@ void Fetcher::drop_staged(const Hash128& hash) {
 void Fetcher::on_link_up() {
   for (auto& [hash, fetch] : fetches_) {
     if (fetch.peer.is_zero()) fetch.tried.clear();
+    start_sharing(fetch);
     // An archive may have been chosen only because no better peer was connected yet. Choose again
     // if nothing has been requested from it.
     const Peer* chosen = peers_.greeted(fetch.peer);
@@ -386,6 +482,7 @@ void Fetcher::on_link_up() {
 }
 
 void Fetcher::on_link_down(const NodeId& peer) {
+  forget_partner(peer);
   fail_over_where([&](const Fetch& fetch) {
     return fetch.peer == peer && fetch.phase != Fetch::Phase::verifying;
   });
@@ -395,6 +492,7 @@ void Fetcher::tick() {
   const std::uint64_t now_ms = folder_.now_ms();
   if (now_ms < next_timeouts_ms_) return;
   next_timeouts_ms_ = now_ms + kTimeoutCheckMs;
+  partners_.prune();
   fail_over_where([&](const Fetch& fetch) {
     const bool timed_out = has_timed_out(fetch);
     if (timed_out && !fetch.peer.is_zero()) wants_.note_timeout(fetch.peer);
@@ -444,22 +542,24 @@ bool Fetcher::is_fetching_for_conflicts() const {
 
 void Fetcher::append_to(std::vector<TransferView>& views) const {
   for (const auto& [hash, fetch] : fetches_) {
-    if (fetch.request.size > limits::range_bytes)
-      views.push_back({folder_.id, fetch.request.path, fetch.total,
-                       fetch.is_delta() ? fetch.delta.size() : fetch.written, fetch.peer});
+    if (fetch.request.size <= limits::range_bytes) continue;
+    std::uint64_t done = fetch.is_delta() ? fetch.delta.size() : fetch.written;
+    // A shared fetch has gaps for most of its time.
+    if (fetch.plan) done += fetch.beyond_gap.size() * limits::range_bytes;
+    views.push_back(
+        {folder_.id, fetch.request.path, fetch.total, std::min(done, fetch.total), fetch.peer});
   }
 }
 
 void Fetcher::check_invariants(InvariantReport& report) const {
   const InvariantCheck expect(report, "Fetcher");
   std::uint64_t unwritten = 0;
-  std::size_t placed = 0, queued = 0, unanswered = 0;
+  std::size_t placed = 0, queued = 0, unanswered = check_sharing(expect);
   for (const auto& [hash, fetch] : fetches_) {
     const std::string& path = fetch.request.path;
     std::uint64_t bytes = 0;
     for (const auto& [offset, piece] : fetch.arrived) bytes += piece.size();
-    for (const std::uint64_t offset : fetch.writing)
-      bytes += std::min<std::uint64_t>(fetch.total - offset, limits::range_bytes);
+    for (const std::uint64_t offset : fetch.writing) bytes += fetch.piece_bytes(offset);
     expect(fetch.unwritten == bytes, "a fetch counts the bytes that it has yet to write", path);
     expect(fetch.arrived.empty() || !fetch.writing.empty(),
            "pieces wait only while a write job runs", path);
@@ -467,7 +567,7 @@ void Fetcher::check_invariants(InvariantReport& report) const {
     unanswered += fetch.unanswered;
     if (!fetch.place) continue;
     ++placed;
-    const auto [priority, rank] = *fetch.place;
+    const auto [priority, rank, claim] = *fetch.place;
     const auto queues = queues_.find(fetch.peer);
     expect(queues != queues_.end() && queues->second.contains(priority) &&
                queues->second.at(priority).contains(fetch.path_for_turns(priority), rank, hash),
@@ -478,6 +578,7 @@ void Fetcher::check_invariants(InvariantReport& report) const {
   expect(unwritten_ == unwritten, "unwritten_ is the sum over the fetches");
   expect(unanswered == wants_.count_open(folder_.id),
          "the fetches count the folder's open requests in Wants");
+  offers_.check_invariants(report);
 }
 
 }  // namespace syncline::core

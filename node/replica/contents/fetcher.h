@@ -6,6 +6,7 @@
 #include "node/replica/base/priority_of.h"
 #include "node/replica/contents/delta_cache.h"
 #include "node/replica/contents/fair_queue.h"
+#include "node/replica/contents/partners.h"
 #include "node/replica/contents/staging_locks.h"
 #include "node/replica/contents/wants.h"
 #include "node/replica/ledger/folder_scope.h"
@@ -55,10 +56,15 @@ struct FetchRequest {
 // each peer (its *credit*, see Wants), so the fetches queue for it: first those that a user's
 // request is waiting for, then fresh changes, whose directories take turns, then the older changes
 // that this node has missed.
+//
+// The first attempt at a large file is *shared* with its other receivers: it also takes the pieces
+// that they offer (see Partners and SharePlan). It never waits for those. It stays in the queue of
+// its peer, the *source*, until it has every piece, and only the order of its requests changes.
 class Fetcher {
  public:
-  Fetcher(FolderScope& folder, const Peers& peers, Wants& wants, const StagingLocks& locks)
-      : folder_(folder), peers_(peers), wants_(wants), locks_(locks) {}
+  Fetcher(FolderScope& folder, const Peers& peers, Wants& wants, const StagingLocks& locks,
+          Partners& partners)
+      : folder_(folder), peers_(peers), wants_(wants), locks_(locks), partners_(partners) {}
 
   // Returns false if the content is being fetched already.
   bool start(FetchRequest request);
@@ -81,6 +87,7 @@ class Fetcher {
 
   // `piece` is null if the peer has answered Unavailable.
   void on_answer(const NodeId& peer, const Wants::Outstanding& want, const Piece* piece);
+  void on_have(const NodeId& peer, const Have& have);
   // Asks the peers for as much as their credit allows. Call this after each event that the replica
   // has handled.
   void ask();
@@ -99,6 +106,7 @@ class Fetcher {
   struct Place {
     Priority priority = Priority::bulk;
     std::uint64_t rank = 0;
+    PieceClaim claim = PieceClaim::own;  // of its next piece, when it was put there
   };
   using Queues = std::map<Priority, FairQueue>;  // none is empty
 
@@ -114,10 +122,10 @@ class Fetcher {
     NodeId peer{};                 // the peer that is being asked, or zero if there is none
     std::optional<Place> place{};  // set exactly while the fetch is in `queues_[peer]`
     std::set<NodeId> tried{}, denied{}, postponed{};
-    std::uint64_t total = 0;    // bytes of the content or of the delta
-    std::uint64_t asked = 0;    // everything before this offset has been requested
-    std::uint64_t written = 0;  // everything before this offset is in the staging file
-    std::size_t unanswered = 0;
+    std::uint64_t total = 0;      // bytes of the content or of the delta
+    std::uint64_t asked = 0;      // everything before this offset has been requested
+    std::uint64_t written = 0;    // everything before this offset is in the staging file
+    std::size_t unanswered = 0;   // requests to `peer`
     std::uint64_t last_want = 0;  // the id of the latest request
     std::uint64_t unwritten = 0;  // bytes in `arrived` and `writing`
     // Received pieces, by offset, that wait for the running write job to end.
@@ -127,10 +135,17 @@ class Fetcher {
     std::set<std::uint64_t> beyond_gap{};
     Bytes delta{};
     std::uint64_t progress_ms = 0;
+    std::optional<SharePlan> plan{};  // set while the fetch is shared
+    bool is_first_attempt = true;     // only that is shared
+    bool has_partners_bytes = false;  // not all of the staging file has come from `peer`
 
     bool is_delta() const { return !request.delta_base.is_zero(); }
     bool is_bulk() const { return !is_delta() && request.size > limits::range_bytes; }
     bool can_ask() const;
+    std::uint64_t window_end() const;
+    std::uint32_t piece_bytes(std::uint64_t offset) const;
+    bool has(std::uint64_t offset) const;
+    void mark_asked(std::uint64_t offset);
     std::string path_for_turns(Priority queue) const;
   };
 
@@ -145,9 +160,14 @@ class Fetcher {
   void dequeue(Fetch& fetch);
   std::size_t count_queued(const NodeId& peer) const;
   std::uint64_t step_bytes(const Peer& peer) const;
+  PieceChoice choose_pieces(const Fetch& fetch, std::uint64_t bytes) const;
+  bool has_capacity(const Peer& peer, std::uint64_t bytes, bool urgent) const;
+  std::uint64_t request_piece(const Fetch& fetch, const NodeId& peer, std::uint64_t offset,
+                              bool urgent);
   bool take_turn(Fetch& fetch, const Peer& peer);
   bool has_timed_out(const Fetch& fetch) const;
   void take_piece(Fetch& fetch, const Wants::Outstanding& want, const Piece& piece);
+  bool store(Fetch& fetch, std::uint64_t offset, const SharedBytes& bytes);
   void write_arrived(Fetch& fetch);
   void on_resumed(Fetch& fetch, const StageProgress& progress);
   void on_disk_error(Fetch& fetch, const Error& error);
@@ -158,13 +178,30 @@ class Fetcher {
   void cancel_wants(Fetch& fetch);
   void finish(Fetch& fetch, FetchResult result);
 
+  // In fetcher_sharing.cpp.
+  void start_sharing(Fetch& fetch);
+  void stop_sharing(Fetch& fetch);
+  void on_shares_changed();
+  void forget_offers_of(const NodeId& peer);
+  void forget_partner(const NodeId& peer);
+  void ask_partners();
+  bool take_offers(Fetch& fetch);
+  void on_partner_answer(Fetch& fetch, const NodeId& partner, const Wants::Outstanding& want,
+                         const Piece* piece);
+  void offer_written(Fetch& fetch, const std::vector<std::uint64_t>& offsets);
+  std::size_t check_sharing(const InvariantCheck& expect) const;
+
   FolderScope& folder_;
   const Peers& peers_;
   Wants& wants_;
   const StagingLocks& locks_;
+  Partners& partners_;
+  Offers offers_;
   std::map<Hash128, Fetch> fetches_;
-  std::map<NodeId, Queues> queues_;  // the fetches that have more to ask for
-  std::uint64_t unwritten_ = 0;      // the sum of Fetch::unwritten over all fetches
+  std::map<std::uint64_t, Fetch*> shared_;  // the fetches with a plan, by their serial
+  std::map<NodeId, Queues> queues_;         // the fetches that have more to ask for
+  std::uint64_t unwritten_ = 0;             // the sum of Fetch::unwritten over all fetches
+  bool may_take_offers_ = false;            // spares most events the search in ask_partners()
   std::map<Hash128, unsigned> denials_;
   std::uint64_t last_serial_ = 0, next_timeouts_ms_ = 0;
 };

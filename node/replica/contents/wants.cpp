@@ -44,6 +44,11 @@ std::optional<Wants::Outstanding> Wants::take(const NodeId& peer, std::uint64_t 
   return want.mapped();
 }
 
+bool Wants::is_open(const NodeId& peer, std::uint64_t id) const {
+  const auto account = accounts_.find(peer);
+  return account != accounts_.end() && account->second.wants.contains(id);
+}
+
 void Wants::note_delivery(const Peer& peer, const Outstanding& want, std::size_t bytes) {
   // An urgent piece overtakes the others, so its time says nothing about their queue.
   if (want.urgent || bytes == 0) return;
@@ -106,6 +111,16 @@ void Wants::note_piece(const NodeId& peer, std::uint64_t id, bool urgent) {
   account.piece_ms = env_.now.mono_ms;
   account.silent = false;
   if (!urgent) account.served_id = std::max(account.served_id, id);
+}
+
+void Wants::note_redundant(const NodeId& peer, std::uint64_t id) {
+  Account& account = accounts_[peer];
+  account.redundant_id = std::max(account.redundant_id, id);
+}
+
+void Wants::note_answer(const NodeId& peer, std::uint64_t id) {
+  Account& account = accounts_[peer];
+  if (id <= account.redundant_id) account.piece_ms = env_.now.mono_ms;
 }
 
 std::size_t Wants::count_open(FolderId folder) const {

@@ -33,6 +33,8 @@ class Wants {
   std::uint64_t add(const NodeId& peer, Want::Item item);
   // Removes an answered request, which frees its credit. Returns nullopt for an unknown ID.
   std::optional<Outstanding> take(const NodeId& peer, std::uint64_t id);
+  // True until the request has been answered or has expired, even if it was cancelled.
+  bool is_open(const NodeId& peer, std::uint64_t id) const;
   // Adapts the peer's credit to the time that it took to answer a request with `bytes`.
   void note_delivery(const Peer& peer, const Outstanding& want, std::size_t bytes);
   // Cancels the requests for these contents. Those that have been sent keep using credit until they
@@ -53,6 +55,10 @@ class Wants {
   };
   Service service(const NodeId& peer) const;
   void note_piece(const NodeId& peer, std::uint64_t id, bool urgent);
+  // Says that pieces up to this request have come from elsewhere. On a slow line their answers take
+  // seconds, in which the peer must not seem silent. So call note_answer() for every Piece.
+  void note_redundant(const NodeId& peer, std::uint64_t id);
+  void note_answer(const NodeId& peer, std::uint64_t id);
   void note_timeout(const NodeId& peer) { accounts_[peer].silent = true; }
 
   // Counts the folder's requests that are neither answered nor cancelled. Costs O(requests).
@@ -65,6 +71,7 @@ class Wants {
   struct Account : Service {
     std::map<std::uint64_t, Outstanding> wants;  // by id
     std::uint64_t urgent_bytes = 0;
+    std::uint64_t redundant_id = 0;  // see note_redundant()
     CreditWindow credit;
     std::vector<Want::Item> unsent;
   };

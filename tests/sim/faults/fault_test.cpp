@@ -352,6 +352,8 @@ constexpr Planted kPlanted[] = {
     {"credit_not_returned", Fault::credit_not_returned, "invariants of Wants", 100, mtime_put_back},
     {"written_still_counts", Fault::written_still_counts, "invariants of Fetcher", 100,
      mtime_put_back},
+    {"partner_is_awaited", Fault::partner_is_awaited, "invariants of Fetcher", 20,
+     make_sharing_schedule},
     {"served_still_counts", Fault::served_still_counts, "invariants of ContentServer", 100,
      mtime_put_back},
     {"delta_not_counted", Fault::delta_not_counted, "invariants of DeltaCache", 100,

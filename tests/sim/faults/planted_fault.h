@@ -92,6 +92,7 @@ enum class Fault : std::uint8_t {
   source_not_listed,      // a log waits for a peer whose needs are not recorded
   credit_not_returned,    // an answered request keeps its credit
   written_still_counts,   // written pieces still count as unwritten
+  partner_is_awaited,     // a piece that a partner owes is not asked of the source
   served_still_counts,    // an answered request still counts against its peer
   delta_not_counted,      // a cached delta takes no space
   age_never_expires,      // the age of a content is remembered for ever

@@ -235,7 +235,8 @@ Message example() {
       PositionReply{.last_seen = {LastSeen::Kind::seen, ClientRole::writer, 9}},
       UploadNotice{UINT64_MAX}, Withdrawal{9, r.dot}, ChangesQuery{9, 1, "a/b"},
       ChangesQuery{9, 1, "a", true}, ChangesQuery{9}, RollCall{9, 1, {{"a/b", r.dot}}},
-      RollAnswer{9, true, {0, 7}}, HistoryQuery{8, 1, "a", true, {3, 4}, "b"},
+      RollAnswer{9, true, {0, 7}}, Have{1, r.content.hash, {limits::range_bytes, 0}},
+      HistoryQuery{8, 1, "a", true, {3, 4}, "b"},
       HistoryPage{8, 2, {{r, 3, 5, r.dot.actor, Kind::file, true}}, "c", 6, 7});
 }
 

@@ -49,9 +49,17 @@ class Transfers : public Ready {
 };
 
 TEST_F(Transfers, AnAlbumComesFromItsWriterWithoutATimer) {
-  std::set<std::size_t> asked;
+  std::set<std::size_t> asked;  // for contents that they have not offered
+  std::set<std::pair<std::size_t, Hash128>> offered;
   farm_.held = [&](const Packet& p) {
-    if (p.lane == Lane::control && p.is<Want>()) asked.insert(p.to);
+    if (p.lane != Lane::control) return false;
+    const Message message = *decode(p.message);
+    if (const auto* have = std::get_if<Have>(&message)) offered.emplace(p.from, have->hash);
+    if (const auto* want = std::get_if<Want>(&message)) {
+      for (const Want::Item& item : want->items) {
+        if (!offered.contains({p.to, item.hash})) asked.insert(p.to);
+      }
+    }
     return false;
   };
   upload_many(0, kPhotos, kPhotoBytes);
@@ -248,7 +256,7 @@ TEST_F(Transfers, ALargeContentNeedsAtMostOneRequestPerMebibyte) {
   farm_.run();
   std::size_t messages = 0;
   farm_.held = [&](const Packet& p) {
-    messages += p.from == 1 && p.lane == Lane::control && p.is<Want>();
+    messages += p.from == 1 && p.to == 0 && p.lane == Lane::control && p.is<Want>();
     return false;
   };
   farm_.upload(0, "video", std::string(core::kMaxCreditBytes + (4 << 20), 'v'));
