@@ -70,6 +70,11 @@ SharedParts pack(SharedParts message) {
 
 bool is_packed(BytesView message) { return !message.empty() && message.front() == kPacked; }
 
+std::size_t unpacked_size(BytesView message) {
+  if (!is_packed(message)) return message.size();
+  return Reader(message.substr(1)).count(limits::message_bytes);
+}
+
 Result<Bytes> unpack(BytesView packed) {
   Reader r(packed);
   r.u8();

@@ -11,6 +11,8 @@ namespace syncline {
 // first, so that images cost little.
 SharedParts pack(SharedParts message);
 bool is_packed(BytesView message);
+// Returns the bytes that a message has, or claims to have once it is unpacked.
+std::size_t unpacked_size(BytesView message);
 // Reverses pack(). Fails with Error::invalid. Allocates at most limits::message_bytes.
 Result<Bytes> unpack(BytesView packed);
 

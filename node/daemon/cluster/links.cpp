@@ -6,6 +6,7 @@
 #include "node/link/datagram_address.h"
 #include "node/loop/local_time.h"
 #include "protocol/codec.h"
+#include "protocol/packing.h"
 
 namespace syncline {
 
@@ -310,7 +311,7 @@ bool Links::deliver(Clock::time_point until) {
       if (driver_.replica().is_full() && now - inbox_.front().since <= kMaxInboxAge) break;
       if (now >= until) return false;
     }
-    bytes += inbox_.front().message.size();
+    bytes += unpacked_size(inbox_.front().message);  // deletions shrink to a few bytes each
     post(inbox_.front());
     inbox_.pop_front();
   }

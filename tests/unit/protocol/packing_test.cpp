@@ -40,6 +40,8 @@ TEST(PackingTest, TextShrinksAndRoundTrips) {
        {std::size_t{600}, std::size_t{8192}, std::size_t{300'000}, limits::message_bytes}) {
     const Bytes text = prose(size), packed = packed_of(text);
     ASSERT_TRUE(is_packed(packed)) << size;
+    EXPECT_EQ(unpacked_size(packed), text.size());
+    EXPECT_EQ(unpacked_size(text), text.size());
     EXPECT_LT(packed.size(), size / 2);
     EXPECT_EQ(unpack(packed), text);
   }
