@@ -79,12 +79,12 @@ bool PartnerPace::has_share(const NodeId& partner) const {
          !RULE(silent_partner_has_no_share, conduct.silence >= kPiecesUntilSilent);
 }
 
-// What a partner that is left out still owes must not keep the others from being asked.
+// What a slow partner still owes must not keep the others from being asked.
 bool PartnerPace::has_credit() const {
   std::uint64_t owed_bytes = 0;
   for (const auto& [partner, conduct] : conduct_) {
-    if (conduct.penalty == 0 && wants_.is_open(partner, conduct.request))
-      owed_bytes += limits::range_bytes;
+    const bool is_slow = conduct.penalty > 0 && conduct.waited > kPiecesUntilSlow;
+    if (!is_slow && wants_.is_open(partner, conduct.request)) owed_bytes += limits::range_bytes;
   }
   return !RULE(partners_share_one_credit, owed_bytes >= credit_bytes_);
 }

@@ -34,8 +34,10 @@ class Sharing : public Ready {
 
   // An unknown round trip would give a credit that covers whole files.
   void measure_round_trips() {
-    for (std::size_t n = 1; n < farm_.machines.size(); ++n)
-      farm_.feed(n, LinkPath{farm_.node(0), 1});
+    for (std::size_t n = 1; n < farm_.machines.size(); ++n) {
+      for (std::size_t peer = 0; peer < farm_.machines.size(); ++peer)
+        farm_.feed(n, LinkPath{farm_.node(peer), 1});
+    }
   }
   void upload(const std::string& path, std::size_t pieces) {
     if (const std::string directory(parent_path(path)); !directory.empty()) {
@@ -214,12 +216,12 @@ TEST_F(Sharing, ALostConnectionToAPartnerLosesNoPiece) {
 TEST_F(Sharing, ASlowWriterDoesNotTimeOutWhileItSendsRedundantPieces) {
   const auto is_for_1 = [](const Packet& p) { return p.to == 1 && p.lane == Lane::bulk; };
   is_blocked_ = [&](const Packet& p) { return p.from != 0 && is_for_1(p); };
-  upload("video", 16);
-  for (int n = 0; n < 13; ++n) round();
-  // The partners deliver the last three pieces, which the writer has been asked for too.
+  upload("video", 6);
+  for (int n = 0; n < 5; ++n) round();
+  // A partner delivers the last piece, which the writer has been asked for too.
   is_blocked_ = [&](const Packet& p) { return p.from == 0 && is_for_1(p); };
   ASSERT_EQ(rounds_until_complete({1, 2, 3, 4}), 1u);
-  ASSERT_EQ(std::ranges::count_if(farm_.packets, is_for_1), 3);
+  ASSERT_EQ(std::ranges::count_if(farm_.packets, is_for_1), 1);
   is_blocked_ = [&](const Packet& p) { return p.from != 0 && is_for_1(p); };
   upload("next", 24);
   for (int tick = 1; tick <= 40; ++tick) {
@@ -308,7 +310,7 @@ TEST_F(SharingOfThree, APartnerGetsItsShareBackWithItsFirstOffer) {
 
 TEST_F(SharingOfThree, APartnerWithANarrowUplinkIsLeftOutForAWhile) {
   is_blocked_ = [](const Packet& p) { return p.from == 2 && p.lane == Lane::bulk; };
-  upload("video", 19);
+  upload("video", 7);
   rounds_until_complete({1});
   is_blocked_ = [](const Packet&) { return false; };
   round();
