@@ -120,6 +120,8 @@ void MassChangeGuard::report_suspicions(const Peers& peers) {
     own.merge(at->second.change);
     suspicions_.erase(at);
     if (store_.policy.mass_change != MassChangeMode::off) report(own);
+    // The meter has gone on counting since the suspicion began.
+    if (store_.policy.days == 0) publish_ms_ = std::min(publish_ms_, now_ms + kCountSettlesMs);
   }
 }
 

@@ -156,6 +156,7 @@ TEST_F(UndoneTest, AClusterWithoutAnyHistoryCountsAllFiles) {
   write_old("abcde");
   for (const char* path : {"p0", "p1", "p2"}) remove(path);
   pass(10);
+  EXPECT_THAT(counts(), Each(3u));
   for (const char* path : {"p3", "p4"}) remove(path);
   pass(10);
   EXPECT_THAT(counts(), Each(5u));
