@@ -14,7 +14,8 @@ namespace syncline {
 inline std::string cluster_rules_key(FolderId folder) {
   return "cluster rules/" + std::to_string(folder);
 }
-inline constexpr std::string_view kClusterRulesHeading = "\n# the rules of the other servers";
+inline constexpr std::string_view kClusterRulesHeading =
+    "\n# -- Syncline appends the cluster's rules to a send-only folder's here --";
 
 // Returns that text for the cluster's rules. It leaves out all other lines, above all a "!", which
 // would clear the folder's own rules.
