@@ -32,11 +32,16 @@ void Loop::post(std::function<void()> fn) {
   uv_async_send(&wake_);
 }
 
+// Each result of a worker makes work for the turn that follows, so thousands take several turns.
 void Loop::run_posted() {
+  constexpr std::ptrdiff_t kPostedPerTurn = 256;
   std::vector<std::function<void()>> now;
   {
     const std::lock_guard lock(mutex_);
-    now.swap(posted_);
+    const auto end = posted_.begin() + std::min(std::ssize(posted_), kPostedPerTurn);
+    now.assign(std::make_move_iterator(posted_.begin()), std::make_move_iterator(end));
+    posted_.erase(posted_.begin(), end);
+    if (!posted_.empty()) uv_async_send(&wake_);
   }
   for (auto& fn : now) fn();
 }
