@@ -35,6 +35,7 @@ void Fetcher::start_job(const Fetch& fetch, Priority priority, Jobs::Work work,
 bool Fetcher::start(FetchRequest request) {
   const auto [it, fresh] = fetches_.try_emplace(request.hash);
   if (!fresh) return false;
+  skip_serials(request);
   Fetch& fetch = it->second = {
       .request = std::move(request), .serial = ++last_serial_, .progress_ms = folder_.now_ms()};
   fetch.total = fetch.is_delta() ? limits::range_bytes : fetch.request.size;
@@ -409,6 +410,7 @@ void Fetcher::fail_over(Fetch& fetch) {
   // If a disk job is running, proceed() continues the failover when that job has ended.
   if (!fetch.writing.empty() || fetch.phase == Fetch::Phase::resuming) return;
   choose_peer(fetch);
+  if (RULE(later_source_is_shared, !fetch.peer.is_zero())) start_sharing(fetch);
   if (!fetch.peer.is_zero()) return resume(fetch);
   const auto may_have_it = [&](const Peer& peer) {
     return peer.greeted && !fetch.denied.contains(peer.node);

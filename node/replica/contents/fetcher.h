@@ -57,7 +57,7 @@ struct FetchRequest {
 // request is waiting for, then fresh changes, whose directories take turns, then the older changes
 // that this node has missed.
 //
-// The first attempt at a large file is *shared* with its other receivers: it also takes the pieces
+// One attempt at a large file is *shared* with its other receivers: it also takes the pieces
 // that they offer (see Partners and SharePlan). It never waits for those. It stays in the queue of
 // its peer, the *source*, until it has every piece, and only the order of its requests changes.
 class Fetcher {
@@ -136,7 +136,7 @@ class Fetcher {
     Bytes delta{};
     std::uint64_t progress_ms = 0;
     std::optional<SharePlan> plan{};  // set while the fetch is shared
-    bool is_first_attempt = true;     // only that is shared
+    bool was_shared = false;          // only one attempt is
     bool has_partners_bytes = false;  // not all of the staging file has come from `peer`
 
     bool is_delta() const { return !request.delta_base.is_zero(); }
@@ -179,6 +179,7 @@ class Fetcher {
   void finish(Fetch& fetch, FetchResult result);
 
   // In fetcher_sharing.cpp.
+  void skip_serials(const FetchRequest& request);
   void start_sharing(Fetch& fetch);
   void stop_sharing(Fetch& fetch);
   void on_shares_changed();
@@ -204,6 +205,7 @@ class Fetcher {
   bool may_take_offers_ = false;            // spares most events the search in ask_partners()
   std::map<Hash128, unsigned> denials_;
   std::uint64_t last_serial_ = 0, next_timeouts_ms_ = 0;
+  std::uint64_t last_written_ms_ = 0;  // the wall time of the newest fresh change that was fetched
 };
 
 }  // namespace syncline::core

@@ -3,13 +3,28 @@
 
 namespace syncline::core {
 
-// Call this again when a peer has connected, because servers that join together meet their source
-// before each other.
+// The files of an album may pass each other, but a stream of new uploads must not starve an old
+// one. So the time between two writes counts like so many files, and nothing passes a file that was
+// written kMaxPassingMs earlier.
+void Fetcher::skip_serials(const FetchRequest& request) {
+  constexpr std::uint64_t kMaxPassingMs = 2'000;
+  if (request.priority > Priority::ordinary || request.purpose != FetchPurpose::apply) return;
+  const auto& live = folder_.peek(request.path).live;
+  const std::uint64_t written_ms = live ? std::min(live->hlc.ms(), folder_.env.now.wall_ms) : 0;
+  last_written_ms_ = std::min(last_written_ms_, folder_.env.now.wall_ms);  // it may have gone back
+  if (!RULE(later_uploads_do_not_pass, written_ms > last_written_ms_)) return;
+  const std::uint64_t gap_ms = written_ms - std::exchange(last_written_ms_, written_ms);
+  last_serial_ += std::min(gap_ms, kMaxPassingMs) * SharePlan::kMaxPassing / kMaxPassingMs;
+}
+
+// Call this again when a peer has connected, and for a new source, because servers that join
+// together meet their source and each other in any order.
 void Fetcher::start_sharing(Fetch& fetch) {
   const FetchRequest& request = fetch.request;
-  if (fetch.plan || !fetch.is_first_attempt || !fetch.is_bulk() ||
-      request.purpose != FetchPurpose::apply || !partners_.can_share(request.version, fetch.peer))
+  if (fetch.was_shared || !fetch.is_bulk() || request.purpose != FetchPurpose::apply ||
+      !partners_.can_share(request.version, fetch.peer))
     return;
+  fetch.was_shared = true;
   fetch.plan.emplace(request.hash, folder_.env.options.self);
   fetch.plan->taken.insert(fetch.beyond_gap.upper_bound(fetch.asked), fetch.beyond_gap.end());
   shared_[fetch.serial] = &fetch;
@@ -18,7 +33,6 @@ void Fetcher::start_sharing(Fetch& fetch) {
 
 // What this node has offered stays available, until the contents leave staging.
 void Fetcher::stop_sharing(Fetch& fetch) {
-  fetch.is_first_attempt = false;
   const auto plan = std::exchange(fetch.plan, std::nullopt);
   if (!plan) return;
   shared_.erase(fetch.serial);

@@ -66,17 +66,26 @@ void PartnerPace::note_delivery(const Peer& partner, std::uint64_t bytes, std::u
   credit_bytes_ = credit_.bytes(partner.rtt_ms);
 }
 
+// True if the partner owes more than an offered piece. Its uplink is then busy with its own
+// uploads.
+bool PartnerPace::is_source(const NodeId& partner) const {
+  const auto found = conduct_.find(partner);
+  const bool owes_offered =
+      found != conduct_.end() && wants_.is_open(partner, found->second.request);
+  return RULE(source_is_no_partner,
+              wants_.service(partner).outstanding_bytes > (owes_offered ? limits::range_bytes : 0));
+}
+
 bool PartnerPace::is_left_out(const NodeId& partner) const {
   const auto found = conduct_.find(partner);
-  return found != conduct_.end() && found->second.penalty > 0;
+  return (found != conduct_.end() && found->second.penalty > 0) || is_source(partner);
 }
 
 bool PartnerPace::has_share(const NodeId& partner) const {
   const auto found = conduct_.find(partner);
-  if (found == conduct_.end()) return true;
-  const Conduct& conduct = found->second;
-  return conduct.penalty == 0 &&
-         !RULE(silent_partner_has_no_share, conduct.silence >= kPiecesUntilSilent);
+  return !is_left_out(partner) &&
+         !RULE(silent_partner_has_no_share,
+               found != conduct_.end() && found->second.silence >= kPiecesUntilSilent);
 }
 
 // What a slow partner still owes must not keep the others from being asked.

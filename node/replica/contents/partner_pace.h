@@ -40,6 +40,8 @@ class PartnerPace {
     CreditWindow::Mark requested{};
   };
 
+  bool is_source(const NodeId& partner) const;
+
   const Wants& wants_;
   std::map<NodeId, Conduct> conduct_;
   CreditWindow credit_;

@@ -56,6 +56,8 @@ class Sharing : public Ready {
          at = std::ranges::find_if(farm_.packets, is_due)) {
       Packet packet = std::move(*at);
       farm_.packets.erase(at);
+      if (packet.from != 0 && refuses_)
+        packet.message = encode(Unavailable{std::get<Piece>(*decode(packet.message)).id});
       if (packet.from != 0 && partner_ms_ > 0) farm_.advance(partner_ms_);
       ++sent_[packet.from];
       ++received_[packet.to];
@@ -99,6 +101,7 @@ class Sharing : public Ready {
 
   std::map<std::string, std::string> files_;
   std::function<bool(const Packet&)> is_blocked_ = [](const Packet&) { return false; };
+  bool refuses_ = false;          // partners answer Unavailable
   std::uint64_t partner_ms_ = 0;  // how long a piece from a partner takes
   std::size_t deceived_ = 0;      // the receiver to which the others pass on wrong bytes
   std::map<std::size_t, std::size_t> received_;      // pieces, by their receiver
@@ -136,6 +139,34 @@ TEST_F(Sharing, ServersThatJoinTogetherShareTheFirstSync) {
     for (std::size_t b = a + 1; b < 5; ++b) farm_.link(a, b);
   }
   EXPECT_LE(rounds_until_complete({1, 2, 3, 4}), 40 / 4 + 8u);
+}
+
+// Node 1 has the versions, so the others ask it for the contents, and its denial comes late.
+TEST_F(Sharing, ServersThatMeetBeforeTheirSourceShareToo) {
+  for (std::size_t n = 2; n < 5; ++n) farm_.cut(0, n);
+  is_blocked_ = [](const Packet& p) { return p.from == 1 && p.is<Unavailable>(); };
+  for (int n = 0; n < 10; ++n) upload("photo" + std::to_string(n), 4);
+  for (int n = 0; n < 100 && replica(4).transfers().empty(); ++n) farm_.advance(50);
+  ASSERT_EQ(replica(4).transfers().size(), 10u);
+  for (std::size_t n = 2; n < 5; ++n) farm_.link(0, n);
+  measure_round_trips();
+  farm_.run();
+  is_blocked_ = [](const Packet&) { return false; };
+  EXPECT_LE(rounds_until_complete({1, 2, 3, 4}), 40 / 4 + 10u);
+}
+
+// The partners refuse what they have offered, and the uploads need more than the writer's line
+// carries.
+TEST_F(Sharing, AStreamOfUploadsStarvesNone) {
+  refuses_ = true;
+  for (int n = 0; n < 3; ++n) upload("first" + std::to_string(n), 4);
+  for (int n = 0; n < 16; ++n) {
+    upload("photo" + std::to_string(n), 4);
+    farm_.advance(700);
+    for (int piece = 0; piece < 3; ++piece) round();
+  }
+  for (const char* path : {"first0", "first1", "first2", "photo0", "photo1", "photo2", "photo3"})
+    EXPECT_TRUE(has(1, path)) << path;
 }
 
 TEST_F(Sharing, PartnersThatOfferAndNeverDeliverDelayNothing) {
@@ -294,6 +325,14 @@ TEST_F(SharingOfThree, NoPhotoIsPutOffForAPartnerThatMakesNoOffers) {
   is_blocked_ = [](const Packet& p) { return p.from == 2 || p.to == 2; };
   upload("video", 16);
   EXPECT_EQ(rounds_until_complete({1}), 16u);
+  for (int n = 0; n < 6; ++n) upload("photo" + std::to_string(n), 4);
+  for (int n = 0; n < 4; ++n) round();
+  EXPECT_TRUE(has(1, "photo0"));
+}
+
+TEST_F(SharingOfThree, NoPhotoIsPutOffForAnotherWriter) {
+  is_blocked_ = [](const Packet& p) { return p.from == 2 && p.to == 1 && p.lane == Lane::bulk; };
+  farm_.upload(2, "video", pieces_of("video", 16));
   for (int n = 0; n < 6; ++n) upload("photo" + std::to_string(n), 4);
   for (int n = 0; n < 4; ++n) round();
   EXPECT_TRUE(has(1, "photo0"));
