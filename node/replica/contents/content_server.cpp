@@ -25,6 +25,7 @@ void ContentServer::serve(const NodeId& peer, const Want::Item& want) {
                             Piece{want.id, delta->size(), delta->part(want.offset, want.length)});
   }
   if (want.offset + want.length > want.size) return deny(peer, want);
+  partners_.note_want(peer, want);
   if (extend_last_read(peer, want) || read_from_folder(peer, want)) return;
   if (partners_.has_offered(want)) return start_read(peer, want, {.from_staging = true});
   if (kept_.may_have(want.hash)) return start_read(peer, want, {});

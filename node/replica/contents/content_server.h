@@ -14,7 +14,7 @@ namespace syncline::core {
 class ContentServer {
  public:
   ContentServer(FolderScope& folder, const KeptVersions& kept, const DeltaCache& deltas,
-                const Partners& partners)
+                Partners& partners)
       : folder_(folder), kept_(kept), deltas_(deltas), partners_(partners) {}
 
   void serve(const NodeId& peer, const Want::Item& want);
@@ -42,7 +42,7 @@ class ContentServer {
   FolderScope& folder_;
   const KeptVersions& kept_;
   const DeltaCache& deltas_;
-  const Partners& partners_;
+  Partners& partners_;
   std::map<std::uint64_t, Read> reads_;
   std::uint64_t last_read_ = 0;
   std::map<NodeId, std::size_t> reading_;  // the number of requests in `reads_`, by peer

@@ -18,6 +18,7 @@ constexpr std::uint64_t kPiecesUntilSilent = 16;
 // deliver several. Each further piece leaves it out for kPenaltyPieces. So a narrow uplink is
 // seldom tried, which matters because its owner's requests and acknowledgements need it too.
 constexpr std::uint64_t kMsUntilSlow = 300, kPiecesUntilSlow = 4, kPenaltyPieces = 32;
+constexpr std::uint64_t kMaxPenaltyPieces = 1024;  // so that one long stall is soon forgiven
 // A source divides its uplink about evenly. If a partner gets twice as much as this node, and so
 // comes this far ahead, this node's own line is the limit, and partners only displace the source.
 // Without them it gets more, so the partner then stays ahead with a quarter more.
@@ -34,7 +35,7 @@ bool PartnerPace::note_source_piece(const NodeId& partner, std::uint64_t now_ms)
   if (RULE(slow_partner_is_left_out, wants_.is_open(partner, conduct.request) &&
                                          ++conduct.waited > kPiecesUntilSlow &&
                                          now_ms > conduct.requested.at_ms + kMsUntilSlow)) {
-    conduct.penalty += kPenaltyPieces;
+    conduct.penalty = std::min(conduct.penalty + kPenaltyPieces, kMaxPenaltyPieces);
   } else if (conduct.penalty > 0) {
     --conduct.penalty;
   }

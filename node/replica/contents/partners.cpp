@@ -39,20 +39,53 @@ bool Partners::note_source_piece(const Dot& version, const NodeId& source) {
   return has_changed;
 }
 
-// Silent partners get the offers too, because they may need them to catch up.
+// Includes silent partners, because they may need the offers to catch up. The list begins after
+// this node, so that each node's trial has another judge.
+std::vector<NodeId> Partners::receivers_of(const Offered& offered) const {
+  std::vector<NodeId> receivers;
+  for (const auto& [node, peer] : peers_) {
+    if (is_receiver(peer, offered.version, offered.source)) receivers.push_back(node);
+  }
+  std::ranges::rotate(receivers, std::ranges::upper_bound(receivers, folder_.env.options.self));
+  return receivers;
+}
+
 void Partners::offer(const std::string& path, const Dot& version, const NodeId& source,
                      const Have& have) {
   // The limit may have come into force during the download.
   if (have.offsets.empty() || folder_.env.has_upload_limit) return;
   Offered& offered = offered_[have.hash];
   offered.path = path;
+  offered.version = version;
+  offered.source = source;
   for (const std::uint64_t offset : have.offsets) {
     const std::size_t piece = offset / limits::range_bytes;
     if (piece >= offered.pieces.size()) offered.pieces.resize(piece + 1);
     offered.pieces[piece] = true;
   }
-  for (const auto& [node, peer] : peers_) {
-    if (is_receiver(peer, version, source)) folder_.env.send(node, Lane::control, have);
+  std::vector<NodeId> receivers = receivers_of(offered);
+  if (RULE(untried_uplink_serves_one_partner, !trial_.is_passed() && !receivers.empty()))
+    receivers = {trial_.choose(receivers)};
+  for (const NodeId& node : receivers) folder_.env.send(node, Lane::control, have);
+}
+
+void Partners::note_want(const NodeId& peer, const Want::Item& want) {
+  if (trial_.is_passed() || !offered_.contains(want.hash)) return;
+  trial_.note_request(peer, folder_.now_ms());
+  if (trial_.is_passed() && !folder_.env.has_upload_limit) repeat_offers(peer);
+}
+
+// Tells the other partners of the latest pieces that were offered during the trial.
+void Partners::repeat_offers(const NodeId& except) {
+  for (const auto& [content, offered] : offered_) {
+    Have have{folder_.id, content};
+    for (auto piece = offered.pieces.size();
+         piece-- > 0 && have.offsets.size() < limits::offers_per_message;) {
+      if (offered.pieces[piece]) have.offsets.push_back(piece * limits::range_bytes);
+    }
+    for (const NodeId& node : receivers_of(offered)) {
+      if (node != except) folder_.env.send(node, Lane::control, have);
+    }
   }
 }
 

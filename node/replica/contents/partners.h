@@ -5,6 +5,7 @@
 #include "node/replica/contents/partner_pace.h"
 #include "node/replica/contents/share_plan.h"
 #include "node/replica/contents/staging_locks.h"
+#include "node/replica/contents/uplink_trial.h"
 #include "node/replica/ledger/folder_scope.h"
 #include "node/replica/peers/peers.h"
 
@@ -36,6 +37,8 @@ class Partners {
 
   // Offers pieces that have been written to staging, for the version at `path`.
   void offer(const std::string& path, const Dot& version, const NodeId& source, const Have& have);
+  // Call this for each request of a peer.
+  void note_want(const NodeId& peer, const Want::Item& want);
   // True if staging may answer the request: this node has offered the piece, and still means to put
   // the contents into the folder.
   bool has_offered(const Want::Item& want) const;
@@ -46,16 +49,21 @@ class Partners {
  private:
   struct Offered {
     std::string path{};
+    Dot version{};
+    NodeId source{};
     std::vector<bool> pieces{};  // by their number
   };
 
   bool is_receiver(const Peer& peer, const Dot& version, const NodeId& source) const;
+  std::vector<NodeId> receivers_of(const Offered& offered) const;
+  void repeat_offers(const NodeId& except);
   bool is_staging(const Hash128& content, const Offered& offered) const;
 
   FolderScope& folder_;
   const Peers& peers_;
   const StagingLocks& locks_;
   PartnerPace pace_;
+  UplinkTrial trial_;
   std::map<Hash128, Offered> offered_;
 };
 

@@ -217,6 +217,14 @@ TEST_F(Sharing, ReceiversOnEquallySlowLinesShare) {
   EXPECT_LE(rounds_until_complete({1, 2, 3, 4}), 68 / 4 + 4u);
 }
 
+TEST_F(Sharing, ANarrowUplinkIsAskedForOnePiece) {
+  const auto is_from_4 = [](const Packet& p) { return p.from == 4 && p.lane == Lane::bulk; };
+  is_blocked_ = is_from_4;
+  upload("video", 68);
+  rounds_until_complete({1, 2, 3, 4});
+  EXPECT_EQ(std::ranges::count_if(farm_.packets, is_from_4), 1);
+}
+
 TEST_F(Sharing, AFalseOfferCausesNoFailover) {
   is_blocked_ = [](const Packet& p) { return p.from == 0 && p.to > 1 && p.lane == Lane::bulk; };
   upload("video", 12);
