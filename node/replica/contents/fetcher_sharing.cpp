@@ -1,6 +1,8 @@
 // The part of Fetcher that exchanges pieces with the other receivers of a version.
 #include "node/replica/contents/fetcher.h"
 
+#include "protocol/rule.h"
+
 namespace syncline::core {
 
 // The files of an album may pass each other, but a stream of new uploads must not starve an old
