@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.22)
-project(syncline VERSION 1.7.1 LANGUAGES CXX C
+project(syncline VERSION 1.8.0 LANGUAGES CXX C
         DESCRIPTION "Multi-master synchronisation of a web farm's upload folders")
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/scripts/cmake)

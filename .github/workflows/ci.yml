@@ -1,4 +1,4 @@
-# Tests every push. For a version tag, such as v1.7.1, it also builds and tests the packages, and
+# Tests every push. For a version tag, such as v1.8.0, it also builds and tests the packages, and
 # attaches them to a draft of a release. The steps call our scripts, so that each can be repeated by
 # hand.
 name: CI
