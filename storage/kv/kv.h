@@ -98,8 +98,9 @@ struct KvOptions {
   // A group commit starts this long after its last batch, or at the latest this long after its
   // first.
   unsigned group_ms_quiet = 1000, group_ms_max = 3000;
-  // apply() refuses batches while the open group is larger.
-  std::size_t pending_bytes_max = 64 << 20;
+  // apply() refuses batches while the open group is larger. Two groups can be in memory, and LMDB
+  // copies a page for each scattered key of a group, so the store can take six times as much.
+  std::size_t pending_bytes_max = 24 << 20;
   bool keeps_reserve = false;  // see reserve.h
   // Makes the synced folders durable. Runs on the commit thread before each group commit, and once
   // before a clean close. After an error the group is retried.

@@ -223,7 +223,7 @@ Status LmdbKv::take(Batch& batch) {
   ++applied_;
   settled_ = true;
   active_bytes_ += bytes;
-  const bool first = !due_, early = active_bytes_ >= options_.pending_bytes_max / 2;
+  const bool first = !due_, early = active_bytes_ >= options_.pending_bytes_max / 3 * 2;
   plan_group(first);
   if (early) flush_ = true;
   if (first || early) work_.notify_one();
