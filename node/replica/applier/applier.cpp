@@ -25,6 +25,8 @@ constexpr std::uint64_t kMaxLostDownloadPauseMs = 600'000;
 // Up to this many jobs that write no data (see is_light()) run at normal priority. Further ones run
 // in the background, so that they do not delay uploads.
 constexpr std::size_t kMaxPromptLightJobs = 16;
+// One sync, or the end of one job on a directory, can end the wait of all tasks at once.
+constexpr std::size_t kResumedPerTick = 256;
 
 using Outcome = ApplyResult::Outcome;
 
@@ -284,9 +286,23 @@ bool Applier::is_outdated(const Task& task) const {
 }
 
 void Applier::on_turn(const std::string& path) {
-  const auto task = tasks_.find(path);
-  if (task == tasks_.end()) return renames.on_turn(path);
-  apply(task->second);
+  if (!tasks_.contains(path)) return renames.on_turn(path);
+  resumable_.push_back(path);
+  resume();
+}
+
+void Applier::resume() {
+  for (; !resumable_.empty(); ++resumed_) {
+    if (RULE(tasks_resume_in_slices, resumed_ >= kResumedPerTick)) return;
+    Task& task = tasks_.at(resumable_.front());
+    resumable_.pop_front();
+    apply(task);
+  }
+}
+
+void Applier::tick() {
+  resume();
+  resumed_ = 0;
 }
 
 void Applier::apply(Task& task) {
@@ -354,10 +370,10 @@ void Applier::stage_payload(Task& task) {
 void Applier::on_durable() {
   renames.on_durable();
   while (!awaiting_sync_.empty() && durability_.is_durable(awaiting_sync_.front().first)) {
-    Task& task = *awaiting_sync_.front().second;
+    resumable_.push_back(awaiting_sync_.front().second->target.path);
     awaiting_sync_.pop_front();
-    apply(task);
   }
+  resume();
 }
 
 // Returns what the job should expect on the disk. For a placeholder (a file that belongs to no
@@ -768,6 +784,8 @@ void Applier::check_invariants(InvariantReport& report) const {
            "each claim for an apply belongs to a task or a rename", path);
   }
   check_syncs(expect);
+  for (const std::string& path : resumable_)
+    expect(tasks_.contains(path) && !tasks_.at(path).applying, "a resumable task has no job", path);
 }
 
 }  // namespace syncline::core

@@ -34,6 +34,9 @@ class Applier {
   void on_lock_granted(const std::string& path) { find_content(tasks_.at(path)); }
   void on_turn(const std::string& path);
   void on_durable();
+  // Goes on with the tasks whose wait has ended, if they were too many for one step.
+  void tick();
+  std::uint64_t next_tick_ms() const { return resumable_.empty() ? kNever : 0; }
   // Notes that something begins or ceases to wait for the path. Calls must be paired.
   void set_urgent(const std::string& path, bool urgent);
   // Ends the path's task if it is fetching another content than `wanted`.
@@ -53,6 +56,7 @@ class Applier {
   void fetch(Task& task, bool has_base);
   void on_fetched(Task& task, const FetchResult& result);
   bool try_move(Task& task);
+  void resume();
   void apply(Task& task);
   void await_sync(Task& task, const PathEntry& entry);
   void stage_payload(Task& task);
@@ -96,6 +100,9 @@ class Applier {
   // The tasks that wait for a sync, by ascending ticket. A task is listed at most once, and must
   // not end while it is listed.
   std::deque<std::pair<Durability::Ticket, Task*>> awaiting_sync_;
+  // The tasks whose sync or turn has come. They must not end while they are listed, either.
+  std::deque<std::string> resumable_;
+  std::size_t resumed_ = 0;     // since the last tick
   std::size_t light_jobs_ = 0;  // running jobs that only remove or rename, or change attributes
 };
 

@@ -5,7 +5,7 @@
 namespace syncline::core {
 
 constexpr std::size_t kMaxRetries = 16'384;
-constexpr std::uint64_t kExpediteMs = 10, kRearmMs = 100;
+constexpr std::uint64_t kExpediteMs = 10, kRearmMs = 100, kBusyDirectoryMs = 1'000;
 
 void Retries::add(const std::string& path, std::uint64_t min_delay_ms) {
   if (entries_.size() >= kMaxRetries && !contains(path)) return backlog_.defer();
@@ -31,7 +31,10 @@ void Retries::expedite(const std::string& path) {
   if (!timers_.is_running(path)) return;
   Entry& entry = entries_.at(path);
   entry = {.since_ms = entry.since_ms};
-  timers_.set(path, folder_.now_ms() + kExpediteMs);
+  // An attempt to remove a directory holds up all tasks below it, and fails while they remain.
+  const auto any = [](const Task&) { return true; };
+  const bool is_busy = RULE(directory_waits_for_its_tasks, any_task_below(tasks_, path, any));
+  timers_.set(path, folder_.now_ms() + (is_busy ? kBusyDirectoryMs : kExpediteMs));
 }
 
 void Retries::expedite_all() {

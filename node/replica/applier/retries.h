@@ -37,7 +37,8 @@ class Retries {
   // was last reset. Call add() next.
   unsigned count_lost_download(const std::string& path);
   void erase(const std::string& path);
-  // Resets the back-off of one waiting path, or of all paths: the obstacle may be gone.
+  // Resets the back-off of one waiting path, or of all paths: the obstacle may be gone. A directory
+  // goes on waiting while tasks below it keep ending.
   void expedite(const std::string& path);
   void expedite_all();
 

@@ -2,6 +2,7 @@
 // the periodic sync of the files and the index. An *undoable* apply does not wait. It keeps the old
 // file until the next sync instead, so that the file can be put back after a power loss.
 #include "node/replica/applier/applier.h"
+#include "protocol/rule.h"
 
 namespace syncline::core {
 
@@ -46,8 +47,9 @@ bool Applier::needs_sync(const Task& task, const PathEntry& entry) const {
   if ((is_on_disk(entry) || !task.moved_from.empty()) && !is_undoable(task, entry)) return true;
   // If a change of a parent directory waits for the sync, wait with it. That change may restrict
   // the directory's permissions, and the new file must not be exposed before.
-  for (auto above = parent_path(task.target.path); !above.empty() && !awaiting_sync_.empty();
-       above = parent_path(above)) {
+  if (awaiting_sync_.empty() && !RULE(file_waits_behind_resumed_directory, !resumable_.empty()))
+    return false;
+  for (auto above = parent_path(task.target.path); !above.empty(); above = parent_path(above)) {
     const auto other = tasks_.find(std::string(above));
     if (other == tasks_.end() || !other->second.intent || other->second.applying) continue;
     // `cp -a` and tar fill a private directory and then open it, while thousands of its files may

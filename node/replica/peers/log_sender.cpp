@@ -12,7 +12,7 @@ constexpr std::size_t kFlightBytes = 1 << 20, kMaxFlights = 64;
 constexpr std::size_t kLatestEntries = 64;
 constexpr std::uint64_t kDeferNeedMs = 2'000;
 // A deletion needs no download, so the peer begins all those of a reply in one step of its loop.
-constexpr std::size_t kDeletionsPerReply = 512;
+constexpr std::size_t kDeletionsPerReply = 256;
 
 // Returns an upper bound of the item's encoded size.
 static std::size_t wire_bytes(const Entries::Item& item) {

@@ -174,6 +174,7 @@ void Tree::tick() {
   contents_.kept.tick(folder_.recovering || folder_.index.after_power_loss() || is_store_restored_);
   observer_.removals.tick();
   if (observer_.holds.tick()) applier_.backlog.request_pass();
+  applier_.tick();
   applier_.space.tick();
   scheduler_.tick();
   applier_.renames.tick();
@@ -185,7 +186,7 @@ std::uint64_t Tree::next_tick_ms() const {
   return std::min({folder_.problems.next_tick_ms(), transfers_.next_tick_ms(),
                    applier_.retries.next_tick_ms(), applier_.backlog.next_tick_ms(),
                    applier_.renames.next_tick_ms(), reader_.next_tick_ms(),
-                   observer_.removals.next_tick_ms()});
+                   observer_.removals.next_tick_ms(), applier_.next_tick_ms()});
 }
 
 Status Tree::repair(const std::string& path, const DiskState& known, const Hash128& found) {

@@ -94,8 +94,35 @@ TEST_F(LargeDirectoryTest, APeerThatWasAwayGetsTheDeletionsInSlices) {
   };
   farm_.link(0, 1);
   settle();
-  EXPECT_EQ(most, 512u);
+  EXPECT_EQ(most, 256u);
   EXPECT_FALSE(disk(1).app_stat("d"));
+}
+
+// Each attempt would hold up all deletions below it.
+TEST_F(LargeDirectoryTest, APeerDoesNotKeepTryingItWhileItsFilesAreGoing) {
+  make_directory("d");
+  for (int n = 0; n < 5000; ++n) farm_.upload(0, paths_.emplace_back("d/" + std::to_string(n)), "");
+  settle();
+  farm_.cut(0, 1);
+  remove_from_disk();
+  farm_.observe(0, "d");
+  while (kind_of("d") == Kind::directory) farm_.advance(1);
+  ReplicaFarm::Machine& peer = farm_.machines[1];
+  peer.slow = true;
+  farm_.link(0, 1);
+  std::size_t attempts = 0;
+  for (int round = 0; round < 200 && disk(1).app_stat("d"); ++round) {
+    farm_.advance(20);
+    for (int jobs = 0; jobs < 256 && !peer.done.empty(); ++jobs) {
+      const FileDone done = std::move(peer.done.front());
+      peer.done.pop_front();
+      const auto* result = std::get_if<ApplyResult>(&done.outcome);
+      attempts += result && result->outcome == ApplyResult::Outcome::not_empty;
+      farm_.feed(1, done);
+    }
+  }
+  EXPECT_FALSE(disk(1).app_stat("d"));
+  EXPECT_LE(attempts, 1u);
 }
 
 // The index orders such paths by their hashes.
@@ -261,6 +288,57 @@ TEST_F(LargeDirectoryTest, TheScanAfterACrashBetweenSlicesRemovesTheRest) {
     EXPECT_FALSE(disk(n).app_stat("d"));
     EXPECT_EQ(counts(n).open_conflicts, 0u);
   }
+}
+
+// On the peer, many deletions wait for one sync. Its jobs never end.
+class ManyWaitingTasksTest : public LargeDirectoryTest {
+ protected:
+  static constexpr std::size_t kTasks = 1500;
+
+  ManyWaitingTasksTest() {
+    farm_.configure = [](std::size_t, ReplicaOptions& options) {
+      options.folders[1].durability = DurabilityMode::strict;
+    };
+    farm_.restart(1);
+    farm_.feed(1, ScanFinished{1});
+    farm_.link_all();
+    disk(0).app_make_directory("private");
+    farm_.observe(0, "private");
+    for (std::size_t n = 0; n < kTasks; ++n)
+      farm_.upload(0, paths_.emplace_back(std::to_string(n)), "");
+    settle();
+    peer().never_syncs = peer().stalls = true;
+    remove_from_disk();
+    for (const std::string& path : paths_) farm_.observe(0, path);
+    settle();
+  }
+  ReplicaFarm::Machine& peer() { return farm_.machines[1]; }
+  void sync() {
+    peer().kv->make_durable();
+    farm_.feed(1, Durable{peer().kv->durable()});
+  }
+};
+
+TEST_F(ManyWaitingTasksTest, BeginTheirJobsInSlices) {
+  ASSERT_TRUE(peer().stalled_applies.empty());
+  sync();
+  EXPECT_GT(peer().stalled_applies.size(), 0u);
+  EXPECT_LE(peer().stalled_applies.size(), kTasks / 2);
+  EXPECT_LE(replica(1).next_tick_ms(), farm_.now_ms + 1);
+  for (int ticks = 0; ticks < 6; ++ticks) farm_.advance(1);
+  EXPECT_EQ(peer().stalled_applies.size(), kTasks);
+}
+
+TEST_F(ManyWaitingTasksTest, ANewFileStaysBehindTheChmodOfItsDirectory) {
+  disk(0).app_chmod("private", 0700);
+  farm_.observe(0, "private");
+  settle();
+  sync();
+  farm_.upload(0, "private/new", "secret");
+  for (int ticks = 0; ticks < 10; ++ticks) farm_.advance(1);
+  sync();
+  ASSERT_EQ(peer().stalled_applies.size(), kTasks + 2);
+  EXPECT_EQ(std::get<ApplyJob>(peer().stalled_applies.back().work).request.path, "private/new");
 }
 
 class ManyLocalChangesTest : public ::testing::Test {
