@@ -43,7 +43,7 @@ class Vitals:
     def __init__(self, node):
         self.failed_checks = 0
         self.anonymous_bytes = 0
-        self._node = node
+        self.node = node
         self._stopped = threading.Event()
         self._thread = threading.Thread(target=self._watch, daemon=True)
         self._thread.start()
@@ -51,8 +51,8 @@ class Vitals:
     def _watch(self):
         while not self._stopped.wait(SAMPLE_S):
             for check in ("/healthz", "/readyz?peek"):
-                self.failed_checks += self._node.http(check)[0] != 200
-            used = usage.anonymous_bytes(self._node.process.pid)
+                self.failed_checks += self.node.http(check)[0] != 200
+            used = usage.anonymous_bytes(self.node.process.pid)
             self.anonymous_bytes = max(self.anonymous_bytes, used)
 
     def stop(self):
@@ -82,6 +82,10 @@ class Removal(Row):
     def remove(self, directory, elsewhere):
         subprocess.run(["rm", "-rf", directory], check=True)
 
+    def prepare(self, contestant):
+        """Runs before the measurement. Returns the nodes that have to stay ready."""
+        return contestant.cluster.nodes
+
     def measure(self, bench, contestant, run):
         nodes = contestant.cluster.nodes
         library = pathlib.Path(bench.stages.binaries["syncline"]) / "loop-meter.so"
@@ -89,6 +93,7 @@ class Removal(Row):
             raise Failed(f"{library} is missing: build the target loop-meter")
         meters = [LoopMeter(node, library) for node in nodes]
         self._fill_and_start(contestant)
+        serving = self.prepare(contestant)
         for meter in meters:
             meter.reset()
         vitals = [Vitals(node) for node in nodes]
@@ -104,7 +109,7 @@ class Removal(Row):
             "s": ended - started,
             "step_ms": meters[0].longest_ms(),
             "peer_step_ms": meters[1].longest_ms(),
-            "checks_failed": sum(each.failed_checks for each in vitals),
+            "checks_failed": sum(each.failed_checks for each in vitals if each.node in serving),
             "cpu": contestant.cpu() - cpu,
             "rss": max(each.anonymous_bytes for each in vitals),
         }
@@ -154,4 +159,33 @@ class MillionRemovalAtOnce(RemovalAtOnce):
         return self.sizes.million
 
 
-ROWS = (Removal, RemovalAtOnce, MillionRemoval, MillionRemovalAtOnce)
+class RemovalCatchUp(Removal):
+    """The peer was down during the removal, so it gets the deletions as fast as it can take them.
+
+    It is rightly not ready meanwhile, so only the other server's health checks count.
+    """
+
+    name = "removal-catch-up"
+
+    def title(self):
+        return f"a server comes back after `rm -rf` of {self.files():,} files"
+
+    def prepare(self, contestant):
+        writer, peer = contestant.cluster.nodes
+        contestant.stop_node(peer)
+        super().remove(writer.folder / "huge", None)
+        wait_until(
+            lambda: writer.status()["folders"][0]["files"] == 1,
+            "the deletions are published",
+            self.sizes.row_s,
+            interval=0.5,
+        )
+        contestant.settle(self.sizes.row_s)
+        contestant.start_node(peer)
+        return [writer]
+
+    def remove(self, directory, elsewhere):
+        """prepare() has done that."""
+
+
+ROWS = (Removal, RemovalAtOnce, RemovalCatchUp, MillionRemoval, MillionRemovalAtOnce)
