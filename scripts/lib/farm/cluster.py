@@ -1,6 +1,5 @@
 """Syncline nodes as processes: made, joined, started, killed, cut off and looked at."""
 import contextlib
-import contextlib
 import json
 import os
 import pathlib
