@@ -87,6 +87,11 @@ class Install(containers.ServerTest):
         self.assertIn(found, server.run("! systemctl status syncline"))
         server.run("systemctl start syncline; systemctl is-active synclined")
 
+    def assert_has_the_alert_program(self, server, prefix):
+        """alert_test.py shows that it delivers."""
+        said = server.run(f"! runuser -u mail -- {prefix}/libexec/syncline/alert webhook")
+        self.assertIn("alert: too few arguments", said)
+
     def test_the_first_five_minutes_take_less_than_one(self):
         web1, web2 = self.fresh("web1", "web2")
         web1.run(FIFTY_FILES)
@@ -224,6 +229,7 @@ class Install(containers.ServerTest):
         self.assert_syncs(web2, web1)
         self.assertEqual("", web2.run("dpkg --verify syncline"))
         web2.run(HAS_FIREWALL_PROFILES)
+        self.assert_has_the_alert_program(web2, "/usr")
 
     def test_the_tarball_on_debian_13(self):
         web1, web2 = servers = self.debian_12_and_13()
@@ -232,6 +238,7 @@ class Install(containers.ServerTest):
         reader.follow(FIRST_STEPS_WITHOUT_APT_ON_WEB2)
         self.assert_syncs(web2, web1)
         self.assert_short_name_finds_the_service(web2)
+        self.assert_has_the_alert_program(web2, "/usr/local")
 
     def remove_what_stays(self, server, advice):
         """Types the commands that a removal has printed. Only the site's own lines may remain."""
@@ -280,6 +287,7 @@ class Install(containers.ServerTest):
         web2.run(f"{RPM} -e syncline; ! systemctl is-active synclined")
         web2.run(f"{RPM} -i syncline-*.rpm; {RPM} --verify syncline")
         web2.run(HAS_FIREWALL_PROFILES)
+        self.assert_has_the_alert_program(web2, "/usr")
         self.assert_syncs(web2, web1)
         self.remove_what_stays(web2, web2.run(f"{RPM} -e syncline"))
         web2.run("test -s /srv/uploads/50.jpg")
