@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "protocol/ignore.h"
 #include "protocol/path_reason.h"
 
 namespace syncline {
@@ -70,8 +71,12 @@ void withhold_wait_reason(std::string& line) {
     withhold(line);
 }
 
-std::string_view public_text_of(Error::Code code) {
-  switch (code) {
+std::string public_text_of(const Error& error) {
+  // An application must tell this refusal from the others, because no retry can cure it.
+  const std::string is_ignored = fmt::format("is ignored by {}", kIgnoreFile);
+  if (error.code == Error::Code::refused && error.message.ends_with(": " + is_ignored))
+    return "the path " + is_ignored;
+  switch (error.code) {
     case Error::Code::not_found:
       return "this server has no such folder or path";
     case Error::Code::invalid:
@@ -90,8 +95,8 @@ std::string_view public_text_of(Error::Code code) {
 
 Result<ControlReply> public_view(Result<ControlReply> answer) {
   if (!answer) {
-    const Error::Code code = answer.error().code;
-    return fail(code, fmt::format("{}; {}", public_text_of(code), kWhereDetailsAre));
+    const Error& error = answer.error();
+    return fail(error.code, fmt::format("{}; {}", public_text_of(error), kWhereDetailsAre));
   }
   if (auto* status = std::get_if<StatusReply>(&*answer))
     withhold_status(*status);

@@ -59,6 +59,15 @@ TEST(PublicView, AnErrorKeepsOnlyItsCode) {
   EXPECT_THAT(answer.error().message, Not(HasSubstr(kSecret)));
 }
 
+TEST(PublicView, AnIgnoredPathIsToldFromOtherRefusals) {
+  const std::string ignored =
+      shown(fail(Error::Code::refused, "salary: is ignored by .synclineignore"));
+  EXPECT_THAT(ignored, HasSubstr("is ignored by .synclineignore"));
+  EXPECT_THAT(ignored, Not(HasSubstr(kSecret)));
+  EXPECT_THAT(shown(fail(Error::Code::refused, "the folder is stopped")),
+              Not(HasSubstr("ignored")));
+}
+
 TEST(PublicView, AnyOtherReplyIsRefused) { EXPECT_FALSE(public_view(ConflictsReply{})); }
 
 }  // namespace
