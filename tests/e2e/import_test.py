@@ -311,5 +311,17 @@ class Oracle(e2e_case.ClusterTest):
         )
 
 
+class Limits(e2e_case.ClusterTest):
+    nodes = 0
+
+    def test_more_rules_than_fit_an_ignore_file(self):
+        rules = self.farm.directory / "rules"
+        rules.write_text("".join(f"{n}{300 * 'x'}\n" for n in range(900)))
+        job = f"rsync -a --exclude-from={rules} web1:/srv/u/ /srv/u/"
+        done = self.farm.syncline("import", "--client", job)
+        self.assertEqual(1, done.returncode, done.stderr)
+        self.assertIn("the list of rules: longer than", done.stdout + done.stderr)
+
+
 if __name__ == "__main__":
     e2e_case.main()

@@ -214,9 +214,12 @@ void check_rules(const ImportFolder& folder, ImportResult& result) {
   const auto rules =
       IgnoreRules::parse(fmt::format("{}\n", fmt::join(folder.rules, "\n")), folder.path);
   for (const auto* list : {&rules.problems(), &rules.warnings()})
-    for (const auto& [line, text] : *list)
-      result.ambiguities.push_back(printable(
-          fmt::format("{}: the rule \"{}\": {}", folder.name, folder.rules.at(line - 1), text)));
+    for (const auto& [line, text] : *list) {
+      const bool is_one_rule = line > 0 && line <= folder.rules.size();
+      const std::string what =
+          is_one_rule ? "the rule \"" + folder.rules[line - 1] + '"' : "the list of rules";
+      result.ambiguities.push_back(printable(fmt::format("{}: {}: {}", folder.name, what, text)));
+    }
 }
 
 }  // namespace
