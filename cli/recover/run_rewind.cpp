@@ -10,6 +10,8 @@
 #include "cli/recover/losses.h"
 #include "cli/recover/rewind_report.h"
 #include "cli/system.h"
+#include "cli/table.h"
+#include "protocol/limits.h"
 #include "protocol/text/local_time.h"
 #include "protocol/text/plural.h"
 
@@ -78,6 +80,15 @@ int report_incomplete(const RewindReply& reply) {
                      shell_word(folder + reply.failures.front().path)});
 }
 
+// The node would close the connection without a word.
+Status check_size_of_paths(const RewindRequest& request) {
+  if (encode_request(request).size() <= limits::control_line_bytes) return {};
+  return fail(Error::Code::invalid,
+              fmt::format("one command takes at most {} of paths, with their folder's directory; "
+                          "use a pattern, or xargs -n 1000",
+                          human_size(limits::control_line_bytes)));
+}
+
 // Asks the user if the node says so. Returns the request that carries the plan out.
 Result<RewindRequest> confirm_plan(const Context& context, RewindOptions options,
                                    const RewindReply& plan) {
@@ -85,12 +96,13 @@ Result<RewindRequest> confirm_plan(const Context& context, RewindOptions options
   const bool asks = plan.plan.asks && !options.yes;
   // A plan without changes needs no question, but must not turn into one with changes unseen.
   if (asks || (!options.yes && !plan.has_work())) request.plan = plan.plan.token;
-  if (asks) show_rewind(context, request, plan);
   request.paths = plan.paths;
   if (!plan.server.empty()) {
     request.folder = plan.folder;
     request.server = plan.server;
   }
+  if (const Status fits = check_size_of_paths(request); !fits) return tl::unexpected(fits.error());
+  if (asks) show_rewind(context, request, plan);
   if (asks) return confirm("Apply these changes on all servers?").map([&] { return request; });
   std::string text;
   for (const PlanWarning& warning : plan.plan.warnings)
@@ -108,6 +120,7 @@ int run_rewind(const Context& context, RewindOptions options) {
   RewindRequest& request = options.request;
   request.all = request.dry_run;
   if (!request.paths.empty()) request.path = request.paths.front().path;  // for an older node
+  if (const Status fits = check_size_of_paths(request); !fits) return failed(fits.error());
   RewindRequest trial = request;
   trial.dry_run = true;
   auto reply = follow_rewind(context, trial, 0);

@@ -123,6 +123,14 @@ class Restoring(SearchTest):
         backwards = ("--deleted-from", "1m", "--deleted-until", "2m")
         self.assertIn("ends before it begins", self.said("restore", "uploads", *backwards))
 
+    def test_more_paths_than_fit_a_request_are_refused_in_words(self):
+        directory = "/".join(3 * [250 * "d"])
+        (self.node.folder / directory).mkdir(parents=True)
+        paths = [f"{directory}/{n:04}" for n in range(1_340)]  # they fit only while relative
+        self.upload_and_delete(self.node.folder, *paths)
+        for typed in (paths, [self.node.folder / path for path in paths]):
+            self.assert_refused(self.node.cli("restore", *typed), 1, "MiB of paths")
+
     def test_a_pattern_is_restored_in_every_folder_that_has_a_history(self):
         media, sessions = (self.node.folder.with_name(name) for name in ("media", "sessions"))
         for node in self.farm.nodes:
