@@ -242,6 +242,24 @@ class Actions(PageTest):
         self.confirm(r"To revert\n1 file", "good", DONE)
         self.assert_disks({**kept, "final.txt": b"draft"})
 
+    def test_the_search_finds_a_path_that_only_one_folder_has(self):
+        first = self.farm.nodes[0]
+        media = self.add_folder(first, "media")
+        for path in (first.folder / "u7/a.jpg", media / "u8/b.jpg"):
+            path.parent.mkdir()
+            path.write_bytes(b"picture")
+            self.until(lambda: first.cli("wait", path).returncode == 0, "the file is published")
+            path.unlink()
+        self.open(first)
+        self.shows("#deleted", r"(?s)(?=.*uploads/u7/a.jpg)(?=.*media/u8/b.jpg)")
+        for search, found in (
+            ("/u7/a.jpg", "uploads/u7/a.jpg"),
+            ("/u8/b.jpg", "media/u8/b.jpg"),
+            (str(first.folder / "u7"), "uploads/u7/a.jpg"),
+        ):
+            self.browser.enter("deleted-search", search)
+            self.shows("#deleted", rf"\A{found}\s[^/]*\Z")
+
     def test_a_killed_rewind_is_unknown_and_then_shown(self):
         first, second, third = self.farm.nodes
         video = os.urandom(4 << 20)

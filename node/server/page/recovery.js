@@ -64,8 +64,11 @@ function deletedPattern(search) {
 
 const deletedList = new PagedList("deleted", async (offset) => {
   const pattern = deletedPattern($("deleted-search").value.trim());
-  const pages = await Promise.all(
-    latestStatus.folders.map(({name}) => ask("deleted", {folder: name, pattern, recent: true})));
+  // The first reply names the folders in which the pattern has a meaning, and is for the first one.
+  const first = await ask("deleted", {pattern, recent: true});
+  const others =
+    first.folders.slice(1).map((folder) => ask("deleted", {folder, pattern, recent: true}));
+  const pages = [first, ...await Promise.all(others)];
   const files = pages.flatMap((page) => page.files).sort((a, b) => b.time.localeCompare(a.time));
   const since = pages.map((page) => page.since).filter(Boolean).sort().at(-1);
   const nothing = since ? `No ${pattern ? "such " : ""}file was deleted since ${moment(since)}.`
