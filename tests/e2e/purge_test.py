@@ -146,6 +146,14 @@ class Purge(e2e_case.ClusterTest):
         self.one.command("restore", "scan.jpg")
         self.assertIn(b"another scan", (self.folder / "scan.jpg").read_bytes())
 
+    def test_a_test_file_of_lb_check_is_not_traced(self):
+        probe = "syncline-check-0123abcd-1.bin"
+        self.write({"contract.pdf": SECRET})
+        self.rename("contract.pdf", probe)
+        self.delete(probe)
+        self.assertEqual(ERASED, self.assert_erased(probe))
+        self.assertEqual({"contract.pdf"}, self.past_paths())
+
     def test_the_past_of_other_files_stays(self):
         self.write({"prices": b"the first prices", "bob.png": b"his photo", "tmp/x": b"a draft"})
         self.write({"prices": SECRET, "bob.png": b"a default picture"})

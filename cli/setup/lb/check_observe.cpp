@@ -12,6 +12,7 @@
 #include "cli/setup/lb/site.h"
 #include "cli/site_files.h"
 #include "protocol/address.h"
+#include "protocol/check_files.h"
 #include "protocol/limits.h"
 
 namespace syncline {
@@ -101,7 +102,7 @@ class SiteProber {
     std::string server;
   };
 
-  std::string random_name() { return fmt::format("syncline-check-{:08x}.bin", random_()); }
+  std::string random_name() { return fmt::format("{}{:08x}.bin", kCheckFilePrefix, random_()); }
 
   // Stops after the first upload if that cannot be read by its name: it may be hard to remove.
   void probe_by_upload() {
@@ -127,7 +128,8 @@ class SiteProber {
                                      const std::string& directory) {
     LbProbe probe;
     // The same names each time, because every node remembers a purged path for ever.
-    probe.name = fmt::format("syncline-check-{:.8}-{}.bin", to_hex(o_.member->status.id), written_);
+    probe.name =
+        fmt::format("{}{:.8}-{}.bin", kCheckFilePrefix, to_hex(o_.member->status.id), written_);
     probe.stored_as = directory + probe.name;
     probe.folder = folder;
     probe.root = root;
