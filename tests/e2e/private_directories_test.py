@@ -345,5 +345,33 @@ class PrivateDirectories(SiteTest):
         self.assertEqual("newer\n3\n", self.site("cat uploads/2026/*"))
 
 
+class PurgeBesideClosedDirectories(SiteTest):
+    def purge(self, path):
+        self.site("echo secret >passport.jpg", self.one.folder)
+        self.one.command("wait", self.one.folder / "passport.jpg", "--strict")
+        (self.one.folder / "passport.jpg").unlink()
+        return self.one.cli("history", "purge", path, "--yes")
+
+    def test_lost_and_found_and_mounts_are_no_part_of_the_folder(self):
+        needs.own_mounts()
+        self.begin()
+        self.root("mkdir -m 700 lost+found; mkdir videos", self.two.folder)
+        self.root("mount -t tmpfs none videos", self.two.folder)
+        self.addCleanup(self.root, "umount -l videos", self.two.folder)
+        self.assertEqual("erased on all servers", self.purge("passport*").stdout.split("\n")[0])
+
+    def test_a_directory_that_may_have_a_match_is_named_whatever_its_rule(self):
+        self.begin()
+        self.root("mkdir -m 700 backups; echo secret >backups/passport.jpg", self.two.folder)
+        for rule in ("", "/backups", "/backups/"):
+            self.site(f"echo '{rule}' >.synclineignore", self.one.folder)
+            self.two.command("wait", self.two.folder / ".synclineignore")
+            done = self.purge("passport*")
+            self.assert_refused(done, 1, "web2 (it cannot search backups in its folder)")
+            self.assertNotIn("delete", done.stderr)
+        self.assert_refused(self.purge("/b*/passport*"), 1, "cannot search backups")
+        self.assertEqual(0, self.purge(self.one.folder / "passport*").returncode)
+
+
 if __name__ == "__main__":
     e2e_case.main()

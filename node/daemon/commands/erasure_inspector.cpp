@@ -66,17 +66,18 @@ Remainder find_former_history(const std::vector<std::string>& former, const std:
   return {};
 }
 
-// Runs on a worker. Returns a file at or below the path, or a path that cannot be examined, or "".
+// Runs on a worker. Returns a file at or below the path, or a path that cannot be examined with a
+// '/' appended, or "".
 std::string first_file_on_disk(FileSystem& fs, const std::string& top) {
   for (std::vector<std::string> paths{top}; !paths.empty();) {
     std::string path = std::move(paths.back());
     paths.pop_back();
     const auto stat = fs.stat(path);
-    if (stat ? stat->type == FileType::file : stat.error().code != Error::Code::not_found)
-      return path;
+    if (!stat && stat.error().code != Error::Code::not_found) return path + '/';
+    if (stat && stat->type == FileType::file) return path;
     if (!stat || stat->type != FileType::directory) continue;
     const auto items = fs.list(path);
-    if (!items) return path;
+    if (!items) return path + '/';
     for (const DirectoryItem& item : *items) paths.push_back(path + '/' + item.name);
   }
   return {};
@@ -144,9 +145,12 @@ void ErasureInspector::inspect_pattern(const ErasureQuery& purge, Done done) {
   const auto judge = [this, id = purge.folder, done](const std::vector<std::string>& found) {
     searched_.reset();
     const auto ignored = std::ranges::find_if(found, [&](const std::string& path) {
-      return !path.empty() && is_ignored_as(id, path, Kind::file);
+      return !path.ends_with('/') && is_ignored_as(id, path, Kind::file);
     });
     if (ignored != found.end()) return done({What::ignored_copy, *ignored});
+    const auto closed =
+        std::ranges::find_if(found, [](const std::string& path) { return path.ends_with('/'); });
+    if (closed != found.end()) return done({What::ignored_copy, *closed});
     done({found.size() < kMaxUnsyncedMatches ? What::nothing : What::unfinished});
   };
   scheduler_.run("", Priority::ordinary, search, judge);

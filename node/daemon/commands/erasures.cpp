@@ -15,6 +15,10 @@ namespace {
 constexpr std::size_t kMaxPurgeJobs = 16;
 constexpr std::uint64_t kPurgePlanLifetimeMs = 3'600'000;
 
+bool is_unsearched_place(const Remainder& remainder) {
+  return remainder.what == Remainder::What::ignored_copy && remainder.path.ends_with('/');
+}
+
 // The advice is this node's own, so that a peer cannot choose a command.
 std::string remainder_text(const Remainder& remainder) {
   const std::string& path = remainder.path;
@@ -39,6 +43,9 @@ std::string remainder_text(const Remainder& remainder) {
     case Remainder::What::recovery_copy:
       return "delete the recovery copy " + path;
     case Remainder::What::ignored_copy:
+      if (path == "/") return "it cannot search its folder";
+      if (is_unsearched_place(remainder))
+        return "it cannot search " + path.substr(0, path.size() - 1) + " in its folder";
       return "an ignore rule keeps " + path + " in its folder; delete that file there";
   }
   return "it is still working on the purge";
@@ -65,6 +72,20 @@ bool may_close_by_itself(const PurgeRun::Gap& gap) {
   using Why = PurgeRun::Gap::Why;
   return gap.why == Why::silent || gap.why == Why::unsettled ||
          (gap.why == Why::remainder && gap.remainder.what == Remainder::What::unfinished);
+}
+
+// `places` names the members of the gaps, each with its cause.
+std::string unerased_text(const std::vector<PurgeRun::Gap>& gaps,
+                          const std::vector<std::string>& places) {
+  if (std::ranges::all_of(gaps, is_unsearched_place, &PurgeRun::Gap::remainder))
+    return fmt::format(
+        "the purge was sent, but copies may remain on {}; look for them there yourself",
+        fmt::join(places, ", "));
+  return fmt::format(
+      "not erased yet on {}; {}, and run this command again", fmt::join(places, ", "),
+      std::ranges::all_of(gaps, may_close_by_itself)
+          ? "the purge goes on by itself; wait until `syncline status` shows no backlog"
+          : "fix that");
 }
 
 const char* relation_text(PurgeSelection::Relation relation) {
@@ -178,6 +199,11 @@ Result<PurgeTarget> Erasures::target_of(const PurgeRequest& request) const {
     return fail(
         Error::Code::invalid,
         "this server has several folders; say with --folder to which one the pattern applies");
+  if (const auto known_in = paths_.folders_knowing(request.folder, request.path);
+      known_in.size() > 1)
+    return fail(Error::Code::invalid,
+                fmt::format("{} is known in the folders {}; say with --folder which one you mean",
+                            request.path, fmt::join(known_in, ", ")));
   // An archive must keep what a hostile member has renamed. And ransomware renames its victims, so
   // that a purge of its files would erase the originals.
   const bool trusts_renames = !traits_of(members_.all().front()).archive &&
@@ -305,12 +331,7 @@ void Erasures::add_result(const PurgeRun& run, PurgeReply& reply) const {
   }
   reply.archives = members_.other_archives();
   if (reply.archives.empty() && gaps.size() == reply.absent.size()) return;
-  if (!gaps.empty())
-    parts.push_back(fmt::format(
-        "not erased yet on {}; {}, and run this command again", fmt::join(places, ", "),
-        std::ranges::all_of(gaps, may_close_by_itself)
-            ? "the purge goes on by itself; wait until `syncline status` shows no backlog"
-            : "fix that"));
+  if (!gaps.empty()) parts.push_back(unerased_text(gaps, places));
   if (!reply.archives.empty()) {
     const std::string& pattern = reply.pattern;
     std::string typed;  // without what with_only_stars() has added

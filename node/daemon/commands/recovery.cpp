@@ -23,6 +23,15 @@ static std::vector<std::string> scopes_of_order(const HistoryOrder& order) {
   return {scopes.begin(), scopes.end()};
 }
 
+// Returns why this server cannot restore files in the folder, or "".
+static std::string why_cannot_restore(const RecoveryContext& context, FolderId id) {
+  if (!context.driver.replica().folder_stopped(id).empty())
+    return "the folder is paused or stopped on this server";
+  const LocalFolder* folder = context.folders.find(id);
+  const bool is_receive_only = folder && folder->home.settings.mode == FolderMode::receive_only;
+  return is_receive_only ? "the folder is receive-only on this server" : "";
+}
+
 Recovery::Recovery(const RecoveryContext& context, const RewindRequest& request,
                    PinnedRecovery pinned)
     : context_(context),
@@ -34,6 +43,10 @@ Recovery::Recovery(const RecoveryContext& context, const RewindRequest& request,
   if (parts_.size() == 1) {
     pinned_.reply.folder = context_.folders.name_of(parts_.front().order.folder);
     pinned_.reply.path = parts_.front().order.path;
+  } else {
+    for (Part& part : pinned_.parts)
+      part.why_read_only = why_cannot_restore(context_, part.order.folder);
+    parts_ = pinned_.parts;
   }
   if (request_.dry_run) request_.plan.clear();
   if (!request_.plan.empty()) began_ = plan_began(request_.plan, current_time().wall_ms);
@@ -74,8 +87,10 @@ std::optional<HistoryOrder> Recovery::order_for(const Part& part) const {
   using What = HistoryOrder::What;
   HistoryOrder order = part.order;
   order.began = began_;
-  order.dry_run = phase_ != Phase::writing;
-  order.lists_all = phase_ == Phase::planning && request_.dry_run && request_.all;
+  // A dry run tells whether it matters that this server cannot write to the folder.
+  const bool can_write = part.why_read_only.empty();
+  order.dry_run = phase_ != Phase::writing || !can_write;
+  order.lists_all = phase_ == Phase::planning && request_.dry_run && request_.all && can_write;
   bool is_needed = order.what != What::check;
   if (phase_ == Phase::measuring) is_needed = part.needs_measuring;
   if (phase_ == Phase::planning) is_needed &= request_.dry_run || !request_.plan.empty();
@@ -86,32 +101,62 @@ std::optional<HistoryOrder> Recovery::order_for(const Part& part) const {
   return is_needed ? std::optional(std::move(order)) : std::nullopt;
 }
 
+// Starts the part's run if it has none yet. Returns null if the part has no run in this phase.
+Result<const HistoryView*> Recovery::run_for(Part& part) {
+  Replica& replica = context_.driver.replica();
+  if (run_ == 0) {
+    auto order = order_for(part);
+    if (!order || !part.why_skipped.empty()) return nullptr;
+    const auto run = replica.start_history(*std::move(order), current_time());
+    if (!run) return tl::unexpected(run.error());
+    run_ = *run;
+    context_.driver.post(Tick{});
+  }
+  const HistoryView* view = replica.history_state(run_);
+  if (!view) return fail(Error::Code::io, "Syncline no longer knows this request; see its log");
+  if (!view->error) return view;
+  // A run that has started refuses only for lack of a history, and before it changes anything.
+  const Error& error = *view->error;
+  if (parts_.size() == 1 || error.code != Error::Code::refused) return tl::unexpected(error);
+  part.why_skipped = error.message + (error.time_ms == 0 ? "" : ' ' + iso8601({error.time_ms}));
+  return nullptr;
+}
+
 // Returns true once the phase has had its run for every part, or one has failed.
 bool Recovery::advance_runs() {
-  Replica& replica = context_.driver.replica();
   for (; part_ < parts_.size() && !error_; ++part_, run_ = 0) {
     if (has_lines()) return false;
-    if (run_ == 0) {
-      auto order = order_for(parts_[part_]);
-      if (!order) continue;
-      const auto run = replica.start_history(*std::move(order), current_time());
-      if (!run) error_ = run.error();
-      if (!run) break;
-      run_ = *run;
-      context_.driver.post(Tick{});
-    }
-    const HistoryView* view = replica.history_state(run_);
-    error_ = view ? view->error
-                  : Error{Error::Code::io, "Syncline no longer knows this request; see its log"};
-    if (error_ && error_->code == Error::Code::not_found && parts_[part_].arguments.size() == 1)
-      error_ = with_hint(*error_, parts_[part_].arguments.front());
-    if (error_) break;
+    Part& part = parts_[part_];
+    const auto run = run_for(part);
+    if (!run) take_error(part, run.error());
+    if (!part.why_skipped.empty()) report_skipped(part);
+    const HistoryView* view = run.value_or(nullptr);
+    if (!view) continue;
     began_ = view->began;
     if (!view->over && view->order.lists_all && view->has_many_lines()) take_lines(*view);
     if (!view->over) return false;
-    take_result(parts_[part_], *view);
+    take_result(part, *view);
   }
   return true;
+}
+
+void Recovery::take_error(const Part& part, Error error) {
+  if (parts_.size() > 1)
+    error.message = fmt::format("in the folder {} (to search only one, add --folder): {}",
+                                context_.folders.name_of(part.order.folder), error.message);
+  const bool is_miss = error.code == Error::Code::not_found && part.arguments.size() == 1;
+  error_ = is_miss ? with_hint(std::move(error), part.arguments.front()) : std::move(error);
+}
+
+// end_phase() drops the refusal of an argument that has selected something in another folder.
+void Recovery::report_skipped(const Part& part) {
+  if (phase_ != Phase::planning && phase_ != Phase::writing) return;
+  reply_.plan.warnings.push_back(
+      {"skipped_folder",
+       fmt::format("the folder {} was not searched: {}",
+                   context_.folders.name_of(part.order.folder), part.why_skipped)});
+  for (const PinnedRecovery::Argument& argument : part.arguments)
+    refuse(part, argument, part.why_skipped);
 }
 
 bool Recovery::has_lines() const {
@@ -143,18 +188,23 @@ void Recovery::take_result(Part& part, const HistoryView& view) {
     part.order.until_ms = view.mass_change_end_ms;
   if (phase_ != Phase::checking) take_targets(part, view);
   if (phase_ == Phase::measuring) return;
-  add_result(reply_, view, std::bind_front(&Recovery::shown, this, view.order.folder),
-             context_.members, context_.folders);
+  const ShownPath shown_path = std::bind_front(&Recovery::shown, this, view.order.folder);
+  if (!part.why_read_only.empty() && phase_ != Phase::checking)
+    add_unwritten(reply_, view, shown_path, part.why_read_only,
+                  context_.folders.name_of(view.order.folder));
+  else
+    add_result(reply_, view, shown_path, context_.members, context_.folders);
   // Their names come with advice for a break-in, which the return of a few files does not suggest.
   if (!view.order.targets.empty() || view.order.what == HistoryOrder::What::version)
     reply_.writers.clear();
+  if (phase_ == Phase::checking) return;
   // The confirmation leaves out the arguments that have selected nothing.
   const auto is_miss = [](const HistoryView::TargetResult& each) { return !each.miss.empty(); };
-  if (phase_ == Phase::planning &&
-      (view.targets.empty() || !std::ranges::all_of(view.targets, is_miss)))
+  part.has_selected = view.targets.empty() || !std::ranges::all_of(view.targets, is_miss);
+  if (phase_ == Phase::planning && part.has_selected)
     facts_ += fmt::format("{} {} {} {};", view.order.folder, view.order.at_ms,
                           to_hex(view.order.writer), to_hex(view.digest));
-  if (phase_ == Phase::writing) verify(view);
+  if (phase_ == Phase::writing && part.has_selected) verify(view);
 }
 
 // A hint costs many lookups, so only the first few refusals get one.
@@ -234,7 +284,8 @@ void Recovery::end_planning() {
     reply_.plan.asks |= request_.action == RewindRequest::Action::reject ||
                         (request_.action == RewindRequest::Action::rewind && reply_.has_work());
     for (const Part& part : parts_)
-      add_servers(reply_, context_.arrivals.servers_in_trouble(part.order.folder));
+      if (part.has_selected)
+        add_servers(reply_, context_.arrivals.servers_in_trouble(part.order.folder));
     phase_ = Phase::over;
   } else if (request_.plan.empty() || request_.plan == token) {
     reply_ = before_planning_;

@@ -42,7 +42,10 @@ class Recovery {
 
   bool has_versions();
   std::optional<HistoryOrder> order_for(const Part& part) const;
+  Result<const HistoryView*> run_for(Part& part);
   bool advance_runs();
+  void take_error(const Part& part, Error error);
+  void report_skipped(const Part& part);
   std::string shown(FolderId folder, const std::string& path) const;
   Error with_hint(Error miss, const PinnedRecovery::Argument& argument) const;
   void take_lines(const HistoryView& view);

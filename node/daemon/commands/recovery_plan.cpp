@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include <ranges>
+#include <algorithm>
 
 #include "node/daemon/commands/recent_deletions.h"
 #include "node/replica/base/entries.h"
@@ -146,16 +146,19 @@ Result<HistoryOrder> RecoveryPlanner::common_order(const RewindRequest& request)
   return order;
 }
 
-static PinnedRecovery::Argument argument_for(const std::string& typed, const Target& target) {
+// A pattern for all folders stays one, so that a confirmation names the skipped folders again.
+static PinnedRecovery::Argument argument_for(const std::string& typed, const Target& target,
+                                             bool is_everywhere) {
   const std::string& name = target.folder->home.name;
   std::string pinned = target.folder->path() + '/' + target.path;
+  const std::string top = is_everywhere ? "." : target.folder->path();
   if (!target.pattern.empty())
-    pinned = (target.pattern.starts_with('/') ? target.folder->path() : "") + target.pattern;
+    pinned = (target.pattern.starts_with('/') ? top : "") + target.pattern;
   return {typed, std::move(pinned),
           (target.path.empty() ? "the whole folder " : target.path + " in the folder ") + name};
 }
 
-// A pattern applies to every folder that could restore something, unless the request names one.
+// A pattern applies to every folder that is not disposable, unless the request names one.
 Status RecoveryPlanner::add_argument(const RewindRequest& request, const std::string& typed,
                                      const HistoryOrder& common, PinnedRecovery& pinned) const {
   using Action = RewindRequest::Action;
@@ -165,20 +168,24 @@ Status RecoveryPlanner::add_argument(const RewindRequest& request, const std::st
                                                          : Takes::path_or_wildcards;
   auto targets = paths_.pin_everywhere(request.folder, typed, takes);
   if (!targets) return tl::unexpected(targets.error());
-  const auto is_searched = [&](const Target& target) {
-    const FolderId id = target.folder->id();
-    return typed.find_first_of("*?[") != typed.npos && !target.pattern.empty() &&
-           driver_.replica().history_summary(id).since_ms &&
-           driver_.replica().folder_stopped(id).empty();
+  // Wildcards stay in a target's path only if the folder knows a file with that very name.
+  const bool is_path = typed.find_first_of("*?[") == typed.npos ||
+                       targets->front().path.find_first_of("*?[") != typed.npos;
+  const auto is_left_out = [&](const Target& target) {
+    return is_path || target.pattern.empty() ||
+           driver_.replica().is_disposable(target.folder->id());
   };
-  Status added = add_target(request, typed, targets->front(), common, pinned);
-  for (const Target& other : *targets | std::views::drop(1))
-    if (added && is_searched(other)) added = add_target(request, typed, other, common, pinned);
-  return added;
+  targets->erase(std::remove_if(std::next(targets->begin()), targets->end(), is_left_out),
+                 targets->end());
+  for (const Target& target : *targets) {
+    const Status added = add_target(request, typed, target, targets->size() > 1, common, pinned);
+    if (!added) return added;
+  }
+  return {};
 }
 
 Status RecoveryPlanner::add_target(const RewindRequest& request, const std::string& typed,
-                                   Target target, const HistoryOrder& common,
+                                   Target target, bool is_everywhere, const HistoryOrder& common,
                                    PinnedRecovery& pinned) const {
   const bool undeletes = request.action == RewindRequest::Action::undelete;
   const bool is_rewind = request.action == RewindRequest::Action::rewind;
@@ -201,7 +208,7 @@ Status RecoveryPlanner::add_target(const RewindRequest& request, const std::stri
   HistoryOrder& order = part->order;
   while (!is_at_or_below(target.path, order.path))
     order.path.resize(parent_path(order.path).size());
-  auto& argument = part->arguments.emplace_back(argument_for(typed, target));
+  auto& argument = part->arguments.emplace_back(argument_for(typed, target, is_everywhere));
   argument.is_known = target.pattern.empty() && paths_.is_known({target.folder, target.path});
   if (is_rewind) return {};
   if (request.version.empty()) order.targets.push_back({target.path, target.pattern});

@@ -18,6 +18,10 @@ struct PinnedRecovery {
     HistoryOrder order;
     std::vector<Argument> arguments{};
     bool needs_measuring = false;  // a first dry run finds the period that the order is to undo
+    bool has_selected = true;  // in its latest run; if not, trouble in the folder does not count
+    // These are only used in a request for several folders, in which the others go on.
+    std::string why_read_only{};  // why this server cannot write to the folder, or ""
+    std::string why_skipped{};    // why the folder's history cannot be searched, or ""
   };
   std::vector<Part> parts;  // one for each folder; not empty
   RewindReply reply;        // with the warnings and the refusals so far
@@ -52,7 +56,7 @@ class RecoveryPlanner {
   Status add_argument(const RewindRequest& request, const std::string& typed,
                       const HistoryOrder& common, PinnedRecovery& pinned) const;
   Status add_target(const RewindRequest& request, const std::string& typed, Target target,
-                    const HistoryOrder& common, PinnedRecovery& pinned) const;
+                    bool is_everywhere, const HistoryOrder& common, PinnedRecovery& pinned) const;
 
   ReplicaDriver& driver_;
   const Members& members_;

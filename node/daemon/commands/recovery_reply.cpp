@@ -106,6 +106,20 @@ void add_result(RewindReply& reply, const HistoryView& view, const ShownPath& sh
   add_guidance(reply, view, folders.name_of(view.order.folder));
 }
 
+void add_unwritten(RewindReply& reply, const HistoryView& view, const ShownPath& shown,
+                   const std::string& why, const std::string& folder) {
+  reply.failed +=
+      view.failed +
+      std::max<std::uint64_t>(view.restored + view.reverted + view.removed, view.changes.size());
+  std::vector<HistoryView::Line> changes = view.changes;
+  for (HistoryView::Line& line : changes) line.what = why;
+  add_shown_lines(reply.failures, changes, shown);
+  add_shown_lines(reply.failures, view.failures, shown);
+  if (!changes.empty())
+    reply.verdict.advice.push_back("for the folder " + folder +
+                                   ", run this command on a server that can write to it");
+}
+
 void add_unverified(RewindReply& reply, const std::string& path, std::string why) {
   ++reply.unverified;
   if (reply.unverified_paths.size() < limits::history_listed)

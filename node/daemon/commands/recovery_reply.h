@@ -16,6 +16,9 @@ void add_main_lines(RewindReply& reply, const HistoryView& view, const ShownPath
 // Adds all of a run that is over.
 void add_result(RewindReply& reply, const HistoryView& view, const ShownPath& shown,
                 const Members& members, const Folders& folders);
+// Adds a dry run in a folder to which this server cannot write. Its changes count as failures.
+void add_unwritten(RewindReply& reply, const HistoryView& view, const ShownPath& shown,
+                   const std::string& why, const std::string& folder);
 // An empty `path` stands for the folder.
 void add_unverified(RewindReply& reply, const std::string& path, std::string why);
 // Leaves out those that the reply has already.

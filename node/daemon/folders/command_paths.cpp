@@ -281,7 +281,8 @@ std::vector<std::string> CommandPaths::folders_knowing(const std::string& name,
   if (names_folder(name, given)) return names;
   for (const auto& f : folders_.all()) {
     if (f->home.removing) continue;
-    const auto place = folders_.locate(f->home.name, given);
+    const auto place = given.starts_with('/') ? locate_with_slash(f->home.name, given)
+                                              : folders_.locate(f->home.name, given);
     if (place && is_known(*place)) names.push_back(f->home.name);
   }
   return names;

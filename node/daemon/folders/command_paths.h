@@ -73,12 +73,13 @@ class CommandPaths {
                                         const std::string& as) const;
   // True if this node has a version, a tombstone or a past at the path.
   bool is_known(const Folders::Location& place) const;
+  // Returns the names of the folders that know `given`; none if it or `name` names a folder.
+  std::vector<std::string> folders_knowing(const std::string& name, const std::string& given) const;
 
  private:
   Result<Folders::Location> locate_with_slash(const std::string& name,
                                               const std::string& path) const;
   bool names_folder(const std::string& name, const std::string& given) const;
-  std::vector<std::string> folders_knowing(const std::string& name, const std::string& given) const;
   std::string known_form_of(LocalFolder* folder, const std::string& path) const;
   std::string hint_for(const std::string& name, const std::string& given) const;
   Result<Target> as_pattern(Target target, const std::string& given) const;
