@@ -486,8 +486,11 @@ std::size_t ChangeDetector::drain_watcher() {
     on_event(std::move(event));
   };
   const bool has_more = watcher_->drain(take, options().queues.events_at_once);
-  if (has_more) {
-    if (watcher_starting_) round_.progress = context_.scheduler.now();
+  if (has_more && watcher_starting_) round_.progress = context_.scheduler.now();
+  // While events keep coming, the watcher calls in every turn, and so adds one more drain to all
+  // later turns. That keeps the kernel's queue short, but must not make a turn ever longer.
+  constexpr std::size_t kMaxPlannedDrains = 8;
+  if (has_more && !RULE(planned_drains_are_limited, drains_planned_ >= kMaxPlannedDrains)) {
     ++drains_planned_;
     context_.scheduler.next_turn([this] {
       --drains_planned_;

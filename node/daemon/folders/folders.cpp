@@ -4,6 +4,7 @@
 #include <spdlog/spdlog.h>
 
 #include "node/folder/recovery/failed_sync.h"
+#include "node/folder/recovery/generations.h"
 #include "node/folder/recovery/tree_origin.h"
 #include "node/home/folder_directory.h"
 #include "node/home/folder_owner.h"
@@ -393,6 +394,9 @@ Result<ControlReply> Folders::add(const FolderAddRequest& request, const ChooseG
                 fmt::format("folder {}: {}", add->settings.path, marked.error().message));
   forgetting_.erase(add->id);
   forget_earlier_disk(driver_, add->id);
+  // Otherwise the new marker would make tree_origin() search the whole index for files on the disk.
+  if (tree_mark(driver_.index(), add->id) == TreeMark::known)
+    set_tree_mark(driver_.index(), add->id, TreeMark::none);
   // The id is saved first, because without it the next start would take the name's first
   // generation.
   const Status saved = save(&*add).and_then(

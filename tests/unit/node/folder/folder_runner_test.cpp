@@ -47,6 +47,7 @@ class FolderRunnerTest : public ::testing::Test {
       return open_file_system(path_);
     };
     options.key = &key_;
+    options.queues = queues_;
     options.scan_backlog = [this] { return replica_->path_table(1)->scan_backlog(); };
     options.slot = slot_;
     options.is_disposable = [this] { return is_disposable_; };
@@ -104,6 +105,7 @@ class FolderRunnerTest : public ::testing::Test {
   Executor executor_{2};
   FolderRunner* runner_ = nullptr;
   std::function<void(Event)> told_;
+  QueueLimits queues_;
   bool held_up_ = false, is_disposable_ = false;
   std::function<std::string(const std::string&)> forget_disk_;
   alignas(FolderRunner) unsigned char place_[sizeof(FolderRunner)];
@@ -117,6 +119,33 @@ TEST_F(FolderRunnerTest, AReadMayOutliveTheRunner) {
   destroy();
   go.set_value();
   done.get_future().wait();
+}
+
+class EventFloodTest : public FolderRunnerTest {
+ protected:
+  EventFloodTest() { queues_.events_at_once = 4; }
+};
+
+TEST_F(EventFloodTest, TheTurnsOfABusyLoopDoNotGrow) {
+  constexpr int kFiles = 2000;
+  for (int n = 1; n <= kFiles; ++n) std::ofstream(path_ + "/" + std::to_string(n)).close();
+  std::size_t in_turn = 0, most = 0;
+  told_ = [&](const Event& event) {
+    const auto* changed = std::get_if<PathsChanged>(&event);
+    if (changed == nullptr) return;
+    most = std::max(most, in_turn += changed->events.size());
+    if (std::ranges::count(changed->events, std::to_string(kFiles), &WatchEvent::path) > 0)
+      loop_.stop();
+  };
+  std::function<void()> other_work = [&] {
+    in_turn = 0;
+    std::this_thread::sleep_for(std::chrono::milliseconds(2));
+    loop_.post(other_work);
+  };
+  loop_.post(other_work);
+  loop_.run();
+  destroy();
+  EXPECT_LE(most, 16 * queues_.events_at_once);
 }
 
 TEST(ScanAgendaTest, AFullScanMakesUpForTheDirectoriesThatAreNotListed) {
