@@ -7,7 +7,7 @@ namespace syncline {
 
 // Stands where a JoinRequest has its version, and a JoinReply its format. Neither is ever 0.
 constexpr std::uint32_t kPreviewTag = 0;
-constexpr std::uint64_t kForgottenBeforeTag = 1;  // an extension of the answer
+constexpr std::uint64_t kForgottenBeforeTag = 1, kExcludedPathsTag = 2;  // extensions of the answer
 // Begins an answer with hashes. They are too many for an extension, so it has a form of its own.
 constexpr std::uint32_t kHashedPreviewTag = 0xffff'ffff;
 // The extensions of the query with the tags 1 and 2. They have no bytes.
@@ -37,6 +37,22 @@ Result<PreviewQuery> decode_preview_query(BytesView bytes) {
   return query;
 }
 
+// Returns one bit for each version, without the zero bytes at the end.
+static Bytes bitmap_of_excluded(const std::vector<PreviewVersion>& versions) {
+  Bytes bitmap;
+  for (std::size_t n = 0; n < versions.size(); ++n) {
+    if (!versions[n].is_excluded) continue;
+    bitmap.resize(n / 8 + 1);
+    bitmap.back() = static_cast<char>(static_cast<unsigned char>(bitmap.back()) | 1U << (n % 8));
+  }
+  return bitmap;
+}
+
+static void mark_excluded_versions(std::vector<PreviewVersion>& versions, BytesView bitmap) {
+  for (std::size_t n = 0; n < versions.size() && n / 8 < bitmap.size(); ++n)
+    versions[n].is_excluded = (static_cast<unsigned char>(bitmap[n / 8]) & 1U << (n % 8)) != 0;
+}
+
 Bytes encode_preview_answer(const PreviewAnswer& answer) {
   Writer w;
   w.u32(answer.hash_key ? kHashedPreviewTag : kPreviewTag);
@@ -48,13 +64,15 @@ Bytes encode_preview_answer(const PreviewAnswer& answer) {
     w.signed_varint(version.mtime_ns), w.varint(version.written_ms);
     if (answer.hash_key) w.id(version.hash);
   }
-  if (answer.forgotten_before_ms == 0) return w.take();
-  Writer time;
-  time.varint(answer.forgotten_before_ms);
   Writer fields;
-  fields.varint(kForgottenBeforeTag);
-  fields.bytes(time.data());
-  write_extensions(w, fields.data());
+  if (answer.forgotten_before_ms > 0) {
+    Writer time;
+    time.varint(answer.forgotten_before_ms);
+    fields.varint(kForgottenBeforeTag), fields.bytes(time.data());
+  }
+  if (const Bytes bitmap = bitmap_of_excluded(answer.versions); !bitmap.empty())
+    fields.varint(kExcludedPathsTag), fields.bytes(bitmap);
+  if (!fields.data().empty()) write_extensions(w, fields.data());
   return w.take();
 }
 
@@ -74,8 +92,9 @@ Result<PreviewAnswer> decode_preview_answer(BytesView bytes) {
   }
   for (Reader fields(read_trailing_extensions(r)); fields.ok() && fields.left() > 0;) {
     const std::uint64_t tag = fields.varint();
-    Reader field(fields.bytes(limits::extension_bytes));
-    if (tag == kForgottenBeforeTag) answer.forgotten_before_ms = field.varint();
+    const BytesView field = fields.bytes(limits::extension_bytes);
+    if (tag == kForgottenBeforeTag) answer.forgotten_before_ms = Reader(field).varint();
+    if (tag == kExcludedPathsTag) mark_excluded_versions(answer.versions, field);
   }
   if (!r.done()) return fail(Error::Code::invalid, "malformed answer to a dry run");
   return answer;

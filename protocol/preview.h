@@ -49,6 +49,7 @@ struct PreviewVersion {
   std::int64_t mtime_ns = 0;
   std::uint64_t written_ms = 0;  // since the Unix epoch
   Hash128 hash{};                // of a file's bytes or a symlink's target; see hash_key
+  bool is_excluded = false;      // the cluster's ignore rules match a file at this path
   bool operator==(const PreviewVersion&) const = default;
 };
 

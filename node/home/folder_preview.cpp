@@ -4,6 +4,7 @@
 
 #include "protocol/check.h"
 #include "protocol/limits.h"
+#include "protocol/subtree.h"
 #include "storage/disk/attributes.h"
 
 namespace syncline {
@@ -37,6 +38,9 @@ Status FolderPreview::visit(const std::string& path) {
         !rules_.excludes(child, item.type == FileType::directory))
       unvisited_.push_back(std::move(child));
   }
+  // The ignore file goes first, because its outcome decides whose rules apply to the others.
+  if (path.empty())
+    std::ranges::stable_partition(unvisited_, [](const auto& each) { return each != kIgnoreFile; });
   return {};
 }
 
@@ -89,6 +93,17 @@ bool FolderPreview::is_equal(const LocalFile& file, const PreviewVersion& there,
   return key && hash_of(file, HashKey(*key)) == there.hash;
 }
 
+// The folder's own rules have been applied by visit(). In a send-only folder they come first, so
+// that one of them can include what the cluster excludes.
+bool FolderPreview::is_excluded(const LocalFile& file, const PreviewVersion& there) const {
+  if (!there.is_excluded || replaces_cluster_rules_) return false;
+  if (mode_ != FolderMode::send_only) return true;
+  for (std::string_view path = file.path; !path.empty(); path = parent_path(path)) {
+    if (rules_.decide(path, path != file.path).rule) return false;
+  }
+  return true;
+}
+
 // Dates a local file as Publisher::written_ms() does for a new member. e2e.dry_run compares the
 // two.
 PreviewGroup& FolderPreview::outcome_of_difference(const FileStat& here,
@@ -118,9 +133,14 @@ bool FolderPreview::compare(const PreviewAnswer& cluster) {
     // A directory matters only if the cluster has a file in its place.
     const bool has_leaf = there.kind == Kind::file || there.kind == Kind::symlink;
     if (file.stat.type == FileType::directory && !has_leaf) continue;
-    // A send-only folder's ignore file never replaces the cluster's; see Observer::observe().
-    const bool stays_here =
-        mode_ == FolderMode::send_only && file.path == kIgnoreFile && there.kind == Kind::file;
+    if (there.kind == Kind::file) {
+      ++met_.files;
+      met_.bytes += there.size;
+    }
+    if (is_excluded(file, there)) continue;
+    // See Publisher::keeps_own_rules().
+    const bool stays_here = mode_ == FolderMode::send_only && file.path == kIgnoreFile &&
+                            there.kind == Kind::file && there.size > 0;
     PreviewGroup& if_different =
         stays_here ? result_.held
                    : outcome_of_difference(file.stat, there, cluster.forgotten_before_ms);
@@ -130,10 +150,7 @@ bool FolderPreview::compare(const PreviewAnswer& cluster) {
     ++group.files;
     group.bytes += content_of(file.stat).size;
     if (group.paths.size() < PreviewGroup::kMaxPaths) group.paths.push_back(file.path);
-    if (there.kind == Kind::file) {
-      ++met_.files;
-      met_.bytes += there.size;
-    }
+    if (file.path == kIgnoreFile) replaces_cluster_rules_ = &group == &result_.newer;
   }
   if (mode_ == FolderMode::send_only) return true;
   // The cluster may have shrunk since an earlier batch.

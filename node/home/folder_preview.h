@@ -47,11 +47,13 @@ class FolderPreview {
   Result<Hash128> hash_of(const LocalFile& file, const HashKey& key);
   bool is_equal(const LocalFile& file, const PreviewVersion& there,
                 const std::optional<Key32>& key);
+  bool is_excluded(const LocalFile& file, const PreviewVersion& there) const;
   PreviewGroup& outcome_of_difference(const FileStat& here, const PreviewVersion& there,
                                       std::uint64_t forgotten_before_ms);
 
   std::unique_ptr<FileSystem> files_;
   IgnoreRules rules_;
+  bool replaces_cluster_rules_ = false;  // with `rules_`
   FolderMode mode_{};
   std::vector<std::string> unvisited_{""};  // a stack
   std::vector<LocalFile> batch_;

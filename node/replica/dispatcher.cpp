@@ -192,6 +192,7 @@ void Replica::Dispatcher::on_want(const NodeId& peer, const Want::Item& want) {
 }
 
 void Replica::Dispatcher::on_content(const Peer& peer, std::uint64_t id, const Piece* piece) {
+  if (gossip.requests.on_piece(peer.node, id, piece)) return;
   if (piece) shared.wants.note_answer(peer.node, id);
   const auto want = shared.wants.take(peer.node, id);
   if (!want) return;

@@ -3,6 +3,7 @@
 #include <sodium.h>
 #include <spdlog/spdlog.h>
 
+#include "node/daemon/cluster/cluster_ignore_file.h"
 #include "node/daemon/cluster/previews.h"
 #include "node/home/folder_owner.h"
 #include "protocol/text/plural.h"
@@ -101,7 +102,9 @@ Bytes Admissions::answer_dry_run(const Caller& caller, const PreviewQuery& query
   }
   if (!reply.refusal.empty()) return encode_join_reply(reply);
   const auto key = query.wants_hashes ? std::optional(home_.cluster.hash_key) : std::nullopt;
-  return encode_preview_answer(preview_versions(driver_, first_folder_().id, query.paths, key));
+  const FolderId folder = first_folder_().id;
+  const IgnoreRules rules = stored_ignore_rules(driver_.index(), folder);
+  return encode_preview_answer(preview_versions(driver_, folder, query.paths, rules, key));
 }
 
 Admissions::Answer Admissions::answer(const Caller& caller, BytesView message) {

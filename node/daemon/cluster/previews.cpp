@@ -1,11 +1,12 @@
 #include "node/daemon/cluster/previews.h"
 
+#include "node/daemon/cluster/cluster_ignore_file.h"
 #include "node/home/folder_preview.h"
 
 namespace syncline {
 
 PreviewAnswer preview_versions(ReplicaDriver& driver, FolderId folder,
-                               const std::vector<std::string>& paths,
+                               const std::vector<std::string>& paths, const IgnoreRules& rules,
                                const std::optional<Key32>& hash_key) {
   const Index& index = driver.index();
   const IndexCounts counts = index.counts(folder);
@@ -19,10 +20,10 @@ PreviewAnswer preview_versions(ReplicaDriver& driver, FolderId folder,
     if (const PathEntry* entry = index.peek(folder, path); entry && entry->live) {
       const Content& content = entry->live->content;
       version = {content.kind, content.size, content.mtime_ns, entry->live->hlc.ms()};
-      if (!hash_key) continue;
       const bool is_link = content.kind == Kind::symlink;
-      version.hash = is_link ? HashKey(*hash_key).hash(content.target) : content.hash;
+      if (hash_key) version.hash = is_link ? HashKey(*hash_key).hash(content.target) : content.hash;
     }
+    version.is_excluded = rules.ignores(path, false);
   }
   return answer;
 }
@@ -39,6 +40,7 @@ struct PreviewRun {
   Key32 hash_key;
   WorkScheduler& scheduler;
   ControlAnswer answer;
+  IgnoreRules rules{};      // the cluster's
   PreviewAnswer cluster{};  // about the present batch
 };
 
@@ -67,7 +69,8 @@ void preview_batch(const std::shared_ptr<PreviewRun>& run) {
         const bool needs_index = !run->adopts_times || !run->preview.has_only_directories();
         if (needs_index && !run->awaited_peer.empty())
           return run->answer(fail(Error::Code::busy, unfinished_index_refusal(run->awaited_peer)));
-        run->cluster = preview_versions(run->driver, run->folder, *paths, run->hash_key);
+        run->cluster =
+            preview_versions(run->driver, run->folder, *paths, run->rules, run->hash_key);
         compare_preview_batch(run);
       });
 }
@@ -79,9 +82,13 @@ void preview_folder(const HomeFolder& folder, bool adopts_times, const std::stri
                     ControlAnswer answer) {
   auto preview = FolderPreview::open(folder.settings);
   if (!preview) return answer(tl::unexpected(preview.error()));
-  preview_batch(std::make_shared<PreviewRun>(PreviewRun{*std::move(preview), folder.id,
-                                                        adopts_times, awaited_peer, driver,
-                                                        hash_key, scheduler, std::move(answer)}));
+  const auto run = std::make_shared<PreviewRun>(PreviewRun{*std::move(preview), folder.id,
+                                                           adopts_times, awaited_peer, driver,
+                                                           hash_key, scheduler, std::move(answer)});
+  fetch_ignore_file(driver, folder.id, [run](const Bytes& text) {
+    run->rules = IgnoreRules::parse(text);
+    preview_batch(run);
+  });
 }
 
 }  // namespace syncline

@@ -3,15 +3,16 @@
 #include "node/home/home.h"
 #include "node/loop/scheduler.h"
 #include "node/server/control_server.h"
+#include "protocol/ignore.h"
 #include "protocol/preview.h"
 
 // The running node's share of `--dry-run`. Call these on the loop's thread.
 namespace syncline {
 
 // Looks up the live versions of canonical paths. The node need not sync the folder. Gives
-// hashes only with the cluster's `hash_key`.
+// hashes only with the cluster's `hash_key`. `rules` are the cluster's.
 PreviewAnswer preview_versions(ReplicaDriver& driver, FolderId folder,
-                               const std::vector<std::string>& paths,
+                               const std::vector<std::string>& paths, const IgnoreRules& rules,
                                const std::optional<Key32>& hash_key);
 
 // Walks `folder` on a worker, and answers with a PreviewReply or an error. `driver` must outlive

@@ -14,6 +14,8 @@ namespace syncline {
 inline std::string cluster_rules_key(FolderId folder) {
   return "cluster rules/" + std::to_string(folder);
 }
+// The same for the whole text of the rules that are in force, which RulesText splits.
+inline std::string rules_in_force_key(FolderId folder) { return "rules/" + std::to_string(folder); }
 inline constexpr std::string_view kClusterRulesHeading =
     "\n# -- Syncline appends the cluster's rules to a send-only folder's here --";
 

@@ -27,6 +27,25 @@ Request Requests::add(const NodeId& node, std::uint64_t timeout_ms, AnyHandler h
   return {*this, id};
 }
 
+// Keeps these IDs apart from those of Wants, which count from 1.
+constexpr std::uint64_t kSinglePieceIds = std::uint64_t{1} << 62;
+
+void Requests::ask_for_piece(const NodeId& peer, Want::Item want, std::uint64_t timeout_ms,
+                             Handler<Piece> handler) {
+  Request request = add(peer, timeout_ms, std::move(handler));
+  request.table_ = nullptr;
+  want.id = kSinglePieceIds + request.id();
+  env_.send(peer, Lane::control, Want{{std::move(want)}});
+}
+
+bool Requests::on_piece(const NodeId& peer, std::uint64_t id, const Piece* piece) {
+  if (id < kSinglePieceIds) return false;
+  Piece answer = piece ? *piece : Piece{};
+  answer.id = id - kSinglePieceIds;
+  on_answer(peer, std::move(answer));
+  return true;
+}
+
 Requests::AnyHandler Requests::take(std::uint64_t id) {
   auto open = open_.extract(id);
   deadlines_.erase({open.mapped().deadline_ms, id});

@@ -85,6 +85,13 @@ class Requests {
     return expect<std::monostate>(peer, timeout_ms, [](const auto&) {});
   }
 
+  // Asks for one piece of a content outside the flow control, also of a folder that this node does
+  // not sync. The bytes are unverified, and empty if the peer cannot send them. There is no handle.
+  void ask_for_piece(const NodeId& peer, Want::Item want, std::uint64_t timeout_ms,
+                     Handler<Piece> handler);
+  // Returns false for the ID of a request of Wants. `piece` is null for Unavailable.
+  bool on_piece(const NodeId& peer, std::uint64_t id, const Piece* piece);
+
   // Ignores an answer unless a request of that type to that node is open.
   template <class Answer>
   void on_answer(const NodeId& node, Answer answer) {
@@ -108,7 +115,7 @@ class Requests {
   using AnyHandler = std::variant<Handler<ProbeAnswer>, Handler<LookupAnswer>, Handler<Settled>,
                                   Handler<HistoryPage>, Handler<PositionReply>, Handler<Pong>,
                                   Handler<OfferAnswer>, Handler<TreeSum>, Handler<RollAnswer>,
-                                  Handler<ExplainAnswer>, Handler<std::monostate>>;
+                                  Handler<ExplainAnswer>, Handler<Piece>, Handler<std::monostate>>;
   struct Open {
     NodeId node;
     std::uint64_t deadline_ms = kNever;
