@@ -173,10 +173,10 @@ struct StageProgress {
   std::vector<std::pair<std::uint64_t, std::uint64_t>> later{};
 };
 
-// A synced folder, and the only code that changes its tree. Its working files are in a separate
-// directory, the *store*, which has the subdirectories staging/, versions/ and history/ (see
-// FORMAT.md). Paths are canonical and relative to the root; offsets and sizes are in bytes. Calls
-// block on the disk and pass on the errors of FileSystem.
+// A synced folder, through which the node applies all versions to its tree. Its working files are
+// in a separate directory, the *store*, which has the subdirectories staging/, versions/ and
+// history/ (see FORMAT.md). Paths are canonical and relative to the root; offsets and sizes are in
+// bytes. Calls block on the disk and pass on the errors of FileSystem.
 //
 // Thread-safe, provided that no two calls change the same path or hash at once.
 class Folder {

@@ -26,8 +26,9 @@ struct GossipLimits {
   // With more peers, they are ordered in a ring by id, and those at the distances 1, factor,
   // factor² and so on are told.
   std::size_t factor = 2;
-  // Every restart of a node adds a log, so there can be very many. Up to this number, a pass over
-  // the logs may run at every step (see Throttle), and a message may list the logs one by one.
+  // Every run of a node that writes adds a log, so there can be very many. Up to this number, a
+  // pass over the logs may run at every step (see Throttle), and a message may list the logs one by
+  // one.
   std::size_t few_logs = 64;
   std::size_t actors = limits::actors;  // the most logs that a node accepts; lower only in tests
   // How many bytes of file contents, sent along with new versions, may be unacknowledged (see
