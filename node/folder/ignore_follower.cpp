@@ -35,9 +35,7 @@ IgnoreFollower::IgnoreFollower(const FolderContext& context, Exclusions& exclusi
       changed_(std::move(changed)),
       timer_(context.scheduler.add_timer([this] { read(true); })) {}
 
-std::string IgnoreFollower::stored_name() const {
-  return fmt::format("rules/{}", context_.options.id);
-}
+std::string IgnoreFollower::stored_name() const { return rules_in_force_key(context_.options.id); }
 
 Status IgnoreFollower::open(FileSystem& fs) {
   const std::optional<std::string> last = context_.index.meta(stored_name());
@@ -61,9 +59,12 @@ void IgnoreFollower::read(bool has_waited) {
         return read_rules(*folder->fs, path, of_cluster);
       },
       [this, has_waited](Result<IgnoreRules> found) {
-        if (!accepts(found, exclusions_.file_rules().text(), has_waited)) return;
-        set_rules(*std::move(found));
-        changed_();
+        const std::string& last = exclusions_.file_rules().text();
+        // FirstContact awaits new rules after the cluster's file has replaced a shorter one.
+        const bool is_whole_again = is_waiting() && found && found->text() == last;
+        const bool is_new = accepts(found, last, has_waited);
+        if (is_new || is_whole_again) set_rules(*std::move(found));
+        if (is_new) changed_();
       });
 }
 

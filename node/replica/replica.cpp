@@ -396,6 +396,7 @@ std::vector<ProblemView> Replica::problems() const {
         views.push_back(
             {id, std::string(kIgnoreFile), warning.text, now_ms, ProblemKind::useless_rule});
     }
+    tree.cluster_rules().append_to(views);
     append_stalls(tree.folder(), views);
     tree.folder().damaged.append_to(views);
     tree.blocked().append_to(views);

@@ -1,4 +1,5 @@
 """No file overtakes the .htaccess, web.config or .synclineignore that covers it."""
+import json
 import os
 
 import e2e_case
@@ -117,6 +118,21 @@ class RulesFirst(e2e_case.ClusterTest):
         second.command("folder", "add", there, "--yes")
         self.assert_only_the_shared_file_left(first, here)
 
+    def test_a_folder_is_added_again_from_a_copy_with_fewer_rules(self):
+        first, second = self.farm.nodes
+        here, there = (node.folder.with_name("media") for node in self.farm.nodes)
+        first.command("folder", "add", here)
+        second.command("folder", "add", there, "--yes")
+        self.exclude(first, here)
+        self.wait_ignored(second, there / "private/1.pdf")
+        second.command("folder", "remove", "media", "--force")
+        self.bring_files(there)
+        (there / ".synclineignore").write_text("/local.config\n")
+        earlier = (here / ".synclineignore").stat().st_mtime - 3600
+        os.utime(there / ".synclineignore", (earlier, earlier))
+        second.command("folder", "add", there, "--yes")
+        self.assert_only_the_shared_file_left(first, here)
+
     def add_sender(self, own_rules=""):
         """Returns the first server's folder with its rules, and the second's send-only one."""
         first, second = self.farm.nodes
@@ -171,7 +187,51 @@ class RulesFirst(e2e_case.ClusterTest):
         here, there = self.add_sender("/own\n")
         self.assertEqual("/local.config\n/private/\n", (here / ".synclineignore").read_text())
         self.assertEqual("/own\n", (there / ".synclineignore").read_text())
-        self.wait_ignored(self.farm.nodes[1], there / "own")
+        second = self.farm.nodes[1]
+        self.wait_ignored(second, there / "own")
+
+        self.say("nor does a deployment that writes the file again")
+        (there / ".synclineignore").write_text("/deployed\n")
+        self.wait_ignored(second, there / "deployed")
+        (there / "last.jpg").write_text("follows the rules")
+        e2e_case.wait_until((here / "last.jpg").exists, "it arrives", self.deadline(60))
+        self.assertEqual("/local.config\n/private/\n", (here / ".synclineignore").read_text())
+        self.assertIn("differs from the cluster's", second.cli("status").stdout)
+
+    def would_be_copied(self, done):
+        return sorted(json.loads(done.stdout)["added"]["paths"])
+
+    def test_the_preview_of_an_added_folder_leaves_out_excluded_files(self):
+        first, second = self.farm.nodes
+        here, there = (node.folder.with_name("media") for node in self.farm.nodes)
+        first.command("folder", "add", here)
+        (here / ".synclineignore").write_text("/local.config\n/private/\n")
+        first.command("wait", here / ".synclineignore", "--nodes", "1")
+        (first.folder / "later").write_text("its log has the rules before this file")
+        self.wait_equal()
+        self.bring_files(there)
+
+        def preview(mode):
+            done = second.cli("folder", "add", there, "--mode", mode, "--dry-run", "--json")
+            return self.would_be_copied(done)
+
+        self.assertEqual(["shared.jpg"], preview("send-only"))
+        self.assertEqual(["shared.jpg"], preview("send-receive"))
+        self.say("the folder's own rules can let such a file through")
+        (there / ".synclineignore").write_text("+ /local.config\n")
+        earlier = (here / ".synclineignore").stat().st_mtime - 3600
+        os.utime(there / ".synclineignore", (earlier, earlier))
+        self.assertEqual(["local.config", "shared.jpg"], preview("send-only"))
+        self.assertEqual(["shared.jpg"], preview("send-receive"))
+
+    def test_the_preview_of_a_join_leaves_out_excluded_files(self):
+        first = self.farm.nodes[0]
+        self.exclude(first, first.folder)
+        self.wait_ignored(first, first.folder / "local.config")
+        new = self.farm.new_node()
+        self.bring_files(new.folder)
+        done = new.cli("join", first.invite(), new.folder, "--dry-run", "--json", *new._addresses())
+        self.assertEqual(["shared.jpg"], self.would_be_copied(done))
 
     def test_an_added_folder_waits_for_the_server_that_has_the_rules(self):
         first, second = self.farm.nodes

@@ -11,4 +11,10 @@ inline Hash128 hash_of_missing_rules(const PathEntry& entry) {
   return file.size == 0 || same_bytes(disk_state(entry).content, file) ? Hash128{} : file.hash;
 }
 
+// The name for Env::load() of the hash_of_missing_rules() whose rules a send-only folder has
+// stored.
+inline std::string stored_rules_hash_key(FolderId folder) {
+  return "cluster rules hash/" + std::to_string(folder);
+}
+
 }  // namespace syncline::core

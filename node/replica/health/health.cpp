@@ -2,11 +2,11 @@
 
 #include <fmt/format.h>
 
+#include "node/replica/base/first_sync.h"
 #include "protocol/text/plural.h"
 
 namespace syncline::core {
 
-constexpr std::string_view kWasReadyKey = "been ready";
 constexpr std::string_view kMetFullySyncedKey = "met complete";
 // How long a node with the setting `bootstrap` looks for a fully synced member before it assumes
 // that it is the first server.

@@ -1,5 +1,6 @@
 #include "node/replica/ledger/policy.h"
 
+#include "node/replica/base/missing_rules.h"
 #include "protocol/rule.h"
 #include "storage/index/codec.h"
 
@@ -41,6 +42,11 @@ bool Policy::ignores_requested(const std::string& path, const PathEntry& entry) 
   const bool is_directory =
       (exists(entry) && live_kind(entry) == Kind::directory) || disk_kind(entry) == Kind::directory;
   return ignores(path, Kind::file) && (!is_directory || ignores(path, Kind::directory));
+}
+
+bool Policy::lacks_cluster_rules(const PathEntry& entry) const {
+  return send_only() && !hash_of_missing_rules(entry).is_zero() &&
+         hold_for(std::string(kIgnoreFile), entry) != Held::no;
 }
 
 Held Policy::hold_for(const std::string& path, const PathEntry& entry) const {

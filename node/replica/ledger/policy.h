@@ -37,6 +37,10 @@ class Policy {
   // the index has a directory there that the rules include, as `+ */` does.
   bool ignores_requested(const std::string& path, const PathEntry& entry) const;
 
+  // For the entry of the ignore file: true if the cluster has rules whose file this send-only
+  // folder neither has nor will get. See ClusterRules.
+  bool lacks_cluster_rules(const PathEntry& entry) const;
+
   // Returns the hold that the entry should have.
   Held hold_for(const std::string& path, const PathEntry& entry) const;
   // Returns the reason that `syncline explain` shows for a held entry.

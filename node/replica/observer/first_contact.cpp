@@ -7,10 +7,24 @@ namespace syncline::core {
 
 using Stage = FolderScope::Stage;
 
+// True after the upgrade from a release in which a send-only folder did not obey the cluster's
+// rules.
+static bool has_never_stored_rules(const FolderScope& folder) {
+  return folder.policy.lacks_cluster_rules(folder.get(kIgnoreFile)) &&
+         folder.env.load(stored_rules_hash_key(folder.id)).empty();
+}
+
+static bool has_unconnected_member(const FolderScope& folder, const Peers& peers) {
+  return std::ranges::any_of(folder.ledger.members.ids(), [&](const NodeId& member) {
+    return member != folder.env.options.self && !peers.greeted(member);
+  });
+}
+
 FirstContact::FirstContact(FolderScope& folder, const Gossip& gossip)
     : folder_(folder), gossip_(gossip), is_new_member_(!gossip.announcer.role.fully_synced) {
   if (RULE(new_folder_awaits_ignore_rules,
-           !gossip.announcer.role.fully_synced || folder.was_never_scanned()))
+           !gossip.announcer.role.fully_synced || folder.was_never_scanned()) ||
+      RULE(upgraded_sender_awaits_cluster_rules, has_never_stored_rules(folder)))
     folder.stage = Stage::awaits_logs;
   tick();
 }
@@ -39,7 +53,10 @@ bool FirstContact::lacks_rules() {
       replaced_rules_ = rules;
     }
     // A server that is down may still send the file.
-    return !problems.is_stuck(path) || (problems.is_unavailable(path) && !problems.is_denied(path));
+    const bool is_lost =
+        problems.is_denied(path) &&
+        !RULE(absent_member_may_have_rules, has_unconnected_member(folder_, gossip_.peers));
+    return !problems.is_stuck(path) || (problems.is_unavailable(path) && !is_lost);
   }
   if (!rules || file.size > limits::ignore_file_bytes || problems.has_problem(path)) return false;
   // The core never sees the file's text. The same size proves nothing if the file was replaced.

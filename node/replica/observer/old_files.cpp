@@ -1,11 +1,11 @@
 #include "node/replica/observer/old_files.h"
 
+#include "node/replica/base/first_sync.h"
 #include "protocol/access_rule.h"
 #include "protocol/rule.h"
 
 namespace syncline::core {
 
-constexpr std::string_view kJoinedByKey = "joined by key";
 constexpr std::size_t kOldFilesListed = 10, kOldFilesSweepEntries = 256;
 
 static bool is_before_ms(std::int64_t time_ns, std::uint64_t ms) {

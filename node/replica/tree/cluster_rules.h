@@ -17,10 +17,14 @@ class ClusterRules {
   void tick();
   // True while the folder's rules are more than those of its own ignore file.
   bool has_rules() const { return !text_.empty(); }
+  // Lists why the cluster's rules are not all in effect, and that the folder's own file stays here.
+  void append_to(std::vector<ProblemView>& views) const;
 
  private:
   void fetch(const Record& version);
   void on_fetched(const Content& file, const FetchResult& result);
+  void read_staged(const Content& file);
+  void on_failure(std::string why, ProblemKind kind);
   void store(const Hash128& hash, std::string text);
   bool is_in_effect() const;
 
@@ -28,8 +32,15 @@ class ClusterRules {
   Fetcher& fetcher_;
   std::string text_;               // as stored under cluster_rules_key()
   Hash128 wanted_{};               // of the ignore file that is not applied here, or zero
-  std::optional<Hash128> stored_;  // of the file that `text_` stands for; unknown after a start
-  std::uint64_t retry_ms_ = 0;
+  std::optional<Hash128> stored_;  // of the file that `text_` stands for
+  // The attempts to get the file `wanted_`.
+  struct Attempts {
+    std::uint64_t retry_ms = 0;
+    unsigned failures = 0;
+    bool is_denied = false;  // no member has the file, so the folder goes on without it meanwhile
+    std::optional<ProblemView> problem{};
+  };
+  Attempts attempts_;
 };
 
 }  // namespace syncline::core

@@ -42,6 +42,7 @@ class Tree {
   const Contents& contents() const { return contents_; }
   OutstandingChanges& changes() { return changes_; }
   const BlockedPaths& blocked() const { return blocked_; }
+  const ClusterRules& cluster_rules() const { return cluster_rules_; }
   OldFiles& old_files() { return reader_.old_files; }
   const OldFiles& old_files() const { return reader_.old_files; }
 

@@ -2,12 +2,14 @@
 #include <gmock/gmock.h>
 
 #include "node/replica/api/cluster_rules_text.h"
+#include "node/replica/base/missing_rules.h"
 #include "tests/unit/node/replica/farm.h"
 
 namespace syncline::testing::joining_cases {
 namespace {
 
 using ::testing::ElementsAre;
+using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::SizeIs;
 
@@ -104,6 +106,24 @@ TEST_F(JoiningTest, NothingIsPublishedOrFetchedBeforeTheIgnoreRulesAreInEffect) 
   EXPECT_FALSE(is_published("local"));
 }
 
+TEST_F(JoiningTest, AnAddedFolderWaitsForAsLongAsTheServerWithTheRulesIsDown) {
+  joiner().remove_folder(1, farm_.now());
+  joiner().forget_disk(1, "");
+  farm_.upload(0, ".synclineignore", "/local\n");
+  settle();
+  farm_.cut(0, 1);
+  joiner().add_folder(1, {}, farm_.now());
+  set_rules("");
+  disk().app_write("local", "local");
+  scan({"local"});
+  settle(120);
+  EXPECT_THAT(named(), ::testing::Contains(".synclineignore"));
+  farm_.link_all();
+  settle();
+  EXPECT_TRUE(disk().app_stat(".synclineignore"));
+  EXPECT_FALSE(is_published("local"));
+}
+
 TEST_F(JoiningTest, ASendOnlyMemberObeysTheIgnoreRulesWithoutGettingTheFile) {
   farm_.upload(0, ".synclineignore", "/local\n");
   replace_member(false, FolderMode::send_only);
@@ -133,6 +153,145 @@ TEST_F(JoiningTest, ASendOnlyMemberKeepsItsOwnIgnoreRulesToo) {
   EXPECT_TRUE(is_published("shared"));
   EXPECT_FALSE(is_published("local"));
   EXPECT_FALSE(is_published("own"));
+}
+
+// Node 1 is a send-only member that has finished its first scan.
+class SenderRulesTest : public JoiningTest {
+ protected:
+  static constexpr const char* kFile = ".synclineignore";
+
+  void join() {
+    replace_member(false, FolderMode::send_only);
+    farm_.link_all();
+    settle();
+    follow_rules("");
+    farm_.feed(1, ScanFinished{1});
+    settle();
+  }
+  void write_own(const std::string& rules) {
+    farm_.upload(1, kFile, rules);
+    follow_rules(rules);
+  }
+  void remove_own() {
+    disk().app_remove(kFile);
+    farm_.observe(1, kFile);
+    follow_rules("");
+  }
+  void bring_files() {
+    for (const char* path : {"local", "shared"}) disk().app_write(path, path);
+    scan({"local", "shared"});
+  }
+  std::string problem_texts() {
+    std::string texts;
+    for (const ProblemView& problem : joiner().problems()) texts += problem.text + '\n';
+    return texts;
+  }
+
+  std::set<std::uint64_t> denied_;  // the IDs of requests that have yet to be denied
+};
+
+TEST_F(SenderRulesTest, NoChangeOfItsOwnFileReachesTheCluster) {
+  farm_.upload(0, kFile, "/local\n");
+  join();
+  for (const char* rules : {"/own\n", "/own\n", "/other\n"}) {
+    write_own(rules);
+    EXPECT_EQ(farm_.shown(0, kFile), "/local\n");
+    EXPECT_EQ(farm_.shown(1, kFile), rules);
+  }
+  EXPECT_THAT(problem_texts(), HasSubstr("its changes stay on this server"));
+  remove_own();
+  EXPECT_EQ(farm_.shown(0, kFile), "/local\n");
+  EXPECT_FALSE(disk().app_stat(kFile));
+  EXPECT_EQ(problem_texts(), "");
+}
+
+TEST_F(SenderRulesTest, TheAuthorOfTheClustersFileChangesIt) {
+  join();
+  for (const char* rules : {"/a\n", "/a\n", "/b\n"}) {
+    write_own(rules);
+    EXPECT_EQ(farm_.shown(0, kFile), rules);
+    EXPECT_EQ(problem_texts(), "");
+  }
+  remove_own();
+  EXPECT_FALSE(farm_.machines[0].disk->app_stat(kFile));
+}
+
+TEST_F(SenderRulesTest, AnAuthorThatHasMissedARuleGoesOnWithACopyOfTheClustersFile) {
+  join();
+  write_own("/a\n");
+  farm_.upload(0, kFile, "/a\n/local\n");
+  settle();
+  write_own("/b\n");
+  EXPECT_EQ(farm_.shown(0, kFile), "/a\n/local\n");
+  write_own("/a\n/local\n");
+  EXPECT_EQ(problem_texts(), "");
+  write_own("/b\n/local\n");
+  EXPECT_EQ(farm_.shown(0, kFile), "/b\n/local\n");
+  EXPECT_THAT(farm_.machines[0].index->open_conflicts_of(1, kFile), IsEmpty());
+}
+
+TEST_F(SenderRulesTest, AfterTheUpgradeItAwaitsTheRules) {
+  farm_.upload(0, kFile, "/local\n");
+  join();
+  for (const std::string& key : {cluster_rules_key(1), core::stored_rules_hash_key(1)})
+    farm_.machines[1].index->drop_meta(key);
+  farm_.restart(1);
+  set_rules("");
+  bring_files();
+  settle(20);
+  EXPECT_THAT(problem_texts(), HasSubstr("the cluster's rules are not in effect"));
+  farm_.link_all();
+  settle(10);
+  follow_rules("");
+  EXPECT_TRUE(is_published("shared"));
+  EXPECT_FALSE(is_published("local"));
+  EXPECT_EQ(problem_texts(), "");
+}
+
+TEST_F(SenderRulesTest, AfterAnOrdinaryRestartItNeedsNoPeer) {
+  farm_.upload(0, kFile, "# a file without rules\n");
+  join();
+  farm_.restart(1);
+  set_rules("");
+  bring_files();
+  settle(20);
+  EXPECT_TRUE(farm_.machines[1].index->get(1, "shared"));
+  EXPECT_EQ(problem_texts(), "");
+}
+
+TEST_F(SenderRulesTest, ItObeysTheBeginningOfAFileThatIsTooLong) {
+  farm_.upload(0, kFile, "/local\n#" + std::string(limits::ignore_file_bytes, '-') + "\n/shared\n");
+  join();
+  bring_files();
+  EXPECT_TRUE(is_published("shared"));
+  EXPECT_FALSE(is_published("local"));
+  EXPECT_THAT(problem_texts(), HasSubstr("the rest is left out"));
+}
+
+TEST_F(SenderRulesTest, RulesThatNoMemberHasAreReportedAndObeyedOnceTheyArrive) {
+  farm_.upload(0, kFile, "/local\n");
+  const auto deny = [this](const ReplicaFarm::Packet& packet) {
+    if (packet.is<Want>()) denied_.insert(std::get<Want>(*decode(packet.message)).items[0].id);
+    return packet.is<Want>();
+  };
+  farm_.held = deny;
+  join();
+  for (int second = 0; second < 15; ++second) {
+    for (const std::uint64_t id : std::exchange(denied_, {}))
+      farm_.feed(1, Received{ReplicaFarm::node(0), encode(Unavailable{id})});
+    settle(1);
+  }
+  EXPECT_THAT(problem_texts(), HasSubstr("no reachable server has this file's content"));
+  farm_.upload(1, "meanwhile", "");
+  settle();
+  EXPECT_TRUE(is_published("meanwhile"));
+  farm_.held = nullptr;
+  settle(20);
+  follow_rules("");
+  bring_files();
+  EXPECT_TRUE(is_published("shared"));
+  EXPECT_FALSE(is_published("local"));
+  EXPECT_EQ(problem_texts(), "");
 }
 
 TEST(RulesTextTest, EitherPartMayBeCutShort) {
@@ -171,6 +330,23 @@ TEST_F(JoiningTest, TheNewerRulesOfAServerWithAKeyDoNotReplaceTheClusters) {
   const auto now_ns = static_cast<std::int64_t>(farm_.now().wall_ms) * 1'000'000;
   disk().app_write(".synclineignore", "/cache/\n");
   disk().app_set_mtime(".synclineignore", now_ns);
+  set_rules("/cache/\n");
+  scan({".synclineignore"});
+  farm_.link_all();
+  settle();
+  for (std::size_t n = 0; n < 2; ++n) EXPECT_EQ(farm_.shown(n, ".synclineignore"), "/local\n");
+}
+
+TEST_F(JoiningTest, AServerWithAKeyReplacesNoRulesAfterAnEarlyRestart) {
+  farm_.upload(0, ".synclineignore", "/local\n");
+  settle();
+  replace_member(true);
+  settle();
+  farm_.configure = [](std::size_t, ReplicaOptions& options) { options.founder = false; };
+  farm_.restart(1);
+  disk().app_write(".synclineignore", "/cache/\n");
+  disk().app_set_mtime(".synclineignore",
+                       static_cast<std::int64_t>(farm_.now().wall_ms) * 1'000'000);
   set_rules("/cache/\n");
   scan({".synclineignore"});
   farm_.link_all();
