@@ -346,11 +346,11 @@ class PrivateDirectories(SiteTest):
 
 
 class PurgeBesideClosedDirectories(SiteTest):
-    def purge(self, path):
-        self.site("echo secret >passport.jpg", self.one.folder)
-        self.one.command("wait", self.one.folder / "passport.jpg", "--strict")
-        (self.one.folder / "passport.jpg").unlink()
-        return self.one.cli("history", "purge", path, "--yes")
+    def purge(self, pattern, file="passport.jpg"):
+        self.site(f"mkdir -p $(dirname {file}); echo secret >{file}", self.one.folder)
+        self.one.command("wait", self.one.folder / file, "--strict")
+        (self.one.folder / file).unlink()
+        return self.one.cli("history", "purge", pattern, "--yes")
 
     def test_lost_and_found_and_mounts_are_no_part_of_the_folder(self):
         needs.own_mounts()
@@ -369,7 +369,8 @@ class PurgeBesideClosedDirectories(SiteTest):
             done = self.purge("passport*")
             self.assert_refused(done, 1, "web2 (it cannot search backups in its folder)")
             self.assertNotIn("delete", done.stderr)
-        self.assert_refused(self.purge("/b*/passport*"), 1, "cannot search backups")
+        done = self.purge("/b*/passport*", "blog/passport.jpg")
+        self.assert_refused(done, 1, "cannot search backups")
         self.assertEqual(0, self.purge(self.one.folder / "passport*").returncode)
 
 

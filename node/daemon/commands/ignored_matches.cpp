@@ -31,7 +31,8 @@ static bool may_match_below(const std::string& pattern, const std::string& direc
 
 // True if a directory that has failed to be listed with `error` is no part of the folder.
 static bool is_foreign_to_folder(FileSystem& fs, const std::string& directory, const Error& error) {
-  const bool is_mount = error.code == Error::Code::unsupported;  // as for the scanner
+  const bool is_mount =
+      error.code == Error::Code::unsupported && error.cause != Error::Cause::private_directory;
   return is_mount || (directory == "lost+found" && has_private_lost_and_found(fs));
 }
 
