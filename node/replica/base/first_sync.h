@@ -1,6 +1,5 @@
 #pragma once
 #include "node/replica/base/env.h"
-#include "protocol/rule.h"
 
 namespace syncline::core {
 
@@ -9,10 +8,6 @@ inline constexpr std::string_view kJoinedByKey = "joined by key", kWasReadyKey =
 
 // True until a node that has joined with a key is fully synced. ReplicaOptions::joins_by_key tells
 // that only in the run of its first contact.
-inline bool is_joining_by_key(const Env& env) {
-  return env.options.joins_by_key ||
-         RULE(key_join_outlasts_a_restart,
-              !env.load(kJoinedByKey).empty() && env.load(kWasReadyKey).empty());
-}
+bool is_joining_by_key(const Env& env);
 
 }  // namespace syncline::core
