@@ -244,7 +244,7 @@ class Actions(PageTest):
 
     def test_the_search_finds_a_path_that_only_one_folder_has(self):
         first = self.farm.nodes[0]
-        media = self.add_folder(first, "media")
+        media, *_ = [self.add_folder(node, "media") for node in self.farm.nodes]
         for path in (first.folder / "u7/a.jpg", media / "u8/b.jpg"):
             path.parent.mkdir()
             path.write_bytes(b"picture")

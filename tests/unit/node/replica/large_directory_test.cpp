@@ -101,7 +101,8 @@ TEST_F(LargeDirectoryTest, APeerThatWasAwayGetsTheDeletionsInSlices) {
 // Each attempt would hold up all deletions below it.
 TEST_F(LargeDirectoryTest, APeerDoesNotKeepTryingItWhileItsFilesAreGoing) {
   make_directory("d");
-  for (int n = 0; n < 5000; ++n) farm_.upload(0, paths_.emplace_back("d/" + std::to_string(n)), "");
+  for (int n = 0; n < 12'000; ++n)  // as many as three attempts would hold up
+    farm_.upload(0, paths_.emplace_back("d/" + std::to_string(n)), "");
   settle();
   farm_.cut(0, 1);
   remove_from_disk();
