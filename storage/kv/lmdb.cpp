@@ -63,6 +63,7 @@ class LmdbKv final : public Kv {
         store_(std::move(store)),
         wal_(std::move(wal)),
         active_(std::move(replayed)),
+        active_bytes_max_(group_limit()),
         applied_(applied),
         durable_(store_->state().batch),
         boot_(std::move(boot)),
@@ -94,6 +95,7 @@ class LmdbKv final : public Kv {
   }
   template <class Batch>
   Status take(Batch& batch);
+  std::size_t group_limit() const;
   Status check_capacity();
   void plan_group(bool first);
   void read_failed(const Error& error);
@@ -120,6 +122,7 @@ class LmdbKv final : public Kv {
   KvOverlay active_, committing_;
   // Excludes replayed batches, which must not start a group by themselves.
   std::size_t active_bytes_ = 0;
+  std::size_t active_bytes_max_;
   std::uint64_t applied_ = 0;
   std::uint64_t durable_ = 0;
   std::uint64_t group_last_ = durable_;  // last batch of the group on its way, or of the last group
@@ -200,8 +203,14 @@ void LmdbKv::report_damage(const std::string& what) {
     (void)file->write_at(0, what + '\n');
 }
 
+// Must not run beside a commit.
+std::size_t LmdbKv::group_limit() const {
+  const std::size_t limit = options_.pending_bytes_max;
+  return store_->used_bytes() > 4 * std::uint64_t{limit} ? limit / 2 : limit;
+}
+
 Status LmdbKv::check_capacity() {
-  if (active_bytes_ < options_.pending_bytes_max) return {};
+  if (active_bytes_ < active_bytes_max_) return {};
   if (commit_error_) return tl::unexpected(*commit_error_);
   flush_ = true;
   work_.notify_one();
@@ -223,7 +232,7 @@ Status LmdbKv::take(Batch& batch) {
   ++applied_;
   settled_ = true;
   active_bytes_ += bytes;
-  const bool first = !due_, early = active_bytes_ >= options_.pending_bytes_max / 3 * 2;
+  const bool first = !due_, early = active_bytes_ >= active_bytes_max_ / 3 * 2;
   plan_group(first);
   if (early) flush_ = true;
   if (first || early) work_.notify_one();
@@ -347,6 +356,7 @@ void LmdbKv::end_group(std::unique_lock<std::mutex>& lock) {
     done.swap(committing_);
   }
   durable_ = group_last_;
+  active_bytes_max_ = group_limit();
   commit_error_.reset();
   retry_ = kRetryMin;
   if (!due_ && applied_ != durable_) plan_group(true);

@@ -269,6 +269,29 @@ TEST(KvLmdb, ASlowSyncMakesWritesFailAsBusyInsteadOfBlocking) {
   EXPECT_TRUE(kv->apply({{"after", "v"}}));
 }
 
+TEST(KvLmdb, OnlyALargeDatabaseHasSmallerGroups) {
+  TempDirectory temp;
+  std::mutex disk;
+  KvOptions options = options_for(temp / "index");
+  options.sync_files = [&] {
+    const std::lock_guard lock(disk);
+    return Status{};
+  };
+  options.pending_bytes_max = 100'000;
+  auto kv = must_open(options);
+  const auto accepts_after = [&](std::size_t bytes) {
+    EXPECT_TRUE(kv->flush_wait());
+    const std::lock_guard lock(disk);
+    // Two such batches fill one group, or the open one while the first is being committed.
+    EXPECT_TRUE(kv->apply({{"first", Bytes(bytes, 'v')}}));
+    return kv->apply({{"second", Bytes(bytes, 'v')}}) && kv->apply({{"third", "v"}});
+  };
+  EXPECT_TRUE(accepts_after(45'000));
+  ASSERT_TRUE(kv->flush_wait());
+  ASSERT_TRUE(kv->apply({{"large", Bytes(500'000, 'v')}}));
+  EXPECT_FALSE(accepts_after(55'000));
+}
+
 TEST(KvLmdb, AFailedGroupIsTriedAgainWithoutBeingAsked) {
   TempDirectory temp;
   std::atomic<int> attempts = 0;
