@@ -73,6 +73,30 @@ bool PathReader::awaits_access_rule(const PendingRead& read) {
   return true;
 }
 
+// True if the watcher's last word on the path is a deletion that the index has already, as after
+// each deletion that this node applies. If the path has come back since, a new event will say so.
+bool PathReader::is_known_deletion(const PendingRead& read) const {
+  const ReadRequest& request = read.request;
+  if (!request.missing || request.force || request.directory || read.cause != ReadCause::watcher ||
+      read.is_of_scan || !read.callbacks.empty())
+    return false;
+  const PathEntry& entry = folder_.peek(request.path);
+  return has_tombstone(entry) && !is_on_disk(entry);
+}
+
+std::vector<Observation> PathReader::begin_known_deletions() {
+  constexpr std::size_t kMaxPerTick = 1024;
+  std::vector<Observation> results;
+  PathTable::Cursor cursor;
+  while (results.size() < kMaxPerTick && folder_.is_syncing()) {
+    const PendingRead* read = folder_.table.next_read(Priority::bulk, cursor);
+    if (!read || !RULE(applied_deletions_are_not_read, is_known_deletion(*read))) break;
+    Observation absent = observation_of(read->request.path);
+    if (folder_.table.begin_read(absent.path, Priority::bulk)) results.push_back(std::move(absent));
+  }
+  return results;
+}
+
 void PathReader::start_reads(Priority priority) {
   PathTable& table = folder_.table;
   std::vector<ReadOrder> batch;

@@ -30,6 +30,10 @@ class PathReader {
   void tick();
   // Call at the end of each step.
   void start_reads();
+  // Claims those reads at the front of a burst that need no job, and returns their results, which
+  // the caller must deliver at once. Deletions are applied faster than the watcher's reports of
+  // them could be read, so those reads would fill the PathTable.
+  std::vector<Observation> begin_known_deletions();
   // Starts a read that has waited for the jobs below its directory.
   void on_turn(const std::string& path);
   void on(const PathsChanged& event);
@@ -46,6 +50,7 @@ class PathReader {
   void start_reads(Priority priority);
   void promote(const std::string& path);
   bool awaits_access_rule(const PendingRead& read);
+  bool is_known_deletion(const PendingRead& read) const;
   bool is_too_early(const Observation& seen) const;
   ReadOrder order_for(const std::string& path) const;
   bool is_stale_result(const PendingRead& read, const Observation& seen) const;

@@ -174,6 +174,8 @@ void Tree::tick() {
   contents_.kept.tick(folder_.recovering || folder_.index.after_power_loss() || is_store_restored_);
   observer_.removals.tick();
   if (observer_.holds.tick()) applier_.backlog.request_pass();
+  for (Observation& seen : reader_.begin_known_deletions())
+    on(Observed{folder_.id, std::move(seen)});
   applier_.tick();
   applier_.space.tick();
   scheduler_.tick();

@@ -291,6 +291,49 @@ TEST_F(LargeDirectoryTest, TheScanAfterACrashBetweenSlicesRemovesTheRest) {
   }
 }
 
+// The peer has applied many deletions, and its watcher is about to report them.
+class AppliedDeletionsTest : public LargeDirectoryTest {
+ protected:
+  AppliedDeletionsTest() {
+    for (int n = 0; n < 300; ++n) farm_.upload(0, paths_.emplace_back(std::to_string(n)), "");
+    settle();
+    remove_from_disk();
+    for (const std::string& path : paths_) {
+      farm_.observe(0, path);
+      report(WatchEvent::Kind::vanished, path);
+    }
+    settle();
+  }
+  void report(WatchEvent::Kind kind, const std::string& path) {
+    WatchEvent& event = changed_.events.emplace_back();
+    event.kind = kind;
+    event.path = path;
+  }
+
+  PathsChanged changed_{1, {}};
+};
+
+TEST_F(AppliedDeletionsTest, NeedNoReads) {
+  farm_.feed(1, changed_);
+  EXPECT_EQ(farm_.machines[1].reads.size(), QueueLimits{}.burst_reads);  // those before the burst
+  settle();
+  EXPECT_FALSE(replica(1).path_table(1)->has_waiting_reads());
+  EXPECT_FALSE(replica(1).path_table(1)->is_reading());
+}
+
+TEST_F(AppliedDeletionsTest, HideNoChangeOfTheApplication) {
+  farm_.upload(0, "removed", "");
+  settle();
+  disk(1).app_remove("removed");
+  report(WatchEvent::Kind::vanished, "removed");
+  disk(1).app_write(paths_.back(), "again");
+  report(WatchEvent::Kind::arrived, paths_.back());
+  farm_.feed(1, changed_);
+  settle();
+  EXPECT_FALSE(disk(0).app_stat("removed"));
+  EXPECT_EQ(farm_.shown(0, paths_.back()), "again");
+}
+
 // On the peer, many deletions wait for one sync. Its jobs never end.
 class ManyWaitingTasksTest : public LargeDirectoryTest {
  protected:
