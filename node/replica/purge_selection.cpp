@@ -4,7 +4,6 @@
 
 #include "node/replica/base/entries.h"
 #include "protocol/arrival.h"
-#include "protocol/check_files.h"
 #include "protocol/subtree.h"
 #include "storage/index/history_table.h"
 
@@ -173,17 +172,11 @@ void PurgeSelection::add_related(Relation relation, const std::string& path) {
   if (related_.size() > limits::history_listed) related_.erase(std::prev(related_.end()));
 }
 
-// A test file of `lb check` has no earlier names, and a search for them reads the whole history.
-static bool is_check_file(const PurgeTarget& target) {
-  const std::string_view name = std::string_view(target.path).substr(target.path.rfind('/') + 1);
-  return target.pattern.empty() && name.starts_with(kCheckFilePrefix);
-}
-
 // An earlier name may have had an earlier name itself, which a pass has already gone by.
 void PurgeSelection::end_pass() {
   close_candidate();
   after_.clear();
-  const bool goes_on = std::exchange(has_new_arrivals_, false) && !is_check_file(target_);
+  const bool goes_on = std::exchange(has_new_arrivals_, false) && !target_.never_renamed;
   if (goes_on && passes_++ < kMaxTracingPasses) {
     step_ = Step::other_paths;
     related_.clear();

@@ -18,6 +18,7 @@ struct PurgeTarget {
   bool trusts_renames = true;
   // What an earlier purge of this target has found related; at most limits::history_listed.
   std::set<std::string> named_before{};
+  bool never_renamed = false;  // as in PurgeRequest
 };
 
 // Finds the paths that a purge must cover, in this node's index and all members' histories. It

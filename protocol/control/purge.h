@@ -50,6 +50,8 @@ struct PurgeRequest {
   std::uint64_t run = 0;  // from an earlier reply; 0 starts a run
   // Until a progress reply. With 0 there is none, and a `failure` comes as Error::refused.
   std::uint64_t timeout_ms = 0;
+  // The caller knows that the file had no other name. The search for one reads the whole history.
+  bool never_renamed = false;
   bool operator==(const PurgeRequest&) const = default;
 };
 

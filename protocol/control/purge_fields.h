@@ -34,7 +34,7 @@ void fields(Io& io, T& v) {
 template <class Io, json::Is<PurgeRequest> T>
 void fields(Io& io, T& v) {
   io("folder", v.folder, limits::name_bytes), io("path", v.path, limits::control_path_bytes);
-  io("dry_run", v.dry_run), io("run", v.run);
+  io("dry_run", v.dry_run), io("run", v.run), io("never_renamed", v.never_renamed);
   io("timeout_ms", v.timeout_ms, limits::wait_timeout_ms);
 }
 

@@ -146,12 +146,23 @@ class Purge(e2e_case.ClusterTest):
         self.one.command("restore", "scan.jpg")
         self.assertIn(b"another scan", (self.folder / "scan.jpg").read_bytes())
 
-    def test_a_test_file_of_lb_check_is_not_traced(self):
-        probe = "syncline-check-0123abcd-1.bin"
+    @e2e_case.own_folders
+    def test_a_server_without_privileges_need_not_search_lost_and_found(self):
+        needs.root()
+        self.write({"passport.jpg": SECRET})
+        self.delete("passport.jpg")
+        self.two.stop()
+        (self.two.folder / "lost+found").mkdir(0o700)
+        shutil.chown(self.two.folder / "lost+found", "nobody")
+        self.two.start(["setpriv", "--bounding-set=-dac_override,-dac_read_search"])
+        self.two.wait_ready(self.deadline(30))
+        self.assert_erased("passport*")
+
+    def test_a_caller_can_save_the_search_for_earlier_names(self):
         self.write({"contract.pdf": SECRET})
-        self.rename("contract.pdf", probe)
-        self.delete(probe)
-        self.assertEqual(ERASED, self.assert_erased(probe))
+        self.rename("contract.pdf", "signed.pdf")
+        self.delete("signed.pdf")
+        self.one.ask("purge", path="signed.pdf", never_renamed=True)
         self.assertEqual({"contract.pdf"}, self.past_paths())
 
     def test_the_past_of_other_files_stays(self):

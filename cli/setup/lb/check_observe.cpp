@@ -12,7 +12,6 @@
 #include "cli/setup/lb/site.h"
 #include "cli/site_files.h"
 #include "protocol/address.h"
-#include "protocol/check_files.h"
 #include "protocol/limits.h"
 
 namespace syncline {
@@ -102,7 +101,7 @@ class SiteProber {
     std::string server;
   };
 
-  std::string random_name() { return fmt::format("{}{:08x}.bin", kCheckFilePrefix, random_()); }
+  std::string random_name() { return fmt::format("syncline-check-{:08x}.bin", random_()); }
 
   // Stops after the first upload if that cannot be read by its name: it may be hard to remove.
   void probe_by_upload() {
@@ -128,8 +127,7 @@ class SiteProber {
                                      const std::string& directory) {
     LbProbe probe;
     // The same names each time, because every node remembers a purged path for ever.
-    probe.name =
-        fmt::format("{}{:.8}-{}.bin", kCheckFilePrefix, to_hex(o_.member->status.id), written_);
+    probe.name = fmt::format("syncline-check-{:.8}-{}.bin", to_hex(o_.member->status.id), written_);
     probe.stored_as = directory + probe.name;
     probe.folder = folder;
     probe.root = root;
@@ -331,7 +329,9 @@ class SiteProber {
       if (!*probe.removed) return;
       if (purges.size() == kConcurrentPurges) purges.pop_front();  // waits for it
       purges.push_back(std::async(std::launch::async, [this, &probe] {
-        (void)ask(o_.member->home, PurgeRequest{probe.folder, probe.stored_as});
+        const PurgeRequest purge{
+            .folder = probe.folder, .path = probe.stored_as, .never_renamed = true};
+        (void)ask(o_.member->home, purge);
       }));
     };
     std::ranges::for_each(unserved_trials, erase);

@@ -212,6 +212,7 @@ Result<PurgeTarget> Erasures::target_of(const PurgeRequest& request) const {
   if (purged.pattern.size() > ErasureQuery::kMaxPatternBytes)
     return fail(Error::Code::invalid, "the pattern is too long");
   purged.named_before = load_related_paths(driver_.index(), purged);
+  purged.never_renamed = request.never_renamed;
   return purged;
 }
 

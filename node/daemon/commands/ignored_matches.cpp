@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "node/folder/exclusions.h"
 #include "node/replica/base/entries.h"
 #include "protocol/ignore.h"
 
@@ -30,10 +29,10 @@ static bool may_match_below(const std::string& pattern, const std::string& direc
 }
 
 // True if a directory that has failed to be listed with `error` is no part of the folder.
-static bool is_foreign_to_folder(FileSystem& fs, const std::string& directory, const Error& error) {
+static bool is_foreign_to_folder(const std::string& directory, const Error& error) {
   const bool is_mount =
       error.code == Error::Code::unsupported && error.cause != Error::Cause::private_directory;
-  return is_mount || (directory == "lost+found" && has_private_lost_and_found(fs));
+  return is_mount || directory == "lost+found";
 }
 
 std::vector<std::string> find_unsynced_matches(FileSystem& fs, const IndexReader& index,
@@ -54,7 +53,7 @@ std::vector<std::string> find_unsynced_matches(FileSystem& fs, const IndexReader
     const auto items = fs.list(directory);
     if (!items && items.error().code != Error::Code::not_found &&
         may_match_below(pattern, directory) &&
-        (directory == top || !is_foreign_to_folder(fs, directory, items.error())))
+        (directory == top || !is_foreign_to_folder(directory, items.error())))
       found.push_back(directory + '/');
     if (!items) continue;
     examined += items->size();

@@ -187,11 +187,11 @@ class Node:
 
     # The process.
 
-    def start(self):
+    def start(self, prefix=()):
         binaries = self.binaries or self.cluster.binaries
         with open(self.log, "ab") as log:
             self.process = self.host.popen(
-                [binaries / "syncline", "run", "--home", self.home],
+                [*prefix, binaries / "syncline", "run", "--home", self.home],
                 stdout=log,
                 stderr=log,
                 env=os.environ | self.variables,
