@@ -19,7 +19,7 @@ int run_restore(const Context& context, RestoreOptions options) {
   if (options.paths.size() > 1 && !(request.version.empty() && request.as.empty()))
     return usage_error("--version and --as take one path");
   if (options.paths.size() > RewindRequest::kMaxPaths)
-    return usage_error("restore takes up to 10,000 paths; use a pattern, or xargs -n 10000");
+    return usage_error("restore takes up to 10,000 paths; use a pattern, or xargs -n 1000");
   request.action = names_version ? RewindRequest::Action::restore : RewindRequest::Action::undelete;
   if (options.deleted_from.ms != 0) request.to = {options.deleted_from.ms - 1};
   TypedPaths typed(context, request.folder);

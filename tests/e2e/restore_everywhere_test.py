@@ -108,6 +108,14 @@ class Everywhere(e2e_case.ClusterTest):
         self.assertTrue((self.uploads / "scan[1].jpg").exists())
         self.assertFalse((self.media / "scan1.jpg").exists())
 
+    def test_such_a_name_in_a_later_folder_needs_that_folder(self):
+        self.add_media()
+        self.write_and_delete(self.uploads / "scan1.jpg", self.media / "scan[1].jpg")
+        self.assert_refused(self.two.cli("restore", "scan[1].jpg"), 1, "folder media", "--folder")
+        self.two.command("restore", "scan[1].jpg", "--folder", "media")
+        self.assertTrue((self.media / "scan[1].jpg").exists())
+        self.assertFalse((self.uploads / "scan1.jpg").exists())
+
     def test_a_purge_must_say_which_folder_is_meant(self):
         self.add_media()
         self.write_and_delete(self.uploads / "id.jpg", self.media / "id.jpg")

@@ -163,14 +163,21 @@ Status RecoveryPlanner::add_argument(const RewindRequest& request, const std::st
                                      const HistoryOrder& common, PinnedRecovery& pinned) const {
   using Action = RewindRequest::Action;
   using Takes = CommandPaths::Takes;
+  constexpr auto npos = std::string::npos;
   const Takes takes = request.action == Action::undelete ? Takes::pattern
                       : request.action == Action::rewind ? Takes::path
                                                          : Takes::path_or_wildcards;
   auto targets = paths_.pin_everywhere(request.folder, typed, takes);
   if (!targets) return tl::unexpected(targets.error());
   // Wildcards stay in a target's path only if the folder knows a file with that very name.
-  const bool is_path = typed.find_first_of("*?[") == typed.npos ||
-                       targets->front().path.find_first_of("*?[") != typed.npos;
+  const auto is_name = [](const Target& each) { return each.path.find_first_of("*?[") != npos; };
+  const bool is_path = typed.find_first_of("*?[") == npos || is_name(targets->front());
+  if (const auto named = std::ranges::find_if(*targets, is_name);
+      !is_path && named != targets->end())
+    return fail(Error::Code::invalid,
+                fmt::format("{} is a pattern, but also a name in the folder {}; say with --folder "
+                            "which folder you mean",
+                            typed, named->folder->home.name));
   const auto is_left_out = [&](const Target& target) {
     return is_path || target.pattern.empty() ||
            driver_.replica().is_disposable(target.folder->id());
