@@ -8,7 +8,7 @@
 namespace syncline {
 
 std::vector<FolderPlace> places_that_fit(std::vector<FolderPlace> places) {
-  constexpr std::size_t kBytesOfOtherFields = 768;
+  constexpr std::size_t kBytesOfOtherFields = 1024;
   constexpr std::size_t kBytesOfLengths = 4;
   std::size_t bytes = kBytesOfOtherFields;
   for (std::size_t i = 0; i < places.size(); ++i) {

@@ -19,6 +19,8 @@ Result<FolderPreview> FolderPreview::open(const FolderSettings& folder) {
     std::string text(limits::ignore_file_bytes, '\0');
     text.resize((*file)->read_at(0, text).value_or(0));
     preview.rules_ = IgnoreRules::parse(text);
+    preview.unvisited_.emplace_back(kIgnoreFile);
+    preview.has_ignore_file_ = true;
   }
   return preview;
 }
@@ -34,13 +36,11 @@ Status FolderPreview::visit(const std::string& path) {
   std::ranges::sort(*items, std::greater{}, &DirectoryItem::name);
   for (const DirectoryItem& item : *items) {
     std::string child = path.empty() ? item.name : path + '/' + item.name;
+    if (has_ignore_file_ && child == kIgnoreFile) continue;
     if (is_canonical_path(child) && !is_own_path(child) &&
         !rules_.excludes(child, item.type == FileType::directory))
       unvisited_.push_back(std::move(child));
   }
-  // The ignore file goes first, because its outcome decides whose rules apply to the others.
-  if (path.empty())
-    std::ranges::stable_partition(unvisited_, [](const auto& each) { return each != kIgnoreFile; });
   return {};
 }
 
@@ -53,6 +53,7 @@ Result<std::vector<std::string>> FolderPreview::next_paths() {
     unvisited_.pop_back();
     bytes += path.size();
     if (const Status visited = visit(path); !visited) return tl::unexpected(visited.error());
+    if (path == kIgnoreFile) break;  // its outcome decides whose rules apply to the others
   }
   std::vector<std::string> paths;
   for (const LocalFile& file : batch_) paths.push_back(file.path);
@@ -138,9 +139,9 @@ bool FolderPreview::compare(const PreviewAnswer& cluster) {
       met_.bytes += there.size;
     }
     if (is_excluded(file, there)) continue;
-    // See Publisher::keeps_own_rules().
-    const bool stays_here = mode_ == FolderMode::send_only && file.path == kIgnoreFile &&
-                            there.kind == Kind::file && there.size > 0;
+    // A new send-only folder's ignore file does not replace the cluster's; see Observer::observe().
+    const bool stays_here =
+        mode_ == FolderMode::send_only && file.path == kIgnoreFile && there.kind == Kind::file;
     PreviewGroup& if_different =
         stays_here ? result_.held
                    : outcome_of_difference(file.stat, there, cluster.forgotten_before_ms);
@@ -150,7 +151,9 @@ bool FolderPreview::compare(const PreviewAnswer& cluster) {
     ++group.files;
     group.bytes += content_of(file.stat).size;
     if (group.paths.size() < PreviewGroup::kMaxPaths) group.paths.push_back(file.path);
-    if (file.path == kIgnoreFile) replaces_cluster_rules_ = &group == &result_.newer;
+    if (file.path != kIgnoreFile) continue;
+    replaces_cluster_rules_ = &group == &result_.newer;
+    if (&group == &result_.older || &group == &result_.deleted) rules_ = {};
   }
   if (mode_ == FolderMode::send_only) return true;
   // The cluster may have shrunk since an earlier batch.

@@ -53,6 +53,7 @@ class FolderPreview {
 
   std::unique_ptr<FileSystem> files_;
   IgnoreRules rules_;
+  bool has_ignore_file_ = false;         // which is then the first batch
   bool replaces_cluster_rules_ = false;  // with `rules_`
   FolderMode mode_{};
   std::vector<std::string> unvisited_{""};  // a stack

@@ -7,7 +7,21 @@ namespace syncline {
 
 constexpr std::size_t kMaxReportNumber = std::size_t{1} << 48;  // so that sums cannot overflow
 
-constexpr std::uint64_t kProblemKindsTag = 1, kDeclinedTag = 2, kPlacesTag = 3;
+constexpr std::uint64_t kProblemKindsTag = 1, kDeclinedTag = 2, kPlacesTag = 3, kSendOnlyTag = 4;
+
+static void write_folder_ids(Writer& fields, std::uint64_t tag, std::span<const FolderId> folders) {
+  if (folders.empty()) return;
+  Writer ids;
+  for (const FolderId id : folders.first(std::min<std::size_t>(folders.size(), limits::folders)))
+    ids.u32(id);
+  fields.varint(tag);
+  fields.bytes(ids.data());
+}
+
+static void read_folder_ids(Reader& field, std::vector<FolderId>& folders) {
+  while (field.left() >= sizeof(FolderId) && folders.size() < limits::folders)
+    folders.push_back(field.u32());
+}
 
 static Bytes extensions_of(const Report& report) {
   const std::span<const ProblemStatus> problems = report.problems;
@@ -21,17 +35,12 @@ static Bytes extensions_of(const Report& report) {
     fields.varint(kProblemKindsTag);
     fields.bytes(kinds.data());
   }
-  if (!report.declined.empty()) {
-    Writer ids;
-    for (std::size_t i = 0; i < std::min<std::size_t>(report.declined.size(), limits::folders); ++i)
-      ids.u32(report.declined[i]);
-    fields.varint(kDeclinedTag);
-    fields.bytes(ids.data());
-  }
+  write_folder_ids(fields, kDeclinedTag, report.declined);
   if (!report.places.empty()) {
     fields.varint(kPlacesTag);
     fields.bytes(encode_folder_places(report.places));
   }
+  write_folder_ids(fields, kSendOnlyTag, report.send_only);
   return fields.take();
 }
 
@@ -45,9 +54,8 @@ static void read_extensions_of(Report& report, BytesView extensions) {
       for (ProblemStatus& p : report.problems)
         p.kind = problem_kind_named(field.bytes(limits::name_bytes));
     }
-    while (tag == kDeclinedTag && field.left() >= sizeof(FolderId) &&
-           report.declined.size() < limits::folders)
-      report.declined.push_back(field.u32());
+    if (tag == kDeclinedTag) read_folder_ids(field, report.declined);
+    if (tag == kSendOnlyTag) read_folder_ids(field, report.send_only);
   }
 }
 

@@ -29,6 +29,7 @@ struct Report {
   std::vector<FolderId> declined{};
   // The node's folders that a peer still lacks; see places_that_fit().
   std::vector<FolderPlace> places{};
+  std::vector<FolderId> send_only{};  // those of `folders` that get no other server's files
   bool operator==(const Report&) const = default;
 };
 

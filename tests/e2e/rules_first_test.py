@@ -133,6 +133,23 @@ class RulesFirst(e2e_case.ClusterTest):
         second.command("folder", "add", there, "--yes")
         self.assert_only_the_shared_file_left(first, here)
 
+    def test_a_folder_that_is_added_again_has_forgotten_its_rules(self):
+        first, second = self.farm.nodes
+        here, there = (node.folder.with_name("media") for node in self.farm.nodes)
+        first.command("folder", "add", here)
+        second.command("folder", "add", there, "--yes")
+        self.exclude(first, here)
+        self.wait_ignored(second, there / "local.config")
+        second.command("folder", "remove", "media", "--force")
+        for folder in (here, there):
+            (folder / ".synclineignore").unlink()
+        e2e_case.wait_until(lambda: first.json("deleted"), "it has noticed", self.deadline(30))
+        (first.folder / "later").write_text("its log has the deletion before this file")
+        self.wait_equal()
+        self.bring_files(there)
+        second.command("folder", "add", there, "--yes")
+        second.command("wait", there / "local.config", "--timeout", "60s")
+
     def add_sender(self, own_rules=""):
         """Returns the first server's folder with its rules, and the second's send-only one."""
         first, second = self.farm.nodes
@@ -187,16 +204,7 @@ class RulesFirst(e2e_case.ClusterTest):
         here, there = self.add_sender("/own\n")
         self.assertEqual("/local.config\n/private/\n", (here / ".synclineignore").read_text())
         self.assertEqual("/own\n", (there / ".synclineignore").read_text())
-        second = self.farm.nodes[1]
-        self.wait_ignored(second, there / "own")
-
-        self.say("nor does a deployment that writes the file again")
-        (there / ".synclineignore").write_text("/deployed\n")
-        self.wait_ignored(second, there / "deployed")
-        (there / "last.jpg").write_text("follows the rules")
-        e2e_case.wait_until((here / "last.jpg").exists, "it arrives", self.deadline(60))
-        self.assertEqual("/local.config\n/private/\n", (here / ".synclineignore").read_text())
-        self.assertIn("differs from the cluster's", second.cli("status").stdout)
+        self.wait_ignored(self.farm.nodes[1], there / "own")
 
     def would_be_copied(self, done):
         return sorted(json.loads(done.stdout)["added"]["paths"])
@@ -218,10 +226,11 @@ class RulesFirst(e2e_case.ClusterTest):
         self.assertEqual(["shared.jpg"], preview("send-only"))
         self.assertEqual(["shared.jpg"], preview("send-receive"))
         self.say("the folder's own rules can let such a file through")
-        (there / ".synclineignore").write_text("+ /local.config\n")
+        (there / ".synclineignore").write_text("+ /local.config\n/shared.jpg\n")
         earlier = (here / ".synclineignore").stat().st_mtime - 3600
         os.utime(there / ".synclineignore", (earlier, earlier))
-        self.assertEqual(["local.config", "shared.jpg"], preview("send-only"))
+        self.assertEqual(["local.config"], preview("send-only"))
+        self.say("but they end if the cluster's file replaces them")
         self.assertEqual(["shared.jpg"], preview("send-receive"))
 
     def test_the_preview_of_a_join_leaves_out_excluded_files(self):
@@ -232,6 +241,24 @@ class RulesFirst(e2e_case.ClusterTest):
         self.bring_files(new.folder)
         done = new.cli("join", first.invite(), new.folder, "--dry-run", "--json", *new._addresses())
         self.assertEqual(["shared.jpg"], self.would_be_copied(done))
+
+    def test_a_send_only_server_cannot_give_the_rules_to_an_added_folder(self):
+        first = self.farm.nodes[0]
+        self.add_sender()
+        third = self.farm.new_node()
+        third.join(first.invite())
+        third.start()
+        self.farm.wait_linked(self.deadline(30))
+        (first.folder / "later").write_text("its log has the rules before this file")
+        self.wait_equal()
+        first.stop()
+        e2e_case.wait_until(
+            lambda: sum(peer["linked"] for peer in third.status()["peers"]) == 1,
+            "it has noticed",
+            self.deadline(30),
+        )
+        done = third.cli("folder", "add", third.folder.with_name("media"), "--yes")
+        self.assert_refused(done, 1, f"start or evict {first.name}")
 
     def test_an_added_folder_waits_for_the_server_that_has_the_rules(self):
         first, second = self.farm.nodes

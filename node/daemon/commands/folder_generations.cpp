@@ -36,9 +36,11 @@ static std::vector<NodeId> absent_holders_of_rules(FolderId folder, const std::s
   for (const NodeId& peer : members.peers()) {
     const auto view = std::ranges::find(views, peer, &PeerView::node);
     const bool is_linked = view != views.end() && view->linked;
+    const Report* report = links.report_of(peer);
     const bool syncs = syncs_folder(links, peer, folder);
-    if (is_linked && (syncs || peer == writer)) return {};
-    if (!is_linked && (syncs || links.report_of(peer) == nullptr)) holders.push_back(peer);
+    const bool receives = syncs && std::ranges::count(report->send_only, folder) == 0;
+    if (is_linked && (receives || peer == writer)) return {};
+    if (!is_linked && (syncs || !report)) holders.push_back(peer);
   }
   return holders;
 }

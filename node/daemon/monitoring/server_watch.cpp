@@ -33,8 +33,12 @@ Report ServerWatch::report_of(const StatusReply& s) const {
   report.state = state_name(s.state);
   report.reason = s.reason;
   report.version = s.version;
-  for (const auto& folder : folders_.all())
-    if (!folder->home.removing) report.folders.push_back(folder->id());
+  for (const auto& folder : folders_.all()) {
+    if (folder->home.removing) continue;
+    report.folders.push_back(folder->id());
+    if (folder->home.settings.mode == FolderMode::send_only)
+      report.send_only.push_back(folder->id());
+  }
   report.declined = folders_.declined();
   report.places = places_for_peers(s, folders_, links_);
   report.pending = s.totals.pending;

@@ -93,7 +93,6 @@ void Publisher::publish(const PathObservation& observation,
   // A local change in a receive-only folder is listed, but never sent to the peers.
   if (RULE(receiver_holds_change, folder_.policy.receive_only()))
     return hold_unpublished(observation);
-  if (keeps_own_rules(observation)) return;
   const PathEntry& entry = observation.entry;
   // The same chmod or chown has run on a peer, which has published it already.
   if (RULE(equal_change_makes_no_revision,
@@ -218,7 +217,6 @@ void Publisher::remove(const std::string& path, const PathEntry& entry, const Re
   // A local deletion in a receive-only folder is listed, but never sent to the peers.
   if (RULE(receiver_holds_removal, folder_.policy.receive_only()))
     return hold_unpublished(observation);
-  if (keeps_own_rules(observation)) return;
   if (shown(entry) == Shown::placeholder) return folder_.paths.drop_placeholder(path);
   Draft draft(folder_.id, path);
   if (observation.interrupted) {
@@ -287,26 +285,6 @@ void Publisher::discard_if_unused(const std::string& directory) {
   } else {
     discard(directory, entry);
   }
-}
-
-// A send-only folder does not get the cluster's ignore file, so whoever changes its own file has
-// not seen the rules that the change would take from all servers. Records such a change only in the
-// index, and returns true. A folder that has the cluster's file, such as its author, may change it.
-bool Publisher::keeps_own_rules(const PathObservation& observation) {
-  const std::string& path = observation.path();
-  const PathEntry& entry = observation.entry;
-  if (!RULE(sender_keeps_own_rules, path == kIgnoreFile &&
-                                        folder_.policy.lacks_cluster_rules(entry) &&
-                                        !same_bytes(observation.content(), entry.live->content)))
-    return false;
-  keep_signature(observation);
-  if (observation.is_present())
-    folder_.paths.show_placeholder(path, observation.seen.disk);
-  else
-    folder_.paths.vacate(path);
-  folder_.paths.release(path, Held::unpublished);  // the folder may have been receive-only
-  folder_.paths.update_hold(path);
-  return true;
 }
 
 void Publisher::hold_unpublished(const PathObservation& observation) {

@@ -39,7 +39,6 @@ class Publisher {
                                           bool is_preexisting) const;
   void fetch_again(const std::string& path, const PathEntry& entry);
   void publish_parents(const std::string& child);
-  bool keeps_own_rules(const PathObservation& observation);
   void hold_unpublished(const PathObservation& observation);
 
   FolderScope& folder_;

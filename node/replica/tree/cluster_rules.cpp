@@ -111,19 +111,12 @@ void ClusterRules::append_to(std::vector<ProblemView>& views) const {
   const std::string path(kIgnoreFile);
   const PathEntry entry = folder_.get(path);
   if (!folder_.policy.lacks_cluster_rules(entry)) return;
-  const auto add = [&](std::string text, ProblemKind kind) {
-    views.push_back({folder_.id, path, std::move(text), folder_.env.now.wall_ms, kind});
-  };
   if (attempts_.problem) views.push_back(*attempts_.problem);
-  if (entry.live->content.size > limits::ignore_file_bytes)
-    add("the cluster's file is longer than " + std::to_string(limits::ignore_file_bytes) +
-            " bytes: the rest is left out",
-        ProblemKind::ignore_rules);
-  if (is_on_disk(entry))
-    add("this send-only folder's file differs from the cluster's, so its changes stay on this "
-        "server; to change the rules of all servers from here, first copy another server's file "
-        "over it",
-        ProblemKind::one_way);
+  if (entry.live->content.size <= limits::ignore_file_bytes) return;
+  const std::string text = "the cluster's file is longer than " +
+                           std::to_string(limits::ignore_file_bytes) +
+                           " bytes: the rest is left out";
+  views.push_back({folder_.id, path, text, folder_.env.now.wall_ms, ProblemKind::ignore_rules});
 }
 
 // Also true if nothing can be expected any more, because the folder's own file is at fault.

@@ -17,7 +17,7 @@ class ClusterRules {
   void tick();
   // True while the folder's rules are more than those of its own ignore file.
   bool has_rules() const { return !text_.empty(); }
-  // Lists why the cluster's rules are not all in effect, and that the folder's own file stays here.
+  // Lists why the cluster's rules are not all in effect.
   void append_to(std::vector<ProblemView>& views) const;
 
  private:

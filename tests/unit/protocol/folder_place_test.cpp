@@ -11,6 +11,7 @@ namespace {
 TEST(FolderPlace, AReportCarriesAsManyAsFitAndMarksTheCut) {
   Report report;
   report.declined.assign(limits::folders, 7);
+  report.send_only.assign(limits::folders, 8);
   report.problems.assign(PeerStatus::kMaxProblems,
                          {"", "", "", {}, ProblemKind::repeated_conflicts});
   report.places = places_that_fit(

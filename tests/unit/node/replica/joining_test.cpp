@@ -190,21 +190,6 @@ class SenderRulesTest : public JoiningTest {
   std::set<std::uint64_t> denied_;  // the IDs of requests that have yet to be denied
 };
 
-TEST_F(SenderRulesTest, NoChangeOfItsOwnFileReachesTheCluster) {
-  farm_.upload(0, kFile, "/local\n");
-  join();
-  for (const char* rules : {"/own\n", "/own\n", "/other\n"}) {
-    write_own(rules);
-    EXPECT_EQ(farm_.shown(0, kFile), "/local\n");
-    EXPECT_EQ(farm_.shown(1, kFile), rules);
-  }
-  EXPECT_THAT(problem_texts(), HasSubstr("its changes stay on this server"));
-  remove_own();
-  EXPECT_EQ(farm_.shown(0, kFile), "/local\n");
-  EXPECT_FALSE(disk().app_stat(kFile));
-  EXPECT_EQ(problem_texts(), "");
-}
-
 TEST_F(SenderRulesTest, TheAuthorOfTheClustersFileChangesIt) {
   join();
   for (const char* rules : {"/a\n", "/a\n", "/b\n"}) {
@@ -214,20 +199,6 @@ TEST_F(SenderRulesTest, TheAuthorOfTheClustersFileChangesIt) {
   }
   remove_own();
   EXPECT_FALSE(farm_.machines[0].disk->app_stat(kFile));
-}
-
-TEST_F(SenderRulesTest, AnAuthorThatHasMissedARuleGoesOnWithACopyOfTheClustersFile) {
-  join();
-  write_own("/a\n");
-  farm_.upload(0, kFile, "/a\n/local\n");
-  settle();
-  write_own("/b\n");
-  EXPECT_EQ(farm_.shown(0, kFile), "/a\n/local\n");
-  write_own("/a\n/local\n");
-  EXPECT_EQ(problem_texts(), "");
-  write_own("/b\n/local\n");
-  EXPECT_EQ(farm_.shown(0, kFile), "/b\n/local\n");
-  EXPECT_THAT(farm_.machines[0].index->open_conflicts_of(1, kFile), IsEmpty());
 }
 
 TEST_F(SenderRulesTest, AfterTheUpgradeItAwaitsTheRules) {
