@@ -61,7 +61,8 @@ Result<ClusterFolder> choose_generation(const std::string& name, const std::stri
       !holders.empty() && driver.replica().role().fully_synced)
     return fail(Error::Code::refused,
                 fmt::format("no connected server can send the {} of {}, and this server would be "
-                            "out of service without it; start or evict {}, and try again",
+                            "out of service without it; copy that file into the directory, or "
+                            "start or evict {}, and try again",
                             kIgnoreFile, name, fmt::join(members.names_of(holders), ", ")));
   if (!folders.has_record(latest.id) || is_synced(latest.id)) return latest;
   std::vector<NodeId> silent = peers;

@@ -44,6 +44,7 @@ void merge(PendingRead& read, PendingRead&& later) {
   merge_request(read.request, std::move(later.request), later.cause);
   read.cause = std::min(read.cause, later.cause);
   read.reported.merge(later.reported);
+  read.is_merged = true;
   read.is_of_scan |= later.is_of_scan;
   read.is_expedited |= later.is_expedited;
   std::ranges::move(later.callbacks, std::back_inserter(read.callbacks));

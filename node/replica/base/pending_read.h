@@ -47,6 +47,7 @@ struct PendingRead {
   bool is_of_scan = false;       // a scan has requested the read, and lasts until it is done
   bool is_expedited = false;     // PathTable::flush() waits for it, so nothing may postpone it
   bool is_paced = false;         // lowered to bulk priority because the peers cannot keep up
+  bool is_merged = false;        // it stands for more than one request
   bool claims_subtree = false;   // no job may run below the path during the read
   Priority priority = Priority::ordinary;
   std::string group{};  // the group of similar reads that it counts towards, or ""

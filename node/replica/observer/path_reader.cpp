@@ -73,19 +73,20 @@ bool PathReader::awaits_access_rule(const PendingRead& read) {
   return true;
 }
 
-// True if the watcher's last word on the path is a deletion that the index has already, as after
-// each deletion that this node applies. If the path has come back since, a new event will say so.
+// True if all that the watcher has reported is a deletion that the index has already, as after each
+// deletion that this node applies. A move out of the folder is reported late, even after the event
+// of a new file with that name. Such a file has merged its read, or is in the index, or a problem.
 bool PathReader::is_known_deletion(const PendingRead& read) const {
   const ReadRequest& request = read.request;
-  if (!request.missing || request.force || request.directory || read.cause != ReadCause::watcher ||
-      read.is_of_scan || !read.callbacks.empty())
+  if (!request.missing || request.directory || read.cause != ReadCause::watcher ||
+      RULE(merged_deletion_is_read, read.is_merged) || folder_.problems.has_problem(request.path))
     return false;
   const PathEntry& entry = folder_.peek(request.path);
   return has_tombstone(entry) && !is_on_disk(entry);
 }
 
 std::vector<Observation> PathReader::begin_known_deletions() {
-  constexpr std::size_t kMaxPerTick = 1024;
+  constexpr std::size_t kMaxPerTick = 512;  // twice as many as can be applied meanwhile
   std::vector<Observation> results;
   PathTable::Cursor cursor;
   while (results.size() < kMaxPerTick && folder_.is_syncing()) {

@@ -334,6 +334,15 @@ TEST_F(AppliedDeletionsTest, HideNoChangeOfTheApplication) {
   EXPECT_EQ(farm_.shown(0, paths_.back()), "again");
 }
 
+TEST_F(AppliedDeletionsTest, HideNoFileWhoseEventHasOvertakenTheirs) {
+  disk(1).app_write(paths_.back(), "again");
+  changed_.events.back().kind = WatchEvent::Kind::arrived;
+  report(WatchEvent::Kind::vanished, paths_.back());
+  farm_.feed(1, changed_);
+  settle();
+  EXPECT_EQ(farm_.shown(0, paths_.back()), "again");
+}
+
 // On the peer, many deletions wait for one sync. Its jobs never end.
 class ManyWaitingTasksTest : public LargeDirectoryTest {
  protected:
