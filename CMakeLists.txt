@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(syncline VERSION 1.8.0 LANGUAGES CXX C
         DESCRIPTION "Multi-master synchronisation of a web farm's upload folders")
 

@@ -4,7 +4,8 @@ syncline_unity(syncline_protocol)
 syncline_precompile(syncline_protocol)
 target_include_directories(syncline_protocol PUBLIC ${CMAKE_SOURCE_DIR})
 target_include_directories(syncline_protocol SYSTEM PRIVATE ${SYNCLINE_DTL})
-# dtl 1.20 has an error in a template that nobody uses. Since version 19, clang refuses that.
+# dtl 1.20 has an error in a template that nobody uses, which both compilers refuse by default.
+target_compile_options(syncline_protocol PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-template-body>)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   set_source_files_properties(text/diff_lines.cpp PROPERTIES
     SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON

@@ -31,11 +31,11 @@ Result<IgnoreFileLines> split_ignore_file(std::string_view bytes, const IgnoreRu
   if (!parsed.problems().empty() && parsed.problems().front().line == 0)
     return fail(Error::Code::invalid, parsed.problems().front().text);
   const std::string text = decode_text(bytes);
-  if (text.find('\0') != text.npos)
+  if (text.contains('\0'))
     return fail(Error::Code::invalid, "it has zero bytes; save the whole file as UTF-8");
   IgnoreFileLines file;
   file.has_mark = text != bytes;
-  file.has_crlf = text.find("\r\n") != text.npos;
+  file.has_crlf = text.contains("\r\n");
   file.is_converted = file.has_mark && !bytes.starts_with(kUtf8ByteOrderMark);
   for (std::string_view rest = text; !rest.empty();) {
     const std::string_view from = rest;

@@ -95,7 +95,7 @@ std::string without_trailing_comment(std::string_view pattern) {
 // In a pattern with wildcards, a backslash before these is an escape that works. Before a star it
 // works too, but `logs\*` is far more often meant than a name with a star.
 bool is_working_escape(std::string_view pattern, std::size_t at, std::string_view escaped) {
-  return at + 1 < pattern.size() && escaped.find(pattern[at + 1]) != escaped.npos &&
+  return at + 1 < pattern.size() && escaped.contains(pattern[at + 1]) &&
          pattern.find_first_of("*?[") != pattern.npos;
 }
 
@@ -112,7 +112,7 @@ std::string without_backslashes(std::string_view pattern) {
     } else {
       has_mistake |= !is_working_escape(pattern, at, ". #!(){}+$^-");
       const bool is_gits_escape =
-          at + 1 < pattern.size() && std::string_view(" #!").find(pattern[at + 1]) != pattern.npos;
+          at + 1 < pattern.size() && std::string_view(" #!").contains(pattern[at + 1]);
       if (!is_gits_escape && !out.ends_with('/')) out += '/';
     }
   }
@@ -213,10 +213,10 @@ std::string offer_of_rules(const std::string& sign, const std::vector<std::strin
 }  // namespace
 
 std::string rule_mistake(std::string_view rule, std::string_view folder_path) {
-  if (rule.size() > 2 * limits::ignore_pattern_bytes || rule.find('\0') != rule.npos ||
+  if (rule.size() > 2 * limits::ignore_pattern_bytes || rule.contains('\0') ||
       without_outer_spaces(rule).empty())
     return "";
-  if (!is_utf8(rule) || rule.find("\xef\xbf\xbd") != rule.npos)
+  if (!is_utf8(rule) || rule.contains("\xef\xbf\xbd"))
     return "it has bytes that are not UTF-8; save it as UTF-8, or write * for those letters";
   RuleCorrection fix{std::string(rule)};
   fix.unwrap();

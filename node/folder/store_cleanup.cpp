@@ -18,8 +18,9 @@ static bool is_in_tree(const Index& index, FolderId id, Folder& folder, const Ha
   constexpr std::size_t paths_tried = 4;
   for (const std::string& path : index.paths_with(id, hash, paths_tried)) {
     const auto entry = index.get(id, path);
-    if (entry && entry->disk && folder.are_unchanged({{path, entry->disk->state}}).front())
-      return true;
+    if (!entry || !entry->disk) continue;
+    const std::vector<bool> unchanged = folder.are_unchanged({{path, entry->disk->state}});
+    if (unchanged.front()) return true;
   }
   return false;
 }

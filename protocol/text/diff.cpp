@@ -134,8 +134,7 @@ Difference compare_versions(std::string_view current, std::string_view loser, bo
   if (current == loser) return {.same = true, .note = "the contents are identical"};
   const ComparedText a = prepare_for_diff(current);
   const ComparedText b = prepare_for_diff(loser);
-  if (a.text.find('\0') != std::string::npos || b.text.find('\0') != std::string::npos)
-    return {.note = "the contents differ"};
+  if (a.text.contains('\0') || b.text.contains('\0')) return {.note = "the contents differ"};
   Difference lines = unified_hunks(a.text, b.text);
   if (!lines.compared) return lines;
   std::vector<std::string> notes = notes_on_form(a, b);

@@ -6,7 +6,7 @@ namespace syncline {
 
 bool is_ip_address(IpVersion version, const std::string& text) {
   in6_addr bytes{};
-  return text.find('\0') == text.npos &&
+  return !text.contains('\0') &&
          inet_pton(version == IpVersion::v4 ? AF_INET : AF_INET6, text.c_str(), &bytes) == 1;
 }
 

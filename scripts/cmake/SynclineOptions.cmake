@@ -9,7 +9,15 @@ option(SYNCLINE_LARGE_UNITS "Compile several folders together: a faster build, b
 option(SYNCLINE_WERROR "Treat warnings as errors" OFF)
 set(SYNCLINE_SANITIZE "" CACHE STRING "Value of -fsanitize=, empty for none")
 
-set(CMAKE_CXX_STANDARD 20)
+# The cross compilers are Debian's, because neither Debian nor conda-forge has them as GCC 16.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16
+   AND NOT SYNCLINE_CROSS_COMPILER)
+  message(FATAL_ERROR "Syncline needs GCC 16 or later, but ${CMAKE_CXX_COMPILER} is GCC "
+                      "${CMAKE_CXX_COMPILER_VERSION}. CONTRIBUTING.md says how to get it.")
+endif()
+
+set(CMAKE_C_STANDARD 23)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
@@ -30,7 +38,7 @@ endif()
 # Links a test program in a fraction of a second. The shipped programs keep the system's linker.
 find_program(SYNCLINE_MOLD mold)
 if(SYNCLINE_MOLD AND CMAKE_BUILD_TYPE STREQUAL "Debug" AND NOT WIN32)
-  add_link_options(-fuse-ld=mold)
+  set(CMAKE_LINKER_TYPE MOLD)
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # g++ collects its garbage from 128 MiB on, which takes 7 % of its time. The unit is KiB.

@@ -8,8 +8,11 @@ if(SYNCLINE_TARGET STREQUAL "linux-arm64")
 else()
   set(CMAKE_SYSTEM_PROCESSOR x86_64)
 endif()
-set(CMAKE_C_COMPILER ${CMAKE_SYSTEM_PROCESSOR}-linux-gnu-gcc)
-set(CMAKE_CXX_COMPILER ${CMAKE_SYSTEM_PROCESSOR}-linux-gnu-g++)
+if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL CMAKE_HOST_SYSTEM_PROCESSOR)
+  set(SYNCLINE_CROSS_COMPILER ON)
+  set(CMAKE_C_COMPILER ${CMAKE_SYSTEM_PROCESSOR}-linux-gnu-gcc)
+  set(CMAKE_CXX_COMPILER ${CMAKE_SYSTEM_PROCESSOR}-linux-gnu-g++)
+endif()
 get_filename_component(SYNCLINE_LINUX_PREFIX
                        ${CMAKE_CURRENT_LIST_DIR}/../../build/${SYNCLINE_TARGET}-libraries/prefix
                        ABSOLUTE)

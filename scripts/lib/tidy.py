@@ -35,7 +35,7 @@ def check(unit):
     ours = f"^{re.escape(str(ROOT))}/({'|'.join(LAYERS)})/"
     return subprocess.run(
         [
-            "clang-tidy-16",
+            "clang-tidy-19",
             "--quiet",
             f"--config-file={ROOT}/.clang-tidy",
             f"--header-filter={ours}",

@@ -33,6 +33,7 @@ install(FILES completion/syncline.fish DESTINATION share/fish/vendor_completions
 
 # The shipped programs (see scripts/cmake/linux.cmake) run on other systems than Debian 12.
 if(SYNCLINE_TARGET)
+  set(SYNCLINE_COMPILER_VERSION ${CMAKE_CXX_COMPILER_VERSION} CACHE INTERNAL "For write-notices")
   foreach(program syncline synclined)
     target_sources(${program} PRIVATE portable/newer_glibc.cpp)
     target_link_options(${program} PRIVATE LINKER:--wrap=_dl_find_object,--wrap=arc4random)

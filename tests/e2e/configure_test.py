@@ -7,6 +7,7 @@ import tempfile
 import unittest
 
 import e2e_case
+import needs
 
 
 class Configure(unittest.TestCase):
@@ -50,6 +51,12 @@ class Configure(unittest.TestCase):
         self.assertEqual(1, error.count("CMake Error"), error)
         for name in ("CLI11", "libsodium", "lmdb", "ENet 1.3.18", "GoogleTest"):
             self.assertIn(name, error)
+
+    def test_an_older_gcc_is_refused_with_the_version_to_install(self):
+        needs.program("/usr/bin/g++")
+        if int(subprocess.check_output(["/usr/bin/g++", "-dumpversion"]).split(b".")[0]) >= 16:
+            self.skipTest("the system's own compiler is new enough")
+        self.assertIn("needs GCC 16", self.configure(status=1, CXX="/usr/bin/g++"))
 
     def test_the_preset_for_editors_lists_every_source_file(self):
         self.configure("--preset", "editor")

@@ -99,10 +99,13 @@ class Contents(PackageTest):
                 re.sub(r".*/prefix/include/", "/usr/include/", os.path.normpath(line.strip()))
                 for line in run("ninja", "-C", build, "-t", "deps").splitlines()
             }
-            headers = [path for path in read if path.startswith("/usr/") and os.path.exists(path)]
+            headers = [
+                path for path in read if re.match("/usr/(?!local/)", path) and os.path.exists(path)
+            ]
             owners = set(re.findall(r"(?m)^(\S+): /", run("dpkg-query", "--search", *headers)))
             sources = set(run("dpkg-query", "-W", "-f=${source:Package} ", *owners).split())
             sources -= {"glibc", "linux", "cross-toolchain-base"}  # the server has these
+            sources = {name for name in sources if not name.startswith("gcc-")} | {"gcc"}
             self.assertGreater(len(sources), 15)
             listed = dict(
                 re.findall(r"(?m)^(\S+) +(\d\S*)$", package(processor, "LIBRARIES.txt").read_text())

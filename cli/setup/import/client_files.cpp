@@ -28,13 +28,13 @@ Result<std::vector<ClientLine>> rsync_lines_of_crontab(const std::string& text,
     std::istringstream words(line);
     for (std::string word; words >> word;) fields.push_back({word});
     if (fields.empty() || fields[0].text.starts_with('#')) continue;
-    const bool sets_variable = fields[0].text.find('=') != std::string::npos ||
-                               (fields.size() > 1 && fields[1].text.starts_with('='));
+    const bool sets_variable =
+        fields[0].text.contains('=') || (fields.size() > 1 && fields[1].text.starts_with('='));
     if (sets_variable) continue;
     if (cron_fields(fields) == 0)
       return fail(Error::Code::invalid,
                   where + " is no line of a crontab; of a script, give --client the rsync command");
-    jobs.push_back({line, Shell::sh, where, ascii_lower(line).find("rsync") == std::string::npos});
+    jobs.push_back({line, Shell::sh, where, !ascii_lower(line).contains("rsync")});
   }
   return jobs;
 }

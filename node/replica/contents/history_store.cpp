@@ -33,8 +33,10 @@ bool HistoryStore::retain(const OnDisk& disk, const Record& successor) {
   // the newest row with these contents names the server that overwrote or deleted them. Make that
   // row reference the contents, too.
   if (!shown || !retain_for(*shown) ||
-      shown->until_ms < arrival_ms(successor, folder_.env.now.wall_ms))
-    std::ranges::any_of(table.list(successor.path, false, "", kRowsSearched), retain_for);
+      shown->until_ms < arrival_ms(successor, folder_.env.now.wall_ms)) {
+    for (const HistoryRow& row : table.list(successor.path, false, "", kRowsSearched))
+      if (retain_for(row)) break;
+  }
   table.set_in_tree(content, false);
   return table.keeps(content.hash);
 }

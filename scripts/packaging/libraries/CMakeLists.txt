@@ -1,10 +1,10 @@
 # Builds the static libraries of the shipped programs from the sources of Debian's packages.
 # Each library is a handful of files, so its own build system is not run. The results have the
 # names of Debian's -dev packages: find_package(fmt), pkg-config libsodium, and so on.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(syncline_libraries C CXX)
 set(SOURCES "" CACHE PATH "One folder per unpacked package")
-set(CMAKE_CXX_STANDARD 17)
+set(CMAKE_CXX_STANDARD 17)  # other people's code, which is written for that standard
 add_compile_options(-O2 -DNDEBUG -w)
 
 function(static_library NAME)

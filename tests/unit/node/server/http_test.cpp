@@ -88,21 +88,18 @@ class HttpServerTest : public ::testing::Test {
   std::string caller_ = "127.0.0.1";
   std::atomic<bool> ready_{false}, healthy_{true};
   FakeNode node_{[this](const ControlRequest& request) -> std::optional<Result<ControlReply>> {
-    if (std::holds_alternative<ReadyRequest>(request))
-      return ControlReply(ready_ ? ReadyReply{true,
-                                              "",
-                                              NodeState::ready,
-                                              healthy_,
-                                              healthy_ ? "" : "the disk is full",
-                                              0,
-                                              {}}
-                                 : ReadyReply{false,
-                                              "catching up with web2",
-                                              NodeState::catching_up,
-                                              true,
-                                              "",
-                                              7,
-                                              {{"uploads", 12, 34}}});
+    if (std::holds_alternative<ReadyRequest>(request)) {
+      if (ready_)
+        return ControlReply(ReadyReply{
+            true, "", NodeState::ready, healthy_, healthy_ ? "" : "the disk is full", 0, {}});
+      return ControlReply(ReadyReply{false,
+                                     "catching up with web2",
+                                     NodeState::catching_up,
+                                     true,
+                                     "",
+                                     7,
+                                     {{"uploads", 12, 34}}});
+    }
     if (std::holds_alternative<ConflictsRequest>(request)) return ControlReply(ConflictsReply{});
     if (const auto* wait = std::get_if<WaitRequest>(&request)) {
       if (wait->path == "missing") return fail(Error::Code::not_found, "no such path: missing");
