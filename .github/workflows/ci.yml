@@ -42,6 +42,10 @@ jobs:
         with:
           persist-credentials: false
           fetch-depth: 0
+      - uses: mamba-org/setup-micromamba@v3 # scripts/install-deps gets GCC and CMake with it
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - run: scripts/install-deps ccache
       - uses: actions/cache@v5
         with:
@@ -63,6 +67,10 @@ jobs:
         with:
           persist-credentials: false
           fetch-depth: 0
+      - uses: mamba-org/setup-micromamba@v3 # scripts/install-deps gets GCC and CMake with it
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - run: scripts/install-deps ccache
       - uses: actions/cache@v5
         with:
@@ -113,6 +121,11 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates
+      - uses: mamba-org/setup-micromamba@v3 # scripts/install-deps gets GCC and CMake with it
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - run: scripts/test packages # builds the packages for x86-64, and then tests them
       - run: scripts/package --arch arm64
       - run: scripts/package --image

@@ -4,6 +4,10 @@ set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 
+# Where scripts/install-deps puts GCC, CMake and Node.js, if the system's are too old.
+toolchain=/usr/local/lib/syncline-toolchain
+PATH=$toolchain/path:$PATH
+
 say() { printf '== %s\n' "$*" >&2; }
 
 die() {

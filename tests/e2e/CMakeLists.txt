@@ -69,6 +69,7 @@ add_test(NAME e2e.hardening COMMAND ${SYNCLINE_PYTHON} -B ${PROJECT_SOURCE_DIR}/
                                     ${debug} $<TARGET_FILE:syncline> $<TARGET_FILE:synclined>)
 
 syncline_e2e(configure 1)
+syncline_e2e(toolchain 1)
 syncline_e2e(three_writers 3)
 syncline_e2e(kill9 2)
 syncline_e2e(plans 2 PARTS 2)

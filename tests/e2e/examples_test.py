@@ -4,7 +4,6 @@ import http.client
 import http.server
 import json
 import os
-import shutil
 import socket
 import subprocess
 import sys
@@ -46,7 +45,7 @@ class Example:
         return {
             ".php": ["php", "-S", f"127.0.0.1:{self.port}", self.file],
             ".py": [sys.executable, "-B", self.file, str(self.port)],
-            ".js": [shutil.which("nodejs") or "node", self.file, str(self.port)],
+            ".js": ["node", self.file, str(self.port)],
         }[self.file.suffix]
 
     def __enter__(self):
