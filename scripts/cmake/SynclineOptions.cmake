@@ -13,7 +13,8 @@ set(SYNCLINE_SANITIZE "" CACHE STRING "Value of -fsanitize=, empty for none")
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16
    AND NOT SYNCLINE_CROSS_COMPILER)
   message(FATAL_ERROR "Syncline needs GCC 16 or later, but ${CMAKE_CXX_COMPILER} is GCC "
-                      "${CMAKE_CXX_COMPILER_VERSION}. CONTRIBUTING.md says how to get it.")
+                      "${CMAKE_CXX_COMPILER_VERSION}. CONTRIBUTING.md says how to get it. Then "
+                      "remove ${CMAKE_BINARY_DIR}, which remembers the compiler.")
 endif()
 
 set(CMAKE_C_STANDARD 23)
@@ -65,7 +66,7 @@ endif()
 # Debian's hardening, and the bounds checks of libstdc++. tests/package/hardening.py reads them from
 # the programs. Debug builds are not shipped, and _FORTIFY_SOURCE hides calls from the sanitizers.
 if(NOT WIN32)
-  add_link_options(LINKER:-z,relro LINKER:-z,now LINKER:-z,noexecstack)
+  add_link_options(LINKER:-z,relro LINKER:-z,now LINKER:-z,noexecstack LINKER:--enable-new-dtags)
   if(NOT CMAKE_BUILD_TYPE STREQUAL "Debug" AND NOT SYNCLINE_SANITIZE)
     include(CheckPIESupported)
     check_pie_supported()

@@ -33,6 +33,9 @@ install(FILES completion/syncline.fish DESTINATION share/fish/vendor_completions
 
 # The shipped programs (see scripts/cmake/linux.cmake) run on other systems than Debian 12.
 if(SYNCLINE_TARGET)
+  if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    message(FATAL_ERROR "The programs that we ship are built with GCC; unset CC and CXX.")
+  endif()
   set(SYNCLINE_COMPILER_VERSION ${CMAKE_CXX_COMPILER_VERSION} CACHE INTERNAL "For write-notices")
   foreach(program syncline synclined)
     target_sources(${program} PRIVATE portable/newer_glibc.cpp)
