@@ -37,7 +37,7 @@ compiler_wrapper() {
 #!/bin/sh
 case " \$* " in
   *" -static-libstdc++ "*) ;;
-  *) set -- "\$@" -Wl,-rpath,$toolchain/lib ;;
+  *) set -- "\$@" -Wl,-rpath,$toolchain/runtime ;;
 esac
 exec $toolchain/bin/$processor-conda-linux-gnu-$1 --sysroot=/ -B/usr/lib/$processor-linux-gnu "\$@"
 END
@@ -54,12 +54,15 @@ install_toolchain() {
     "gxx_impl_linux-$(uname -m | sed s/x86_//)=$gcc_version" "cmake=$cmake_version" \
     "nodejs=$node_version" || die "micromamba failed (see above)"
   "$@" rm "$toolchain"/lib/gcc/*/*/specs # it gives every program a run path
-  "$@" mkdir "$partial"
+  "$@" mkdir "$partial" "$toolchain/runtime"
+  # lib/ also has libuv, zstd and OpenSSL, which must not replace Debian's in our programs.
+  "$@" ln -s "$toolchain"/lib/lib{stdc++,gcc_s,atomic,*san}.so.* "$toolchain/runtime"
   for pair in cc:gcc gcc:gcc c++:g++ g++:g++; do
     compiler_wrapper "${pair#*:}" | "$@" tee "$partial/${pair%:*}" >/dev/null
   done
   "$@" chmod 755 "$partial"/*
   for program in cmake ctest node npm; do "$@" ln -s "../bin/$program" "$partial"; done
+  "$@" ln -sr "$toolchain"/bin/*-conda-linux-gnu-gcov "$partial/gcov"
   "$@" mv "$partial" "$toolchain/path"
   say "to call cmake yourself, first run: export PATH=$toolchain/path:\$PATH"
 }
