@@ -128,6 +128,9 @@ class Node {
   bool powered() const { return powered_; }
   bool running() const { return process_ != nullptr; }
   bool linkable() const { return process_ != nullptr && process_->scanned; }
+  // The daemon connects from its start. Simulated nodes wait for their first scan, except for a
+  // send-only one, whose scan can wait for the cluster's ignore rules.
+  bool takes_links() const { return linkable() || (running() && mode_ == FolderMode::send_only); }
   // Returns whether the scan after a start, a pause or a change of the ignore rules is running.
   bool begins_anew() const { return process_ && process_->awaits_scan; }
   // Returns whether the node has no work other than gossip.

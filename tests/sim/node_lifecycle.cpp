@@ -88,6 +88,7 @@ void Node::start() {
   if (session_disk_) open_session_folder();
   tell(Tick{});
   feed_queued();
+  if (!linkable() && takes_links()) network_.node_up(number_);
   if (!process_ || !given_up_) return;
   process_->scanned = true;
   forgotten_ = false;

@@ -24,7 +24,7 @@ class Simulator : private Network::User {
 
  private:
   bool linkable(std::size_t node) const override {
-    return node < nodes_.size() && nodes_[node]->linkable();
+    return node < nodes_.size() && nodes_[node]->takes_links();
   }
   bool may_link(std::size_t a, std::size_t b) const override { return membership_.may_link(a, b); }
   void link_up(std::size_t node, std::size_t peer) override;
