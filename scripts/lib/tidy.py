@@ -17,7 +17,7 @@ LAYERS = ("protocol", "storage", "node", "cli")
 
 def flags_of(command):
     """Returns the flags that decide what the code means. Warnings and the PCH are g++'s own."""
-    words = shlex.split(command)
+    words = shlex.split(command.replace("-std=c++23", "-std=c++2b"))  # clang 16's name for it
     flags = [word for word in words if word.startswith(("-D", "-I", "-std="))]
     return flags + [f"-isystem{path}" for flag, path in zip(words, words[1:]) if flag == "-isystem"]
 
@@ -35,7 +35,7 @@ def check(unit):
     ours = f"^{re.escape(str(ROOT))}/({'|'.join(LAYERS)})/"
     return subprocess.run(
         [
-            "clang-tidy-19",
+            "clang-tidy-16",
             "--quiet",
             f"--config-file={ROOT}/.clang-tidy",
             f"--header-filter={ours}",
