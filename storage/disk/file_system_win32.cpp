@@ -183,6 +183,8 @@ Status WindowsFileSystem::inherit_acl(const NtFile& file, const NtFile& director
 Status WindowsFileSystem::try_name(Naming how, std::string_view from, std::string_view to) {
   const std::lock_guard lock(naming_);
   if (!junctions_checked_ && !(is_in_own_directory(from) && is_in_own_directory(to))) {
+    // `ignore add` renames a file in a directory that is not synced yet.
+    if (!pinned_store_) (void)make_directory(kOwnDirectory, 0700);
     if (const Status safe = check_junctions(*paths_); !safe) return safe;
     junctions_checked_ = true;
   }
