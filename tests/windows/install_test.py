@@ -119,7 +119,10 @@ class Install(unittest.TestCase):
         self.assert_syncs("after a reboot")
         with wine.Application(self.app2, self.app2.drive_c) as event_log:
             event_log("load", r"C:\Program Files\Syncline\bin\synclined.exe")
-            self.output(self.app2, self.installer, "/S")
+            # No pipe: Wine's desktop inherits it, and stays for as long as the application runs.
+            with open(self.app2.log, "ab") as log:
+                installer = self.app2.popen(self.installer, "/S", stdout=log, stderr=log)
+            self.assertEqual(0, installer.wait(3 * wine.PATIENCE))
         self.assert_syncs("after an update")
         self.assertFalse((self.app2.drive_c / FOLDER / "excluded.tmp").exists())
 

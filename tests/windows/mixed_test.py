@@ -56,7 +56,10 @@ class Mixed(e2e_case.ClusterTest):
         """Waits until Linux has exactly the expected files, and Windows has the same tree."""
 
         def differences():
-            here, there = state(self.linux.folder), state(self.windows.folder)
+            try:
+                here, there = state(self.linux.folder), state(self.windows.folder)
+            except FileNotFoundError as error:  # a node is replacing that file
+                return {error.filename}
             here = {path: facts for path, facts in here.items() if path not in only_on_linux}
             return (
                 here.items() ^ there.items()
