@@ -33,7 +33,11 @@ void withhold_node_reasons(auto& node) {
 void withhold_problems(std::vector<ProblemStatus>& problems) {
   for (ProblemStatus& each : problems) {
     each.path.clear();
-    each.problem = with_folder_in_advice(std::string(traits_of(each.kind).advice), each.folder);
+    // That stop ends by itself, so the usual advice for a stopped folder would mislead.
+    if (each.problem.starts_with(kNoSpaceForIndex))
+      each.problem = kNoSpaceForIndex;
+    else
+      each.problem = with_folder_in_advice(std::string(traits_of(each.kind).advice), each.folder);
   }
 }
 

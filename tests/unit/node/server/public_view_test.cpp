@@ -44,6 +44,16 @@ TEST(PublicView, AReasonThatCannotNameAFileStays) {
   EXPECT_THAT(shown(ready), HasSubstr(ready.reason));
 }
 
+TEST(PublicView, AStopThatEndsByItselfAdvisesNoCommand) {
+  const auto text_for = [](const std::string& reason) {
+    StatusReply status;
+    status.problems = {{"uploads", "", reason, {}, ProblemKind::folder_stopped}};
+    return std::get<StatusReply>(public_view(status).value()).problems.at(0).problem;
+  };
+  EXPECT_EQ(text_for(std::string(kNoSpaceForIndex) + "; " + kSecret), kNoSpaceForIndex);
+  EXPECT_THAT(text_for(kSecret), HasSubstr("folder resume uploads"));
+}
+
 TEST(PublicView, AWaitKeepsOnlyTheFixedPartOfItsReasons) {
   WaitReply wait;
   wait.reasons = {"web2: cannot write the file (salary)", "this server is not ready: salary",
