@@ -163,9 +163,12 @@ class Actions(PageTest):
         shutil.rmtree(second.folder / "photos")
         self.wait_equal()
         self.open(first)
-        self.shows("#alarms", r"(?s)web2 has deleted.*cannot undo.*Approve the changes\Z")
+        # While the alarm still counts, a confirmation brings a new plan instead of a verdict.
+        self.shows(
+            "#alarms", r"(?s)web2 has deleted.* 30 files.*cannot undo.*Approve the changes\Z"
+        )
         self.click("#alarms button", "Approve")
-        self.confirm(r"(?s)Folder\nuploads\nFiles\n\d\d", "good", DONE)
+        self.confirm(r"(?s)Folder\nuploads\nFiles\n30", "good", DONE)
         self.shows("#verdict", "All is well")
         self.assert_disks({})
 
