@@ -88,7 +88,7 @@ class Contents(PackageTest):
                 self.assertIn(package(processor, pattern).name, summed)
 
     def test_the_check_of_the_programs_can_fail(self):
-        said = hardening.main(["--shipped", "/usr/lib/x86_64-linux-gnu/libstdc++.so.6"])
+        said = hardening.main(["--shipped", "/usr/aarch64-linux-gnu/lib/libstdc++.so.6"])
         self.assertIn("needs libgcc_s.so.1", said)
         self.assertIn("needs GLIBC_2.36 (arc4random)", said)
 
