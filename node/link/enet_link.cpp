@@ -105,14 +105,19 @@ void EnetLink::defer_timeouts(std::uint32_t now_ms) {
   if (timeouts_deferred_) peer.nextTimeout = now_ms + 1;
 }
 
+// Only such a datagram has its send time in the header, for the acknowledgement to echo.
+bool EnetLink::expects_ack(BytesView head) {
+  ENetProtocolHeader header;
+  if (head.size() < sizeof header) return false;
+  std::memcpy(&header, head.data(), sizeof header);
+  return (ENET_NET_TO_HOST_16(header.peerID) & ENET_PROTOCOL_HEADER_FLAG_SENT_TIME) != 0;
+}
+
 // Reads the acknowledgements at the start of a datagram. Each echoes a send time, for find_lost().
 void EnetLink::read_acks(BytesView datagram) {
-  ENetProtocolHeader header;
-  if (datagram.size() < sizeof header) return;
-  std::memcpy(&header, datagram.data(), sizeof header);
-  const bool timed =
-      (ENET_NET_TO_HOST_16(header.peerID) & ENET_PROTOCOL_HEADER_FLAG_SENT_TIME) != 0;
-  datagram.remove_prefix(timed ? sizeof header : offsetof(ENetProtocolHeader, sentTime));
+  if (datagram.size() < sizeof(ENetProtocolHeader)) return;
+  datagram.remove_prefix(expects_ack(datagram) ? sizeof(ENetProtocolHeader)
+                                               : offsetof(ENetProtocolHeader, sentTime));
   const enet_uint32 now = host_->host->serviceTime;
   ENetProtocolAcknowledge ack;
   while (datagram.size() >= sizeof ack) {

@@ -33,6 +33,10 @@ class EnetLink {
   static std::unique_ptr<EnetLink> create(const Options& options, EnetWire& wire);
   ~EnetLink();
 
+  // Returns whether the peer will acknowledge the ENet datagram that begins with `head`. It will
+  // not if the datagram has only acknowledgements.
+  static bool expects_ack(BytesView head);
+
   // Receives, retransmits and sends. Returns early after calling `closed`.
   void service(Clock::time_point now, const Events& events);
   // Sends the enqueued chunks.

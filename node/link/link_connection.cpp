@@ -126,7 +126,7 @@ void LinkConnection::enet_send(std::span<const BytesView> pieces) {
   if (!pieces.empty()) fetch_next(pieces.back());
   const std::size_t sealed = channel_.seal(buffer, size);
   std::memcpy(sent_head_.data(), buffer.data(), sent_head_.size());
-  owner_.socket().commit(route(), sealed);
+  owner_.socket().commit(route(!pieces.empty() && EnetLink::expects_ack(pieces.front())), sealed);
   sent_bytes_ += sealed;
 }
 

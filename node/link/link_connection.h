@@ -138,7 +138,11 @@ class LinkConnection final : private EnetWire {
                  LinkOwner& owner, std::size_t datagram_bytes, Clock::time_point now);
   void enet_send(std::span<const BytesView> pieces) override;
   std::size_t enet_receive(std::span<std::uint8_t> out) override;
-  UdpRoute route() const { return {identity_.remote, identity_.called_at, may_batch_}; }
+  // Only a datagram that expects an acknowledgement may join a batch. Its loss stalls one of our
+  // lanes, which is how watch_lanes() notices a device that loses batches.
+  UdpRoute route(bool expects_ack = false) const {
+    return {identity_.remote, identity_.called_at, may_batch_ && expects_ack};
+  }
   void heard(const DatagramSocket::Received& datagram, const SecureChannel::Opened& opened);
   void take_chunk(std::size_t lane, BytesView chunk);
   void peer_closed(std::uint32_t code);

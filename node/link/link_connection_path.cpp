@@ -74,9 +74,7 @@ void LinkConnection::send_ping(std::size_t number) { send_alone(kProbe, number);
 // Sends a ping or an answer. It joins no batch, because it has to show whether those get lost.
 void LinkConnection::send_alone(std::uint8_t kind, std::size_t number) {
   if (!channel_.can_send()) return;
-  UdpRoute alone = route();
-  alone.may_batch = false;
-  owner_.socket().commit(alone, seal_probe(owner_.socket().reserve(), kind, number, kPingBytes));
+  owner_.socket().commit(route(), seal_probe(owner_.socket().reserve(), kind, number, kPingBytes));
 }
 
 void LinkConnection::ping() { send_ping(kPingBytes); }
