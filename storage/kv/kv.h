@@ -98,9 +98,9 @@ struct KvOptions {
   // A group commit starts this long after its last batch, or at the latest this long after its
   // first.
   unsigned group_ms_quiet = 1000, group_ms_max = 3000;
-  // apply() refuses batches while the open group is larger. Two groups can be in memory. Half of
-  // this applies to a database of over four times this size, because each scattered key of a group
-  // then has a page of its own, which LMDB copies into memory.
+  // apply() refuses batches while the open group is larger. Two groups can be in memory. A third
+  // of this applies to a database of over four times this size, because each scattered key of a
+  // group then has a page of its own, which LMDB copies into memory.
   std::size_t pending_bytes_max = 24 << 20;
   bool keeps_reserve = false;  // see reserve.h
   // Makes the synced folders durable. Runs on the commit thread before each group commit, and once

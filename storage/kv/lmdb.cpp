@@ -206,7 +206,7 @@ void LmdbKv::report_damage(const std::string& what) {
 // Must not run beside a commit.
 std::size_t LmdbKv::group_limit() const {
   const std::size_t limit = options_.pending_bytes_max;
-  return store_->used_bytes() > 4 * std::uint64_t{limit} ? limit / 2 : limit;
+  return store_->used_bytes() > 4 * std::uint64_t{limit} ? limit / 3 : limit;
 }
 
 Status LmdbKv::check_capacity() {

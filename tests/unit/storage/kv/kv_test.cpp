@@ -272,8 +272,11 @@ TEST(KvLmdb, ASlowSyncMakesWritesFailAsBusyInsteadOfBlocking) {
 TEST(KvLmdb, OnlyALargeDatabaseHasSmallerGroups) {
   TempDirectory temp;
   std::mutex disk;
+  std::atomic<int> syncs = 0;
   KvOptions options = options_for(temp / "index");
   options.sync_files = [&] {
+    ++syncs;
+    syncs.notify_one();
     const std::lock_guard lock(disk);
     return Status{};
   };
@@ -282,14 +285,19 @@ TEST(KvLmdb, OnlyALargeDatabaseHasSmallerGroups) {
   const auto accepts_after = [&](std::size_t bytes) {
     EXPECT_TRUE(kv->flush_wait());
     const std::lock_guard lock(disk);
-    // Two such batches fill one group, or the open one while the first is being committed.
-    EXPECT_TRUE(kv->apply({{"first", Bytes(bytes, 'v')}}));
-    return kv->apply({{"second", Bytes(bytes, 'v')}}) && kv->apply({{"third", "v"}});
+    // A group that waits for the disk keeps the next one open.
+    const int before = syncs;
+    EXPECT_TRUE(kv->apply({{"first", "v"}}));
+    kv->flush();
+    syncs.wait(before);
+    EXPECT_TRUE(kv->apply({{"second", Bytes(bytes, 'v')}}));
+    return kv->apply({{"third", "v"}}).has_value();
   };
-  EXPECT_TRUE(accepts_after(45'000));
+  EXPECT_TRUE(accepts_after(90'000));
   ASSERT_TRUE(kv->flush_wait());
   ASSERT_TRUE(kv->apply({{"large", Bytes(500'000, 'v')}}));
-  EXPECT_FALSE(accepts_after(55'000));
+  EXPECT_TRUE(accepts_after(30'000));
+  EXPECT_FALSE(accepts_after(35'000));
 }
 
 TEST(KvLmdb, AFailedGroupIsTriedAgainWithoutBeingAsked) {
