@@ -638,11 +638,27 @@ void Applier::on_unsupported(const Record& version, const std::string& why, bool
   retries.erase(path);  // the Scheduler retries unsupported paths on a timer of its own
 }
 
+// True if a deletion below the directory has yet to be tried, for example because it waits in the
+// backlog. One that has failed does not count, so that nested directories are reported together.
+static bool has_untried_deletion(const FolderScope& folder, const Retries& retries,
+                                 const std::string& directory) {
+  constexpr std::size_t kPathsToCheck = 64;
+  const auto is_untried = [&](const std::string& path) {
+    return is_below(path, directory) && !exists(folder.peek(path)) && retries.failures(path) == 0 &&
+           !folder.problems.is_stuck(path);
+  };
+  return std::ranges::any_of(folder.index.pending(folder.id, directory, kPathsToCheck), is_untried);
+}
+
 // Handles a directory that cannot be removed, because it has entries whose deletion has not
-// arrived: new files, or files that are not synced.
+// arrived: new files, or files that are not synced. On a node that is behind, it may also have
+// files whose deletion only waits for its turn.
 void Applier::on_not_empty(const std::string& path) {
   const unsigned failures = retries.failures(path);
   if (failures >= kFailuresUntilScan) folder_.scan(path);
+  if (RULE(waiting_deletion_is_no_obstacle,
+           failures >= kFailuresUntilStuck && has_untried_deletion(folder_, retries, path)))
+    return retries.add(path);
   // A private directory is an obstacle that nobody has chosen, so the version stays pending.
   if (failures < kFailuresUntilStuck || !folder_.policy.has_only_held(path) ||
       !folder_.problems.private_directories_in(path).empty())

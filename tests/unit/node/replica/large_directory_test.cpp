@@ -45,6 +45,16 @@ class LargeDirectoryTest : public ::testing::Test {
   void remove_from_disk() {
     for (auto path = paths_.rbegin(); path != paths_.rend(); ++path) disk(0).app_remove(*path);
   }
+  // Hands one of the results that a slow node 1 holds back to its replica.
+  void finish_job(const std::deque<FileDone>::iterator& job) {
+    const FileDone done = std::move(*job);
+    farm_.machines[1].done.erase(job);
+    farm_.feed(1, done);
+  }
+  static bool has_found_entries(const FileDone& done) {
+    const auto* result = std::get_if<ApplyResult>(&done.outcome);
+    return result && result->outcome == ApplyResult::Outcome::not_empty;
+  }
   // Ticks until `top` is no directory any more, and checks each slice.
   void expect_slices(const std::string& top) {
     for (int ticks = 0; kind_of(top) == Kind::directory; ++ticks) {
@@ -115,15 +125,52 @@ TEST_F(LargeDirectoryTest, APeerDoesNotKeepTryingItWhileItsFilesAreGoing) {
   for (int round = 0; round < 200 && disk(1).app_stat("d"); ++round) {
     farm_.advance(20);
     for (int jobs = 0; jobs < 256 && !peer.done.empty(); ++jobs) {
-      const FileDone done = std::move(peer.done.front());
-      peer.done.pop_front();
-      const auto* result = std::get_if<ApplyResult>(&done.outcome);
-      attempts += result && result->outcome == ApplyResult::Outcome::not_empty;
-      farm_.feed(1, done);
+      attempts += has_found_entries(peer.done.front());
+      finish_job(peer.done.begin());
     }
   }
   EXPECT_FALSE(disk(1).app_stat("d"));
   EXPECT_LE(attempts, 1u);
+}
+
+// The deletion of a directory can get a task while those of its files still wait in the backlog.
+TEST_F(LargeDirectoryTest, APeerThatIsBehindReportsNoUnsyncedFiles) {
+  make_directory("d");
+  for (int n = 0; n < 12'000; ++n)  // enough to keep the backlog from reaching "z"
+    farm_.upload(0, paths_.emplace_back("d/" + std::to_string(n)), "");
+  disk(0).app_make_directory("z");
+  farm_.observe(0, "z");
+  farm_.upload(0, "z/1", "");
+  settle();
+  farm_.cut(0, 1);
+  remove_from_disk();
+  farm_.observe(0, "d");
+  while (kind_of("d") == Kind::directory) farm_.advance(1);
+  disk(0).app_remove("z/1");
+  farm_.observe(0, "z/1");
+  ReplicaFarm::Machine& peer = farm_.machines[1];
+  peer.slow = true;
+  farm_.link(0, 1);
+  for (int round = 0; round < 24; ++round) {
+    farm_.advance(20);
+    for (int jobs = 0; jobs < 256 && !peer.done.empty(); ++jobs) finish_job(peer.done.begin());
+  }
+  disk(0).app_remove("z");
+  farm_.observe(0, "z");
+  std::size_t attempts = 0;
+  for (int round = 0; round < 200; ++round) {
+    farm_.advance(100);
+    const auto attempt = std::ranges::find_if(peer.done, has_found_entries);
+    if (attempt == peer.done.end()) continue;
+    finish_job(attempt);
+    ++attempts;
+  }
+  ASSERT_GT(attempts, 7u);
+  ASSERT_TRUE(disk(1).app_stat("z/1"));
+  EXPECT_TRUE(replica(1).problems().empty());
+  peer.slow = false;
+  settle();
+  EXPECT_FALSE(disk(1).app_stat("z"));
 }
 
 // The index orders such paths by their hashes.
