@@ -476,6 +476,21 @@ class Health(e2e_case.ClusterTest):
         )
 
     @e2e_case.own_folders
+    def test_a_resume_that_finds_no_space_for_the_index_says_how_to_go_on(self):
+        second = self.farm.nodes[1]
+        ballast = self.stop_the_second_index()
+        second.home = ballast.parent  # as the node sees it
+        with self.assertRaisesRegex(e2e_case.cluster.CommandFailed, "is paused until you run"):
+            second.ask("folder_resume", refill=True)
+        ballast.unlink()
+        e2e_case.wait_until(
+            lambda: second.http("/healthz")[0] == 200, "there is space again", self.deadline(30)
+        )
+        second.ask("folder_resume", refill=True)
+        second.wait_ready(self.deadline(30))
+        self.wait_equal(30)
+
+    @e2e_case.own_folders
     def test_both_sides_of_a_conflict_survive_an_index_without_space(self):
         first, second = self.farm.nodes
         (first.folder / "page").write_text("original")

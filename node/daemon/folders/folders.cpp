@@ -17,6 +17,7 @@
 #include "protocol/text/text.h"
 #include "storage/folder/history_files.h"
 #include "storage/folder/marker.h"
+#include "storage/index/durable_commit.h"
 
 namespace syncline {
 
@@ -517,9 +518,11 @@ Result<ControlReply> Folders::resume(const FolderResumeRequest& request) {
     if (!prepared) return refusal(prepared.error());
     runner.restores().on_restored(current_time().wall_ms);
     runner.pause();
-    const Status durable = driver_.index().commit().and_then(
-        [this](std::uint64_t) { return driver_.kv().flush_wait(); });
-    if (!durable) return refusal(durable.error());
+    // The pause has to stay if this fails, because the old files could otherwise pass for news.
+    if (Status durable = commit_durably(driver_.index(), driver_.kv()); !durable) {
+      durable.error().message += "; the folder is paused until you run this command again";
+      return refusal(durable.error());
+    }
   }
   if (const auto saved = set_paused(request.name, false); !saved)
     return tl::unexpected(saved.error());

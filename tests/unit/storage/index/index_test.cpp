@@ -4,6 +4,7 @@
 
 #include "protocol/codec.h"
 #include "storage/index/codec.h"
+#include "storage/index/durable_commit.h"
 #include "tests/unit/storage/index/index_support.h"
 
 namespace syncline::index_cases {
@@ -205,27 +206,43 @@ TEST(Index, ACommitFailsAfterACorruptEntryWasRead) {
   EXPECT_EQ(index->commit().error().code, Error::Code::invalid);
 }
 
+// A Kv whose disk is full for one batch, or too slow until somebody has waited for it.
+class RefusingKv final : public Kv {
+ public:
+  std::optional<Bytes> get(BytesView key) override { return inner->get(key); }
+  KvItems range(BytesView a, BytesView b, std::size_t n) override { return inner->range(a, b, n); }
+  Status apply(KvBatch batch) override {
+    if (std::exchange(full, false)) return fail(Error::Code::full, "no space");
+    if (busy) return fail(Error::Code::busy, "slow");
+    return inner->apply(std::move(batch));
+  }
+  std::uint64_t applied() override { return inner->applied(); }
+  std::uint64_t durable() override { return inner->durable(); }
+  void flush() override {}
+  Status flush_wait() override {
+    busy = false;
+    return inner->flush_wait();
+  }
+  const KvRecovery& recovery() const override { return inner->recovery(); }
+  void report_damage(const std::string& what) override { inner->report_damage(what); }
+  std::unique_ptr<MemoryKv> inner = make_memory_kv();
+  bool full = false, busy = false;
+};
+
+TEST(Index, ADurableCommitWaitsForASlowDiskButNotForAFullOne) {
+  RefusingKv kv;
+  auto index = must_open(kv);
+  index->put_meta("name", "value");
+  kv.full = true;
+  EXPECT_EQ(commit_durably(*index, kv).error().code, Error::Code::full);
+  kv.busy = true;
+  ASSERT_TRUE(commit_durably(*index, kv));
+  kv.inner->crash(true);
+  EXPECT_EQ(must_open(kv)->meta("name"), "value");
+}
+
 TEST(Index, TheOldBatchStaysOpenWhenTheDiskRefusesIt) {
-  // A Kv whose disk is full for one batch.
-  class FullOnce final : public Kv {
-   public:
-    std::optional<Bytes> get(BytesView key) override { return inner->get(key); }
-    KvItems range(BytesView a, BytesView b, std::size_t n) override {
-      return inner->range(a, b, n);
-    }
-    Status apply(KvBatch batch) override {
-      if (std::exchange(full, false)) return fail(Error::Code::full, "no space");
-      return inner->apply(std::move(batch));
-    }
-    std::uint64_t applied() override { return inner->applied(); }
-    std::uint64_t durable() override { return inner->durable(); }
-    void flush() override {}
-    Status flush_wait() override { return {}; }
-    const KvRecovery& recovery() const override { return inner->recovery(); }
-    void report_damage(const std::string& what) override { inner->report_damage(what); }
-    std::unique_ptr<MemoryKv> inner = make_memory_kv();
-    bool full = false;
-  } kv;
+  RefusingKv kv;
   auto index = must_open(kv);
   kv.full = true;
   index->put_meta("name", "value");
