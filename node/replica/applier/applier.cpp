@@ -644,6 +644,8 @@ static bool has_untried_deletion(const FolderScope& folder, const Retries& retri
                                  const std::string& directory) {
   constexpr std::size_t kPathsToCheck = 64;
   const auto is_untried = [&](const std::string& path) {
+    // A rule waits for the files beside it, also while their deletion fails.
+    if (RULE(waiting_rule_hides_no_obstacle, is_access_rule(path))) return false;
     return is_below(path, directory) && !exists(folder.peek(path)) && retries.failures(path) == 0 &&
            !folder.problems.is_stuck(path);
   };

@@ -182,5 +182,23 @@ TEST_F(AccessRuleTest, ARuleIsDeletedAfterItsFiles) {
   EXPECT_FALSE(disk(1).app_stat("d/.htaccess"));
 }
 
+// Their directory counts as lag until `status` reports it.
+TEST_F(AccessRuleTest, AnOpenFileBesideARuleMakesNoNodeUnready) {
+  // A node that makes progress leaves the service only if a majority is up to date.
+  for (std::size_t n : {0u, 1u}) farm_.link(n, 2);
+  farm_.upload(0, "d/.htaccess", "deny");
+  farm_.upload(0, "d/log", "line");
+  settle(50);
+  const auto writer = disk(1).app_open("d/log", false);
+  for (const char* path : {"d/log", "d/.htaccess", "d"}) disk(0).app_remove(path);
+  farm_.observe(0, "d");
+  for (int ms = 0; ms < 20'000; ms += 10) {
+    farm_.advance(10);
+    const Readiness& readiness = farm_.machines[1].replica->readiness();
+    ASSERT_EQ(readiness.state, Readiness::State::ready) << readiness.reason;
+  }
+  EXPECT_TRUE(disk(1).app_stat("d/log"));
+}
+
 }  // namespace
 }  // namespace syncline::testing::access_rule_cases
