@@ -638,35 +638,45 @@ void Applier::on_unsupported(const Record& version, const std::string& why, bool
   retries.erase(path);  // the Scheduler retries unsupported paths on a timer of its own
 }
 
-// True if a deletion below the directory has yet to be tried, for example because it waits in the
-// backlog. One that has failed does not count, so that nested directories are reported together.
-static bool has_untried_deletion(const FolderScope& folder, const Retries& retries,
-                                 const std::string& directory) {
+// Returns the first few paths below the directory whose deletion is pending.
+static std::vector<std::string> deletions_below(const FolderScope& folder,
+                                                const std::string& directory) {
   constexpr std::size_t kPathsToCheck = 64;
-  const auto is_untried = [&](const std::string& path) {
-    // A rule waits for the files beside it, also while their deletion fails.
-    if (RULE(waiting_rule_hides_no_obstacle, is_access_rule(path))) return false;
-    return is_below(path, directory) && !exists(folder.peek(path)) && retries.failures(path) == 0 &&
-           !folder.problems.is_stuck(path);
-  };
-  return std::ranges::any_of(folder.index.pending(folder.id, directory, kPathsToCheck), is_untried);
+  std::vector<std::string> paths = folder.index.pending(folder.id, directory, kPathsToCheck);
+  std::erase_if(paths, [&](const std::string& path) {
+    return !is_below(path, directory) || exists(folder.peek(path));
+  });
+  return paths;
 }
 
 // Handles a directory that cannot be removed, because it has entries whose deletion has not
-// arrived: new files, or files that are not synced. On a node that is behind, it may also have
-// files whose deletion only waits for its turn.
+// arrived: new files, or files that are not synced. It may also have files whose deletion fails, or
+// only waits for its turn on a node that is behind.
 void Applier::on_not_empty(const std::string& path) {
+  constexpr const char* kHoldsFiles =
+      "deleted on another server, but on this server it still holds files that are not synced";
   const unsigned failures = retries.failures(path);
   if (failures >= kFailuresUntilScan) folder_.scan(path);
+  const std::vector<std::string> deletions = deletions_below(folder_, path);
+  // The failures are no measure here, because each deleted child resets them while the lag grows.
+  const auto is_stuck = std::bind_front(&Problems::is_stuck, &folder_.problems);
+  if (RULE(stuck_deletion_blocks_directory, std::ranges::any_of(deletions, is_stuck))) {
+    folder_.problems.report_stuck(path, kHoldsFiles, ProblemKind::stuck_path);
+    return retries.add(path);
+  }
+  // A deletion that has failed does not count, so that nested directories are reported together.
+  const auto is_untried = [&](const std::string& below) {
+    // A rule waits for the files beside it, also while their deletion fails.
+    return !RULE(waiting_rule_hides_no_obstacle, is_access_rule(below)) &&
+           retries.failures(below) == 0;
+  };
   if (RULE(waiting_deletion_is_no_obstacle,
-           failures >= kFailuresUntilStuck && has_untried_deletion(folder_, retries, path)))
+           failures >= kFailuresUntilStuck && std::ranges::any_of(deletions, is_untried)))
     return retries.add(path);
   // A private directory is an obstacle that nobody has chosen, so the version stays pending.
   if (failures < kFailuresUntilStuck || !folder_.policy.has_only_held(path) ||
       !folder_.problems.private_directories_in(path).empty())
-    return on_obstacle(
-        path,
-        "deleted on another server, but on this server it still holds files that are not synced");
+    return on_obstacle(path, kHoldsFiles);
   folder_.paths.hold(path, Held::kept);  // as rsync keeps a directory with excluded files
   folder_.problems.clear(path);
   if (exists(folder_.peek(path))) return;  // BlockedPaths reports the replacement

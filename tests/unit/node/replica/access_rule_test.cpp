@@ -182,22 +182,62 @@ TEST_F(AccessRuleTest, ARuleIsDeletedAfterItsFiles) {
   EXPECT_FALSE(disk(1).app_stat("d/.htaccess"));
 }
 
-// Their directory counts as lag until `status` reports it.
-TEST_F(AccessRuleTest, AnOpenFileBesideARuleMakesNoNodeUnready) {
-  // A node that makes progress leaves the service only if a majority is up to date.
-  for (std::size_t n : {0u, 1u}) farm_.link(n, 2);
-  farm_.upload(0, "d/.htaccess", "deny");
-  farm_.upload(0, "d/log", "line");
-  settle(50);
-  const auto writer = disk(1).app_open("d/log", false);
-  for (const char* path : {"d/log", "d/.htaccess", "d"}) disk(0).app_remove(path);
-  farm_.observe(0, "d");
-  for (int ms = 0; ms < 20'000; ms += 10) {
-    farm_.advance(10);
-    const Readiness& readiness = farm_.machines[1].replica->readiness();
-    ASSERT_EQ(readiness.state, Readiness::State::ready) << readiness.reason;
+// Node 0 deletes the directory d, in which programs on node 1 have files open. Each directory
+// counts as lag there until `status` reports it.
+class OpenFileBesideRuleTest : public AccessRuleTest {
+ protected:
+  OpenFileBesideRuleTest() {
+    // A node that makes progress leaves the service only if a majority is up to date.
+    for (std::size_t n : {0u, 1u}) farm_.link(n, 2);
   }
+  void upload(std::initializer_list<const char*> paths) {
+    for (const char* path : paths) farm_.upload(0, path, path);
+    settle(50);
+  }
+  void remove(std::initializer_list<const char*> paths) {
+    for (const char* path : paths) disk(0).app_remove(path);
+    farm_.observe(0, "d");
+  }
+  void expect_ready_for(int total_ms) {
+    for (int ms = 0; ms < total_ms; ms += 10) {
+      farm_.advance(10);
+      const Readiness& readiness = farm_.machines[1].replica->readiness();
+      ASSERT_EQ(readiness.state, Readiness::State::ready) << readiness.reason;
+    }
+  }
+};
+
+TEST_F(OpenFileBesideRuleTest, MakesNoNodeUnready) {
+  upload({"d/.htaccess", "d/log"});
+  const auto writer = disk(1).app_open("d/log", false);
+  remove({"d/log", "d/.htaccess", "d"});
+  expect_ready_for(20'000);
   EXPECT_TRUE(disk(1).app_stat("d/log"));
+}
+
+TEST_F(OpenFileBesideRuleTest, MakesNoNodeUnreadyInASubdirectory) {
+  make_directory("d/e");
+  upload({"d/e/.htaccess", "d/e/log"});
+  const auto writer = disk(1).app_open("d/e/log", false);
+  remove({"d/e/log", "d/e/.htaccess", "d/e", "d"});
+  expect_ready_for(20'000);
+  EXPECT_TRUE(disk(1).app_stat("d/e/log"));
+}
+
+TEST_F(OpenFileBesideRuleTest, MakesNoNodeUnreadyIfAnotherFileGoesLate) {
+  upload({"d/.htaccess", "d/log", "d/other"});
+  auto writer = disk(1).app_open("d/log", false);
+  auto brief_writer = disk(1).app_open("d/other", false);
+  remove({"d/log", "d/other", "d/.htaccess", "d"});
+  expect_ready_for(1'000);
+  EXPECT_TRUE(farm_.machines[1].replica->problems().empty());
+  brief_writer.reset();
+  expect_ready_for(20'000);
+  EXPECT_TRUE(disk(1).app_stat("d/log"));
+  writer.reset();
+  settle(50);
+  EXPECT_FALSE(disk(1).app_stat("d"));
+  EXPECT_TRUE(farm_.machines[1].replica->problems().empty());
 }
 
 }  // namespace
