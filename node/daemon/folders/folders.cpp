@@ -510,7 +510,7 @@ Result<ControlReply> Folders::resume(const FolderResumeRequest& request) {
   const Status prepared = prepare_resume(**f, request);
   const auto refusal = [&](const Error& why) {
     return fail(Error::Code::refused,
-                fmt::format("folder {} stays stopped: {}", printable((*f)->path()),
+                fmt::format("folder {} cannot be resumed: {}", printable((*f)->path()),
                             with_folder_in_advice(why.message, (*f)->home.name)));
   };
   // A restore that has left the marker alone would count as news if only the pause had ended.
