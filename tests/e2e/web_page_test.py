@@ -2,6 +2,7 @@
 web_actions_test.py.
 """
 import calendar
+import contextlib
 import os
 import select
 import socket
@@ -272,6 +273,26 @@ class Page(PageTest):
         )
         self.click("summary", "logo.dat")
         self.until_pictures(2)
+
+    def test_a_version_can_be_downloaded_after_its_restore(self):
+        first, second, _ = self.farm.nodes
+        old = picture(0, 0, 0)
+        self.write(second, {"logo.png": old})
+        before = self.whole_second()
+        self.write(second, {"logo.png": picture(0, 90, 200)})
+
+        def history_has_a_copy():
+            with contextlib.suppress(FileNotFoundError):
+                return any(f.is_file() and f.read_bytes() == old for f in first.store().rglob("*"))
+            return True
+
+        self.assertTrue(history_has_a_copy())
+        first.command("restore", "logo.png", "--at", f"{before}Z", "--as", "old.png")
+        self.until(lambda: not history_has_a_copy(), "the history relies on the restored file")
+        self.open(first)
+        self.look_up("logo.png")
+        self.until_pictures(2)
+        self.assertEqual(old, self.download("#versions li:last-child button", "logo-*.png"))
 
     def test_versions_and_events(self):
         first, second, _ = self.farm.nodes

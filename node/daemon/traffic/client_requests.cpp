@@ -14,6 +14,7 @@
 #include "protocol/limits.h"
 #include "protocol/text/native_path.h"
 #include "storage/folder/version_files.h"
+#include "storage/index/files_with.h"
 
 namespace syncline {
 
@@ -253,6 +254,18 @@ Result<std::unique_ptr<File>> ClientRequests::open(const std::string& name, std:
   return opener.open(path);
 }
 
+// The history may have no copy of contents that a file in the folder has, as after a restore.
+static Result<SharedBytes> read_kept_range(Folder& folder, Kv& kv, FolderId id, const Hash128& hash,
+                                           std::uint64_t offset, std::size_t size) {
+  constexpr std::size_t kFilesTried = 4;
+  Result<SharedBytes> kept = folder.versions().read(hash, offset, size);
+  if (kept) return kept;
+  for (const auto& [path, fingerprint] : files_with(kv, id, hash, kFilesTried)) {
+    if (auto piece = folder.read(path, fingerprint, offset, size)) return piece;
+  }
+  return kept;
+}
+
 Result<Bytes> ClientRequests::read_kept(const std::string& name, const Hash128& hash,
                                         std::uint64_t offset, std::size_t size) {
   const auto id = folders_.id_of(name);
@@ -260,8 +273,8 @@ Result<Bytes> ClientRequests::read_kept(const std::string& name, const Hash128& 
   if (!folder) return fail(Error::Code::busy, "the folder is not available; see: syncline status");
   Bytes bytes;
   for (std::size_t at = 0; at < size; at += limits::range_bytes) {
-    const auto piece = folder->folder->versions().read(hash, offset + at,
-                                                       std::min(size - at, limits::range_bytes));
+    const auto piece = read_kept_range(*folder->folder, driver_.kv(), *id, hash, offset + at,
+                                       std::min(size - at, limits::range_bytes));
     if (!piece) return tl::unexpected(piece.error());
     bytes += BytesView(*piece);
   }
