@@ -86,7 +86,9 @@ class PageTest(WatchingTest):
         text = self.shows(".result:has(button)", "(?s).+")[0]
         self.assertRegex(text, pattern)
         self.assertEqual(text, self.browser.text(f".result.{mood}"), f"it is not {mood}")
-        self.browser.click(".result button", "Dismiss")
+        # A click could miss, because the result moves when the lists above it follow the action.
+        self.browser.value("document.querySelector('.result button').focus()")
+        self.browser.press("Enter")
         self.assertEqual("", self.browser.text("#results"))
         return text
 
