@@ -276,7 +276,6 @@ TEST(KvLmdb, OnlyALargeDatabaseHasSmallerGroups) {
   KvOptions options = options_for(temp / "index");
   options.sync_files = [&] {
     ++syncs;
-    syncs.notify_one();
     const std::lock_guard lock(disk);
     return Status{};
   };
@@ -289,7 +288,7 @@ TEST(KvLmdb, OnlyALargeDatabaseHasSmallerGroups) {
     const int before = syncs;
     EXPECT_TRUE(kv->apply({{"first", "v"}}));
     kv->flush();
-    syncs.wait(before);
+    while (syncs == before) std::this_thread::yield();  // MinGW's atomic::wait() misses wake-ups
     EXPECT_TRUE(kv->apply({{"second", Bytes(bytes, 'v')}}));
     return kv->apply({{"third", "v"}}).has_value();
   };
