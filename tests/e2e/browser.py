@@ -1,5 +1,6 @@
 """Headless Chromium, driven through the DevTools protocol on a pipe."""
 import base64
+import contextlib
 import json
 import os
 import select
@@ -89,6 +90,29 @@ class Browser:
             for e in self.reported("Page.lifecycleEvent")
         ):
             self.events.append(self._receive())
+
+    @contextlib.contextmanager
+    def downloading(self, directory):
+        """The block starts one download into the directory, and ends once that is complete.
+
+        The file's name proves nothing, because Chromium first reserves it with an empty file.
+        """
+        self.call(
+            "Browser.setDownloadBehavior",
+            behavior="allow",
+            downloadPath=str(directory),
+            eventsEnabled=True,
+        )
+
+        def ended():
+            reports = self.reported("Browser.downloadProgress")
+            return {e["guid"]: e["state"] for e in reports if e["state"] != "inProgress"}
+
+        earlier = ended()
+        yield
+        while not (states := [state for guid, state in ended().items() if guid not in earlier]):
+            self.events.append(self._receive())
+        assert states == ["completed"], states
 
     def value(self, expression):
         reply = self.call(

@@ -162,11 +162,11 @@ class Page(PageTest):
     def download(self, button, name):
         """Returns the bytes that the browser saves under a name that matches."""
         downloads = self.farm.directory / "downloads"
-        self.browser.call(
-            "Browser.setDownloadBehavior", behavior="allow", downloadPath=str(downloads)
-        )
-        self.click(button, "Download")
-        return self.until(lambda: next(downloads.glob(name), None), f"{name} is saved").read_bytes()
+        with self.browser.downloading(downloads):
+            self.click(button, "Download")
+        saved = list(downloads.glob(name))
+        self.assertEqual(1, len(saved), os.listdir(downloads))
+        return saved[0].read_bytes()
 
     def test_overview(self):
         first, second, third = self.farm.nodes
@@ -293,6 +293,15 @@ class Page(PageTest):
         self.look_up("logo.png")
         self.until_pictures(2)
         self.assertEqual(old, self.download("#versions li:last-child button", "logo-*.png"))
+
+        self.say("the restored file is no source once it has changed")
+        first.command("ignore", "add", "/old.png")
+        self.until_match("is ignored", lambda: first.cli("ignore", "check", "old.png").stdout)
+        (first.folder / "old.png").write_bytes(old[::-1])
+        version = first.ask("history", path="logo.png")["versions"][-1]["id"]
+        token = self.address(first).partition("#token=")[2]
+        path = f"/ui/version?folder=uploads&path=logo.png&id={version}"
+        self.assertEqual(404, request(first, path, token)[0])
 
     def test_versions_and_events(self):
         first, second, _ = self.farm.nodes
