@@ -255,6 +255,8 @@ def arguments_of():
     )
     arguments = parser.parse_args()
     if arguments.readme:
+        if arguments.peers:
+            parser.error("--readme chooses its own contestants; leave out --peers")
         arguments.only = ",".join(readme_table.WORK)
     rows, peers = {row.name for row in ROWS}, set(CONTESTANTS)
     for given, known, what in (
