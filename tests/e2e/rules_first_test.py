@@ -2,6 +2,7 @@
 import json
 import os
 import shutil
+import time
 
 import e2e_case
 from farm import cluster
@@ -104,6 +105,21 @@ class RulesFirst(e2e_case.ClusterTest):
 
     def test_an_upload_brings_a_moved_directory_back_with_its_rule(self):
         self.delete_during_an_upload(lambda path: path.rename(path.parent.with_name("trash")))
+
+    def test_a_rewind_knows_when_the_rule_came_back(self):
+        first = self.farm.nodes[0]
+        without_rule = []
+
+        def delete(directory):
+            shutil.rmtree(directory)
+            then = int(time.time()) + 1
+            e2e_case.wait_until(lambda: time.time() > then + 0.02, "the clock has moved on", 5)
+            without_rule.append(time.strftime("%FT%TZ", time.gmtime(then)))
+
+        self.delete_during_an_upload(delete)
+        first.command("rewind", first.folder, "--to", *without_rule, "--remove-new", "--yes")
+        for node in self.farm.nodes:
+            self.assertFalse((node.folder / "invoices/.htaccess").exists())
 
     def exclude(self, node, folder):
         (folder / ".synclineignore").write_text("/local.config\n/private/\n")

@@ -41,8 +41,10 @@ void RuleRevivals::tick() {
 
 void RuleRevivals::revive(const std::string& rule, std::uint64_t directory_deleted_ms) {
   const PathEntry entry = folder_.get(rule);
-  // Another cause would be an administrator's rewind, which may have removed an intruder's rule.
-  if (!has_tombstone(entry) || entry.live->cause != Cause::edit) return;
+  // If a rewind or another server has deleted the rule, it may have been an intruder's.
+  if (!has_tombstone(entry) || entry.live->cause != Cause::edit ||
+      RULE(foreign_deletion_of_rule_stays, !folder_.ledger.members.is_own(entry.live->dot)))
+    return;
   const std::vector<HistoryRow> rows = store_.table.list(rule, false, "", 1);
   if (rows.empty()) return;
   const HistoryRow& last = rows.front();
@@ -52,7 +54,8 @@ void RuleRevivals::revive(const std::string& rule, std::uint64_t directory_delet
     return;
   Draft draft(folder_.id, rule, last.record.content);
   draft.follow(*entry.live);
-  draft.written_ms = Draft::kEarliest;  // so that a new rule of an application wins
+  draft.written_ms = Draft::kEarliest;  // so that a rule written since the deletion wins
+  draft.is_found = true;                // so that the history lists it under the present time
   folder_.env.info(folder_.env.shown(folder_.id, rule) +
                    ": restored, because a file from another server has brought its deleted "
                    "directory back");

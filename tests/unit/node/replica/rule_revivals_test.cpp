@@ -121,14 +121,25 @@ TEST_F(RuleRevivalsTest, ARuleThatWasRemovedEarlierStaysDeleted) {
   expect_everywhere("d/.htaccess", "(nothing)");
 }
 
+TEST_F(RuleRevivalsTest, ARuleThatAnotherNodeHasRemovedStaysDeleted) {
+  remove(2, {"d/.htaccess"});
+  cut_off(1);
+  remove(0, {"d/old.pdf", "d"});
+  upload(1, "d/new.jpg", "public");
+  connect(1);
+  expect_everywhere("d/new.jpg", "public");
+  expect_everywhere("d/.htaccess", "(nothing)");
+}
+
 TEST_F(RuleRevivalsTest, ALateDeletionLeavesNoRuleBehind) {
   const auto other_log = [&] { return farm_.machines[1].index->get(1, "d/old.pdf")->live->dot; };
+  remove(2, {"d/.htaccess"});
   farm_.cut(1, 2);
   farm_.held = [](const ReplicaFarm::Packet& packet) {
     return packet.to == 2 && !(packet.is<Entries>() && packet.from == 0);
   };
   remove(1, {"d/old.pdf"});
-  remove(0, {"d/.htaccess", "d"});
+  remove(0, {"d"});
   ASSERT_LT(farm_.machines[2].index->vector().get(other_log().actor), other_log().seq);
   ASSERT_TRUE(farm_.machines[2].index->get(1, "d")->live->revision) << "it has been revived";
   farm_.held = nullptr;
