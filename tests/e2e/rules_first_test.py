@@ -1,8 +1,6 @@
 """No file overtakes the .htaccess, web.config or .synclineignore that covers it."""
 import json
 import os
-import shutil
-import time
 
 import e2e_case
 from farm import cluster
@@ -78,48 +76,6 @@ class RulesFirst(e2e_case.ClusterTest):
         second.start()
         self.wait_equal()
         e2e_case.wait_until(second.ready, "its first scan ends", self.deadline(60))
-
-    def delete_during_an_upload(self, delete):
-        """The first server deletes a protected directory, while the second writes into it."""
-        first, second = self.farm.nodes
-        self.fill(first.folder / "invoices", ".htaccess", 20)
-        self.wait_equal()
-        with open(second.folder / "invoices/-sub/new.pdf", "wb", buffering=0) as upload:
-            upload.write(b"half of ")
-            delete(first.folder / "invoices")
-            e2e_case.wait_until(
-                lambda: len(list((second.folder / "invoices").rglob("*"))) == 2,
-                "the deletions arrive",
-                self.deadline(30),
-            )
-            upload.write(b"an invoice")
-        for node in self.farm.nodes:
-            for path in ("invoices/-sub/new.pdf", "invoices/.htaccess"):
-                e2e_case.wait_until((node.folder / path).exists, path, self.deadline(30))
-            self.assertEqual("deny", (node.folder / "invoices/.htaccess").read_text())
-            self.assertEqual([], node.conflicts())
-        self.assert_rules_came_first(first, 1)
-
-    def test_an_upload_brings_a_deleted_directory_back_with_its_rule(self):
-        self.delete_during_an_upload(shutil.rmtree)
-
-    def test_an_upload_brings_a_moved_directory_back_with_its_rule(self):
-        self.delete_during_an_upload(lambda path: path.rename(path.parent.with_name("trash")))
-
-    def test_a_rewind_knows_when_the_rule_came_back(self):
-        first = self.farm.nodes[0]
-        without_rule = []
-
-        def delete(directory):
-            shutil.rmtree(directory)
-            then = int(time.time()) + 1
-            e2e_case.wait_until(lambda: time.time() > then + 0.02, "the clock has moved on", 5)
-            without_rule.append(time.strftime("%FT%TZ", time.gmtime(then)))
-
-        self.delete_during_an_upload(delete)
-        first.command("rewind", first.folder, "--to", *without_rule, "--remove-new", "--yes")
-        for node in self.farm.nodes:
-            self.assertFalse((node.folder / "invoices/.htaccess").exists())
 
     def exclude(self, node, folder):
         (folder / ".synclineignore").write_text("/local.config\n/private/\n")

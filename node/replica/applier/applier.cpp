@@ -580,11 +580,9 @@ void Applier::record_parents(const Task& task, const ApplyResult& result) {
   for (const std::string& parent : result.made_parents) {
     const PathEntry entry = folder_.get(parent);
     // If this node wrote the version, no peer will send a version of its directory. So the
-    // directory is read and published here, unless a restore from the history or a revival has
-    // already written a version for it.
-    const bool is_restored = entry.pending() && (entry.live->cause == Cause::restore ||
-                                                 RULE(made_parent_awaits_its_revival,
-                                                      entry.live->cause == Cause::revival));
+    // directory is read and published here, unless a restore from the history has already written a
+    // version for it.
+    const bool is_restored = entry.pending() && entry.live->cause == Cause::restore;
     if (task.target.dot.actor == folder_.env.options.actor && !is_restored) {
       folder_.table.mark(parent);
       continue;

@@ -19,8 +19,6 @@ void FolderHistory::deliver(const InternalEvent& event) {
   if (const auto* replaced = std::get_if<VersionReplaced>(&event.body)) {
     on_replaced(*replaced);
     close_conflicts(*replaced);
-    if (const auto& [version, successor] = *replaced->versions; version)
-      rules.on_replaced(*version, successor);
   }
 }
 

@@ -1,7 +1,6 @@
 #pragma once
 #include "node/replica/archive/offer_receiver.h"
 #include "node/replica/archive/offer_sender.h"
-#include "node/replica/history/rule_revivals.h"
 #include "node/replica/mass_change/mass_change_guard.h"
 #include "node/replica/tree/tree.h"
 
@@ -23,8 +22,7 @@ class FolderHistory {
         dates(folder, peers),
         purges(folder, tree.contents()),
         sender(folder, store, purges, retention, peers, requests),
-        receiver(folder, tree.contents(), dates, purges, retention),
-        rules(folder, store, peers) {}
+        receiver(folder, tree.contents(), dates, purges, retention) {}
 
   FolderScope& folder;
   HistoryStore& store;
@@ -35,7 +33,6 @@ class FolderHistory {
   MassChangeGuard guard{folder, store, book, retention};
   OfferSender sender;
   OfferReceiver receiver;
-  RuleRevivals rules;
 
   // Handles an internal event of this folder. Call this before Tree::deliver(), so that a replaced
   // version is recorded before its file is overwritten.

@@ -182,7 +182,6 @@ void Histories::tick(bool trusts_clock) {
     history.dates.tick();
     history.purges.tick(peers_);
     history.guard.tick(peers_);
-    history.rules.tick();
     if (trusts_clock) history.retention.tick();
   }
   for (auto& [id, run] : runs_) run.tick();
