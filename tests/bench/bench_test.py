@@ -1,5 +1,6 @@
 """Tests the benchmark's calculations and comparisons. Measures no times."""
 import pathlib
+import subprocess
 import sys
 import tempfile
 import unittest
@@ -145,6 +146,15 @@ class ModelSite(unittest.TestCase):
             self.assertEqual(
                 [second.path, third.path], model_site.wrong(folder, [first, second, third])
             )
+
+
+class Options(unittest.TestCase):
+    def test_the_readmes_table_takes_no_choice_of_peers(self):
+        bench = [sys.executable, ROOT / "tests/bench/bench.py"]
+        options = ["--readme", "--peers", "syncline", "--binaries", "/nonexistent"]
+        done = subprocess.run([*bench, *options], capture_output=True, text=True)
+        self.assertEqual(2, done.returncode, done.stderr)
+        self.assertIn("leave out --peers", done.stderr)
 
 
 if __name__ == "__main__":
