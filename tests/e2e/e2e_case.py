@@ -108,7 +108,7 @@ class ClusterTest(unittest.TestCase):
         self.farm.wait_equal(self.deadline(seconds), **options)
 
     def wait_confirmed(self, node, *arguments):
-        """Runs `syncline wait ARGUMENTS`, which must succeed. Use it for a directory or many files,
+        """Runs `syncline wait ARGUMENTS`, which must succeed. Use it for many files or --durable,
         because beside other tests, these can take longer than the command's default of 5 s.
         """
         seconds = self.deadline(60)
