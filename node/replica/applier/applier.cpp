@@ -580,10 +580,10 @@ void Applier::record_parents(const Task& task, const ApplyResult& result) {
   for (const std::string& parent : result.made_parents) {
     const PathEntry entry = folder_.get(parent);
     // If this node wrote the version, no peer will send a version of its directory. So the
-    // directory is read and published here, unless a restore from the history has already written a
-    // version for it.
-    const bool is_restored = entry.pending() && entry.live->cause == Cause::restore;
-    if (task.target.dot.actor == folder_.env.options.actor && !is_restored) {
+    // directory is read and published here, unless it has a version that is still to be applied:
+    // the default mode would replace that version's, and open a private directory on all servers.
+    if (task.target.dot.actor == folder_.env.options.actor &&
+        !RULE(made_parent_awaits_its_version, entry.pending())) {
       folder_.table.mark(parent);
       continue;
     }

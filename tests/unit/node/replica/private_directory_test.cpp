@@ -1,4 +1,5 @@
 // Uploads, splits and joins do not open a private directory. KNOWN.md has the exceptions.
+#include "node/replica/base/tasks.h"
 #include "tests/unit/node/replica/farm.h"
 
 namespace syncline::testing::private_directory_cases {
@@ -63,6 +64,40 @@ class PrivateDirectoryTest : public ::testing::Test {
     settle();
     ASSERT_TRUE(farm_.machines[2].index->get(1, "closed/f"));
   }
+  // Node 0 removes `closed`, and so wins against node 1's change of closed/f.
+  void lose_against_the_removal() {
+    farm_.cut(0, 1);
+    farm_.upload(1, "closed/f", "the loser");
+    farm_.advance(1000);
+    remove(0, "closed");
+    farm_.link_all();
+    settle();
+    ASSERT_FALSE(disk(1).app_stat("closed"));
+  }
+  // Leaves node 1 only the tasks that are kept for uploads. So a new file can begin there while its
+  // directory has to wait.
+  void make_busy() {
+    farm_.machines[1].stalls = true;
+    for (std::size_t n = 0; n < core::Budget::kMaxTasks - 16; ++n)
+      farm_.upload(2, std::to_string(n), "");
+    farm_.run();
+  }
+  void restore_the_loser_as(const std::string& path) {
+    auto& machine = farm_.machines[1];
+    const auto conflicts = machine.index->conflicts(1, false, 10);
+    ASSERT_EQ(conflicts.size(), 1u);
+    ASSERT_TRUE(machine.replica->restore_conflict(1, "closed/f", conflicts[0].loser.dot, path,
+                                                  farm_.now()));
+    settle();
+    machine.stalls = false;
+    settle();
+  }
+  void expect_the_loser_in(const std::string& directory, std::uint32_t mode) {
+    for (std::size_t n = 0; n < 3; ++n) {
+      EXPECT_EQ(farm_.shown(n, directory + "/f"), "the loser") << "node " << n;
+      EXPECT_EQ(disk(n).stat(directory).value_or(FileStat{}).mode, mode) << "node " << n;
+    }
+  }
   void expect_private_after_the_split(const std::string& directory) {
     farm_.link_all();
     settle();
@@ -95,6 +130,30 @@ TEST_F(PrivateDirectoryTest, IsRevivedPrivateByALaterUpload) {
   remove(0, "closed");
   upload(1, "closed/new");
   expect_private_after_the_split("closed");
+}
+
+TEST_F(PrivateDirectoryTest, IsRevivedPrivateByARestoredConflictOnABusyNode) {
+  lose_against_the_removal();
+  make_busy();
+  restore_the_loser_as("closed/f");
+  expect_the_loser_in("closed", 0700);
+}
+
+TEST_F(PrivateDirectoryTest, StaysPrivateIfARestoredConflictOvertakesIt) {
+  lose_against_the_removal();
+  make_busy();
+  disk(0).app_make_directory("new", 0700);
+  farm_.observe(0, "new");
+  settle();
+  restore_the_loser_as("new/f");
+  expect_the_loser_in("new", 0700);
+}
+
+TEST_F(PrivateDirectoryTest, ADirectoryThatOnlyARestoredConflictNeedsIsPublished) {
+  lose_against_the_removal();
+  restore_the_loser_as("new/f");
+  expect_the_loser_in("new", 0755);
+  EXPECT_TRUE(farm_.machines[0].index->get(1, "new")->live);
 }
 
 TEST_F(PrivateDirectoryTest, IsRevivedPrivateEvenIfItsRemoverSawItPublic) {
@@ -229,6 +288,73 @@ TEST(PrivateDirectorySendOnlyTest, AnUploadDoesNotUndoAChmodThatIsHeldBack) {
   change(1, [&](auto&) { farm.upload(1, "d/new", "bytes"); });
   EXPECT_EQ(farm.shown(0, "d/new"), "bytes");
   EXPECT_EQ(farm.machines[0].disk->stat("d")->mode, 0700u);
+}
+
+// Node 0 only sends. Its removal of `closed` has won against node 1's change of closed/f.
+class PrivateDirectorySendOnlyRestoreTest : public ::testing::Test {
+ protected:
+  PrivateDirectorySendOnlyRestoreTest() {
+    for (std::size_t n : {0u, 1u}) farm_.feed(n, ScanFinished{1});
+    farm_.link_all();
+    make_directory(0, "closed", 0700);
+    farm_.upload(0, "closed/f", "old");
+    settle();
+    farm_.cut(0, 1);
+    farm_.upload(1, "closed/f", "the loser");
+    settle();
+    for (const char* path : {"closed/f", "closed"}) {
+      farm_.machines[0].disk->app_remove(path);
+      farm_.observe(0, path);
+    }
+    farm_.link_all();
+    settle();
+  }
+  void settle() {
+    for (int i = 0; i < 30; ++i) farm_.advance(200);
+  }
+  void make_directory(std::size_t n, const std::string& path, std::uint32_t mode) {
+    farm_.machines[n].disk->app_make_directory(path, mode);
+    farm_.observe(n, path);
+    settle();
+  }
+  void restore_as(const std::string& path) {
+    const auto conflicts = farm_.machines[0].index->conflicts(1, false, 10);
+    ASSERT_EQ(conflicts.size(), 1u);
+    ASSERT_TRUE(farm_.machines[0].replica->restore_conflict(1, "closed/f", conflicts[0].loser.dot,
+                                                            path, farm_.now()));
+    settle();
+    for (std::size_t n : {0u, 1u}) EXPECT_EQ(farm_.shown(n, path), "the loser") << "node " << n;
+  }
+  void expect_mode(const std::string& directory, std::uint32_t mode) {
+    for (const auto& machine : farm_.machines) {
+      EXPECT_EQ(machine.disk->stat(directory).value_or(FileStat{}).mode, mode) << directory;
+      EXPECT_EQ(machine.index->counts(1).open_conflicts, 0u);
+    }
+  }
+
+  ReplicaFarm farm_{2, true, {{0, FolderMode::send_only}}};
+};
+
+TEST_F(PrivateDirectorySendOnlyRestoreTest, ARemovedDirectoryComesBackPrivate) {
+  restore_as("closed/f");
+  expect_mode("closed", 0700);
+}
+
+TEST_F(PrivateDirectorySendOnlyRestoreTest, DirectoriesThatWereHeldBackKeepTheirModes) {
+  make_directory(1, "theirs", 0750);
+  make_directory(1, "theirs/inner", 0700);
+  restore_as("theirs/inner/f");
+  expect_mode("theirs", 0750);
+  expect_mode("theirs/inner", 0700);
+}
+
+TEST_F(PrivateDirectorySendOnlyRestoreTest, ADirectoryOnTheDiskKeepsItsOwnMode) {
+  make_directory(0, "mine", 0700);
+  farm_.machines[1].disk->app_chmod("mine", 0755);
+  farm_.observe(1, "mine");
+  settle();
+  restore_as("mine/f");
+  EXPECT_EQ(farm_.machines[0].disk->stat("mine")->mode, 0700u);
 }
 
 }  // namespace
