@@ -4,6 +4,7 @@
 #include "node/replica/applier/lost_content.h"
 #include "node/replica/observer/displaced_writes.h"
 #include "protocol/check.h"
+#include "protocol/former_directory.h"
 #include "protocol/rule.h"
 
 namespace syncline::core {
@@ -575,15 +576,22 @@ void Applier::read_attributes(const std::string& path) {
   folder_.table.mark({{.path = path, .only_attributes = true}});
 }
 
+// True if the path has a version that is still to be applied, or that has or remembers a
+// directory's attributes.
+static bool is_known_directory(const PathEntry& entry) {
+  if (entry.pending() || live_kind(entry) == Kind::directory) return true;
+  return has_tombstone(entry) && last_directory(*entry.live);
+}
+
 // Records the missing parent directories that the job has created.
 void Applier::record_parents(const Task& task, const ApplyResult& result) {
   for (const std::string& parent : result.made_parents) {
     const PathEntry entry = folder_.get(parent);
-    // If this node wrote the version, no peer will send a version of its directory. So the
-    // directory is read and published here, unless it has a version that is still to be applied:
-    // the default mode would replace that version's, and open a private directory on all servers.
-    if (task.target.dot.actor == folder_.env.options.actor &&
-        !RULE(made_parent_awaits_its_version, entry.pending())) {
+    // If this node wrote the version, no peer will send a version of its directory. So a directory
+    // that the index does not know is read and published here. A known one gets its attributes from
+    // the index, because the default mode would open a private directory on all servers.
+    const bool is_own = task.target.dot.actor == folder_.env.options.actor;
+    if (is_own && !RULE(made_parent_keeps_its_version, is_known_directory(entry))) {
       folder_.table.mark(parent);
       continue;
     }
@@ -592,6 +600,8 @@ void Applier::record_parents(const Task& task, const ApplyResult& result) {
     if (RULE(file_under_made_directory_was_removed, shows_version(entry) && is_leaf_on_disk(entry)))
       observer_.publisher.remove(parent, entry, {!folder_.scanned});
     folder_.paths.record_implicit_directory(parent);
+    if (is_own && RULE(sender_restores_parents, folder_.policy.send_only()))
+      folder_.ledger.restore_directory(folder_.id, parent);
   }
 }
 

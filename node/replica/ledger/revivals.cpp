@@ -82,6 +82,20 @@ void Ledger::revive(FolderId folder, std::string_view path) {
   write(std::move(draft), entry);
 }
 
+void Ledger::restore_directory(FolderId folder, const std::string& path) {
+  const PathEntry entry = get(folder, path);
+  const auto directory = last_directory(*entry.live);
+  const bool is_live = live_kind(entry) == Kind::directory;
+  if (!directory || (is_live ? entry.held != Held::unapplied : exists(entry))) return;
+  Draft draft(folder, path, *directory);
+  // As a revision, the version does not undo a chmod or chown that this node has not heard of.
+  if (RULE(restored_directory_is_a_revision, is_live))
+    draft.revise(*entry.live, *directory);
+  else
+    draft.follow(*entry.live);
+  write(std::move(draft), entry);
+}
+
 // Narrows a revived directory's permissions to those of `unseen`, a concurrent version of the
 // directory that has lost. The revival has the permissions that the deleting node knew, but
 // `unseen` may have made the directory private for the very upload that brings it back. The mode

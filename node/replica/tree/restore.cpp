@@ -1,8 +1,6 @@
 #include "node/replica/tree/restore.h"
 
 #include "protocol/control/control.h"
-#include "protocol/former_directory.h"
-#include "protocol/rule.h"
 
 namespace syncline::core {
 
@@ -27,21 +25,6 @@ static std::string find_obstacle(const Index& index, const Record& loser,
   return {};
 }
 
-// A send-only folder neither revives directories nor applies those of its peers. So it writes its
-// own versions of the missing ones, which it would otherwise publish with the default mode.
-static void restore_parents(Ledger& ledger, FolderId folder, const std::string& path) {
-  const std::string parent = parent_of(path);
-  if (parent.empty()) return;
-  const PathEntry entry = ledger.get(folder, parent);
-  if (is_on_disk(entry)) return;
-  restore_parents(ledger, folder, parent);
-  const auto directory = entry.live ? last_directory(*entry.live) : std::nullopt;
-  if (!directory) return;
-  Draft draft(folder, parent, *directory);
-  draft.follow(*entry.live);
-  ledger.write(std::move(draft), entry);
-}
-
 Status restore_conflict(const Index& index, Ledger& ledger, Tree* tree, const Conflict& conflict,
                         const std::string& target) {
   const Record& loser = conflict.loser;
@@ -55,8 +38,6 @@ Status restore_conflict(const Index& index, Ledger& ledger, Tree* tree, const Co
   if (std::string why = find_obstacle(index, loser, target); !why.empty())
     return fail(Error::Code::refused, std::move(why));
 
-  if (RULE(sender_restores_parents, tree && tree->folder().policy.send_only()))
-    restore_parents(ledger, loser.folder, target);
   const PathEntry entry = ledger.get(loser.folder, target);
   Draft draft(loser.folder, target, loser.content);
   draft.record.extensions = loser.extensions;

@@ -149,6 +149,18 @@ TEST_F(PrivateDirectoryTest, StaysPrivateIfARestoredConflictOvertakesIt) {
   expect_the_loser_in("new", 0700);
 }
 
+TEST_F(PrivateDirectoryTest, StaysPrivateIfARestoredConflictOvertakesItsRemoval) {
+  lose_against_the_removal();
+  disk(1).app_make_directory("new", 0700);
+  farm_.observe(1, "new");
+  settle();
+  disk(1).app_remove("new");
+  restore_the_loser_as("new/f");
+  farm_.observe(1, "new");
+  settle();
+  expect_the_loser_in("new", 0700);
+}
+
 TEST_F(PrivateDirectoryTest, ADirectoryThatOnlyARestoredConflictNeedsIsPublished) {
   lose_against_the_removal();
   restore_the_loser_as("new/f");
@@ -323,7 +335,7 @@ class PrivateDirectorySendOnlyRestoreTest : public ::testing::Test {
     ASSERT_TRUE(farm_.machines[0].replica->restore_conflict(1, "closed/f", conflicts[0].loser.dot,
                                                             path, farm_.now()));
     settle();
-    for (std::size_t n : {0u, 1u}) EXPECT_EQ(farm_.shown(n, path), "the loser") << "node " << n;
+    EXPECT_EQ(farm_.shown(0, path), "the loser");
   }
   void expect_mode(const std::string& directory, std::uint32_t mode) {
     for (const auto& machine : farm_.machines) {
@@ -346,6 +358,28 @@ TEST_F(PrivateDirectorySendOnlyRestoreTest, DirectoriesThatWereHeldBackKeepTheir
   restore_as("theirs/inner/f");
   expect_mode("theirs", 0750);
   expect_mode("theirs/inner", 0700);
+}
+
+TEST_F(PrivateDirectorySendOnlyRestoreTest, AnUnseenChmodIsNotUndone) {
+  make_directory(1, "theirs", 0700);
+  farm_.cut(0, 1);
+  farm_.machines[1].disk->app_chmod("theirs", 0750);
+  farm_.observe(1, "theirs");
+  settle();
+  restore_as("theirs/f");
+  farm_.link_all();
+  settle();
+  EXPECT_EQ(farm_.shown(1, "theirs/f"), "the loser");
+  EXPECT_EQ(farm_.machines[1].disk->stat("theirs")->mode, 0750u);
+}
+
+TEST_F(PrivateDirectorySendOnlyRestoreTest, ARemovalThatHasNotBeenReadOpensNothing) {
+  make_directory(0, "mine", 0700);
+  farm_.machines[0].disk->app_remove("mine");
+  restore_as("mine/f");
+  farm_.observe(0, "mine");
+  settle();
+  expect_mode("mine", 0700);
 }
 
 TEST_F(PrivateDirectorySendOnlyRestoreTest, ADirectoryOnTheDiskKeepsItsOwnMode) {
