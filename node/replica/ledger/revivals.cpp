@@ -88,11 +88,12 @@ void Ledger::restore_directory(FolderId folder, const std::string& path) {
   const bool is_live = live_kind(entry) == Kind::directory;
   if (!directory || (is_live ? entry.held != Held::unapplied : exists(entry))) return;
   Draft draft(folder, path, *directory);
-  // As a revision, the version does not undo a chmod or chown that this node has not heard of.
+  // The version must not undo a chmod, chown or mkdir that this node has not heard of.
   if (RULE(restored_directory_is_a_revision, is_live))
     draft.revise(*entry.live, *directory);
   else
     draft.follow(*entry.live);
+  if (RULE(restored_directory_loses_to_mkdir, !is_live)) draft.written_ms = Draft::kEarliest;
   write(std::move(draft), entry);
 }
 

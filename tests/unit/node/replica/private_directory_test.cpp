@@ -373,6 +373,16 @@ TEST_F(PrivateDirectorySendOnlyRestoreTest, AnUnseenChmodIsNotUndone) {
   EXPECT_EQ(farm_.machines[1].disk->stat("theirs")->mode, 0750u);
 }
 
+TEST_F(PrivateDirectorySendOnlyRestoreTest, AnUnseenMkdirIsNotUndone) {
+  farm_.cut(0, 1);
+  make_directory(1, "closed", 0750);
+  restore_as("closed/f");
+  farm_.link_all();
+  settle();
+  EXPECT_EQ(farm_.shown(1, "closed/f"), "the loser");
+  EXPECT_EQ(farm_.machines[1].disk->stat("closed")->mode, 0750u);
+}
+
 TEST_F(PrivateDirectorySendOnlyRestoreTest, ARemovalThatHasNotBeenReadOpensNothing) {
   make_directory(0, "mine", 0700);
   farm_.machines[0].disk->app_remove("mine");
