@@ -9,13 +9,15 @@ option(SYNCLINE_LARGE_UNITS "Compile several folders together: a faster build, b
 option(SYNCLINE_WERROR "Treat warnings as errors" OFF)
 set(SYNCLINE_SANITIZE "" CACHE STRING "Value of -fsanitize=, empty for none")
 
-# The cross compilers are Debian's, because neither Debian nor conda-forge has them as GCC 16.
+# conda-forge has the cross compilers only as GCC 15, which knows the same C++23.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16
    AND NOT SYNCLINE_CROSS_COMPILER)
   message(FATAL_ERROR "Syncline needs GCC 16 or later, but ${CMAKE_CXX_COMPILER} is GCC "
                       "${CMAKE_CXX_COMPILER_VERSION}. CONTRIBUTING.md says how to get it. Then "
                       "remove ${CMAKE_BINARY_DIR}, which remembers the compiler.")
 endif()
+
+include(SynclineSteadyClock)
 
 set(CMAKE_C_STANDARD 23)
 set(CMAKE_CXX_STANDARD 23)
@@ -49,14 +51,6 @@ endif()
 add_compile_options(-Wall -Wextra -Wconversion -Wno-psabi)
 if(SYNCLINE_WERROR)
   add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-Werror>)
-endif()
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
-  # False alarms on string concatenation (GCC bug 105651).
-  add_compile_options($<$<CONFIG:Release>:-Wno-restrict>)
-endif()
-if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  # Since version 19, clang reports what libstdc++ 12 itself calls in std::stable_sort.
-  add_compile_options(-Wno-deprecated-declarations)
 endif()
 if(SYNCLINE_SANITIZE)
   add_compile_options(-fsanitize=${SYNCLINE_SANITIZE} -fno-sanitize-recover=all -fno-omit-frame-pointer -g1)

@@ -90,6 +90,9 @@ def complaints(program, level):
     if level == "--shipped":
         yield from (f"needs {what}" for what in needs_beyond_glibc(shown))
     if pathlib.Path(program).name == "synclined":
+        # See scripts/cmake/SynclineSteadyClock.cmake. A sanitizer has its own copy of the function.
+        if not re.search(r" pthread_cond_clockwait\b", shown):
+            yield "has timed waits that follow the wall clock"
         unwanted = unwanted_in_node(program, level == "--shipped", shown)
         yield from (f"loads {name}" for name in unwanted)
 

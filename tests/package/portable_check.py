@@ -88,9 +88,11 @@ class Contents(PackageTest):
                 self.assertIn(package(processor, pattern).name, summed)
 
     def test_the_check_of_the_programs_can_fail(self):
-        said = hardening.main(["--shipped", "/usr/aarch64-linux-gnu/lib/libstdc++.so.6"])
+        said = hardening.main(["--shipped", "/usr/lib/x86_64-linux-gnu/libstdc++.so.6"])
         self.assertIn("needs libgcc_s.so.1", said)
         self.assertIn("needs GLIBC_2.36 (arc4random)", said)
+        shutil.copy("/bin/true", self.directory / "synclined")
+        self.assertIn("follow the wall clock", hardening.main([self.directory / "synclined"]))
 
     def test_every_library_that_the_compiler_read_is_listed_with_its_licence(self):
         for processor, build in BUILDS.items():
@@ -104,7 +106,7 @@ class Contents(PackageTest):
             ]
             owners = set(re.findall(r"(?m)^(\S+): /", run("dpkg-query", "--search", *headers)))
             sources = set(run("dpkg-query", "-W", "-f=${source:Package} ", *owners).split())
-            sources -= {"glibc", "linux", "cross-toolchain-base"}  # the server has these
+            sources -= {"glibc", "linux"}  # the server has these
             sources = {name for name in sources if not name.startswith("gcc-")} | {"gcc"}
             self.assertGreater(len(sources), 15)
             listed = dict(
