@@ -16,6 +16,7 @@ defaults:
 
 env:
   CCACHE_MAXSIZE: 1G
+  CCACHE_COMPILERCHECK: "%compiler% --version" # each job installs GCC anew, so its time changes
   CCACHE_SLOPPINESS: pch_defines,time_macros # or ccache skips files with precompiled headers
   CCACHE_DEPEND: 1 # or a change to a comment can bring back an outdated precompiled header
 
@@ -24,7 +25,8 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [tests, seeds, workloads, sanitized] # the fifth part of .ci/run is build-for-windows
+        # The remaining part of .ci/run is the job build-for-windows.
+        part: [tests, seeds, workloads, balancers, tidy, sanitized]
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     container:
@@ -38,7 +40,7 @@ jobs:
       # The linters need the history to tell which files are new, and only git checks that out.
       - run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates
       - run: git config --global safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
           fetch-depth: 0
@@ -47,7 +49,7 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
       - run: scripts/install-deps ccache
-      - uses: actions/cache@v5
+      - uses: actions/cache@v6
         with:
           path: build/ccache
           key: ccache-${{ matrix.part }}-${{ github.sha }}
@@ -63,7 +65,7 @@ jobs:
       # The linters need the history to tell which files are new, and only git checks that out.
       - run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates
       - run: git config --global safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
           fetch-depth: 0
@@ -72,14 +74,14 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
       - run: scripts/install-deps ccache
-      - uses: actions/cache@v5
+      - uses: actions/cache@v6
         with:
           path: build/ccache
           key: ccache-windows-${{ github.sha }}
           restore-keys: ccache-windows-
       - run: echo "CCACHE_DIR=$PWD/build/ccache" >> "$GITHUB_ENV"
       - run: .ci/run windows
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with:
           name: windows-programs
           path: build/windows/bin/*.exe
@@ -88,7 +90,7 @@ jobs:
 
   test-on-windows:
     needs: build-for-windows
-    runs-on: windows-2022
+    runs-on: windows-2025
     timeout-minutes: 30
     env:
       # Git must leave the line ends of our scripts alone.
@@ -96,10 +98,10 @@ jobs:
       GIT_CONFIG_KEY_0: core.autocrlf
       GIT_CONFIG_VALUE_0: "false"
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           name: windows-programs
           path: build/windows/bin
@@ -118,7 +120,7 @@ jobs:
         - /dev:/dev
         - tmp:/tmp
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates
@@ -131,7 +133,7 @@ jobs:
       - run: scripts/package --image
       - run: scripts/package --windows
       - run: scripts/package --collect "$GITHUB_REF_NAME"
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with:
           name: downloads
           path: build/downloads
@@ -147,10 +149,10 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           name: downloads
           path: build/downloads
