@@ -10,8 +10,6 @@ include(SynclineLibraries)
 
 if(WIN32)
   add_compile_definitions(NOMINMAX NOGDI WIN32_LEAN_AND_MEAN)
-  # In C++23, both <typeinfo> and MinGW's libstdc++.a define type_info::operator== (GCC bug 110572).
-  add_link_options(LINKER:--allow-multiple-definition)
 endif()
 
 # One target per layer. tests/lint/layers.py says which folder may include which.

@@ -33,7 +33,7 @@ bool is_ready(int socket, short events, Clock::time_point until) {
   }
 }
 
-tl::unexpected<Error> not_running(const std::string& home, const std::string& path) {
+std::unexpected<Error> not_running(const std::string& home, const std::string& path) {
   const std::string root_home = *default_home(/*root=*/true, nullptr, nullptr);
   if (!user_is_root() && ::access(home.c_str(), F_OK) != 0 &&
       ::access(root_home.c_str(), F_OK) == 0)
@@ -45,11 +45,11 @@ tl::unexpected<Error> not_running(const std::string& home, const std::string& pa
                           home == root_home ? "systemctl start synclined"
                                             : "syncline run --home " + shell_word(home)));
 }
-tl::unexpected<Error> hung_up(const std::string& path) {
+std::unexpected<Error> hung_up(const std::string& path) {
   return fail(Error::Code::io,
               fmt::format("Syncline closed the connection ({}); see: syncline doctor", path));
 }
-tl::unexpected<Error> too_slow() {
+std::unexpected<Error> too_slow() {
   return fail(Error::Code::timed_out,
               "Syncline does not answer in time; see its log: journalctl -u synclined");
 }

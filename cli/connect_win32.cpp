@@ -20,7 +20,7 @@ DWORD ms_until(Deadline until) {
   return static_cast<DWORD>(std::clamp<std::int64_t>(left.count(), 0, INFINITE - 1));
 }
 
-tl::unexpected<Error> not_running(const std::string& home) {
+std::unexpected<Error> not_running(const std::string& home) {
   std::error_code error;
   if (!std::filesystem::exists(home + "/cluster", error) && !error) return no_node(home);
   return fail(Error::Code::refused,
@@ -29,7 +29,7 @@ tl::unexpected<Error> not_running(const std::string& home) {
                                                 : "syncline run --home " + shell_word(home)));
 }
 
-tl::unexpected<Error> too_slow() {
+std::unexpected<Error> too_slow() {
   return fail(
       Error::Code::timed_out,
       "Syncline does not answer in time; see its log: Get-EventLog Application -Source Syncline");
@@ -50,7 +50,7 @@ Result<std::wstring> read_pipe_name(const std::string& home) {
 // our name, and is not believed.
 Result<win32::Handle> open_pipe(const std::string& home, Deadline until) {
   const auto name = read_pipe_name(home);
-  if (!name) return tl::unexpected(name.error());
+  if (!name) return std::unexpected(name.error());
   constexpr DWORD flags = FILE_FLAG_OVERLAPPED | SECURITY_SQOS_PRESENT | SECURITY_IDENTIFICATION;
   while (const DWORD left_ms = ms_until(until)) {
     win32::Handle pipe = win32::own(::CreateFileW(name->c_str(), GENERIC_READ | GENERIC_WRITE, 0,
@@ -83,14 +83,14 @@ Result<std::size_t> transfer(Call call, HANDLE pipe, std::span<char> bytes, Dead
 Result<std::string> ask_node(const std::string& home, std::string line, std::uint64_t timeout_ms) {
   const Deadline until = Deadline::clock::now() + std::chrono::milliseconds(timeout_ms);
   const auto pipe = open_pipe(home, until);
-  if (!pipe) return tl::unexpected(pipe.error());
+  if (!pipe) return std::unexpected(pipe.error());
   line += '\n';
   if (const auto sent = transfer(::WriteFile, pipe->get(), line, until); !sent)
-    return tl::unexpected(sent.error());
+    return std::unexpected(sent.error());
   std::string answer;
   for (char piece[64 << 10]; answer.size() <= limits::control_reply_bytes;) {
     const auto size = transfer(::ReadFile, pipe->get(), piece, until);
-    if (!size) return tl::unexpected(size.error());
+    if (!size) return std::unexpected(size.error());
     const std::string_view got(piece, *size);
     answer += got.substr(0, got.find('\n'));
     if (got.find('\n') != got.npos) return answer;

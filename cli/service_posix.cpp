@@ -48,7 +48,7 @@ Status allow_service_hook(const std::string& home, bool has_hook) {
 Status start_service() {
   for (const char* verb : {"enable", "restart"}) {  // `enable` also reloads the drop-in
     const auto done = run_process({"systemctl", "--quiet", verb, "synclined.service"});
-    if (!done) return tl::unexpected(done.error());
+    if (!done) return std::unexpected(done.error());
     if (done->status != 0)
       return fail(Error::Code::io,
                   "Syncline is set up, but does not start; find the cause with `journalctl -u "

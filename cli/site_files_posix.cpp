@@ -41,21 +41,21 @@ std::optional<std::string> read_if_regular(const Fd& place, std::size_t max_byte
 }
 
 // `number` is errno, or a refusal of the walk.
-tl::unexpected<Error> path_failure(const std::string& path, int number) {
+std::unexpected<Error> path_failure(const std::string& path, int number) {
   const Error::Code code = number == ENOENT ? Error::Code::not_found : Error::Code::io;
   return fail(posix::is_refusal(number) ? Error::Code::refused : code,
               posix::walk_error_text(path, number));
 }
 
 // Like open_trusted_directory(), but first creates what is missing.
-tl::expected<Fd, int> make_trusted_directory(const std::filesystem::path& path) {
+std::expected<Fd, int> make_trusted_directory(const std::filesystem::path& path) {
   if (path.empty()) return posix::open_trusted_directory(".");
   auto directory = posix::open_trusted_directory(path);
   if (directory || directory.error() != ENOENT || !path.has_relative_path()) return directory;
   const auto parent = make_trusted_directory(path.parent_path());
-  if (!parent) return tl::unexpected(parent.error());
+  if (!parent) return std::unexpected(parent.error());
   if (::mkdirat(parent->get(), path.filename().c_str(), 0777) != 0 && errno != EEXIST)
-    return tl::unexpected(errno);
+    return std::unexpected(errno);
   return posix::open_trusted_directory(path);
 }
 
@@ -76,7 +76,7 @@ std::optional<std::string> read_file_below(const std::string& root, const std::s
   const SiteEntry entry = find_site_entry(root, path);
   const Fd place(
       ::openat(entry.directory.get(), entry.name.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
-  struct stat about {};
+  struct stat about{};
   return read_if_regular(place, max_bytes, about);
 }
 
@@ -86,7 +86,7 @@ bool remove_file_below(const std::string& root, const std::string& path) {
 }
 
 bool is_mount_below(const std::string& root, const std::string& entry) {
-  struct stat top {};
+  struct stat top{};
   return ::stat(root.c_str(), &top) == 0 &&
          posix::is_foreign_directory(AT_FDCWD, entry.c_str(), top.st_dev);
 }
@@ -94,7 +94,7 @@ bool is_mount_below(const std::string& root, const std::string& entry) {
 Result<std::string> read_trusted_file(const std::string& path, std::size_t max_bytes) {
   const auto walk = posix::walk_trusted_path(path);
   if (!walk) return path_failure(path, walk.error());
-  struct stat about {};
+  struct stat about{};
   if (auto text = read_if_regular(walk->end.place, max_bytes, about)) return *std::move(text);
   return fail(Error::Code::io, path + ": is not a regular file that this user can read");
 }

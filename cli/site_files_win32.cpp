@@ -55,7 +55,7 @@ Result<std::string> read_trusted_file(const std::string& path, std::size_t max_b
   return win32::check_no_foreign_link(path)
       .and_then([&] { return win32::open_path(path, GENERIC_READ); })
       .and_then([&](const auto& file) { return win32::read_at(file.get(), 0, text, path); })
-      .map([&](std::size_t size) { return text.substr(0, size); });
+      .transform([&](std::size_t size) { return text.substr(0, size); });
 }
 
 Status create_trusted_file(const std::string& path, std::string_view content) {

@@ -40,14 +40,14 @@ bool is_interrupted();
 // Executes synclined: the one beside this program, else the one in PATH. Returns only on failure.
 Error become_synclined(const std::vector<std::string>& arguments);
 
-inline tl::unexpected<Error> no_node(const std::string& home) {
+inline std::unexpected<Error> no_node(const std::string& home) {
   return fail(Error::Code::refused, "Syncline is not set up in " + home +
                                         " yet; run `syncline init FOLDER` on the first server, and "
                                         "the `join` command that it prints on the others");
 }
 // The error of ask_node() for a user who may not talk to the node.
-inline tl::unexpected<Error> no_permission(std::string message) {
-  return tl::unexpected(Error{Error::Code::refused, std::move(message), Error::Cause::permission});
+inline std::unexpected<Error> no_permission(std::string message) {
+  return std::unexpected(Error{Error::Code::refused, std::move(message), Error::Cause::permission});
 }
 
 // Sends one line to the node of this home and returns its one-line answer. Error::refused when no

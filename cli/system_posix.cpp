@@ -19,13 +19,13 @@ bool user_is_privileged() { return posix::read_privileges().reads_private_files;
 bool writes_to_terminal() { return ::isatty(STDOUT_FILENO) == 1; }
 
 bool writes_to_public_file() {
-  struct stat output {};
+  struct stat output{};
   return ::fstat(STDOUT_FILENO, &output) == 0 && S_ISREG(output.st_mode) &&
          (output.st_mode & S_IROTH) != 0;
 }
 
 bool writes_to_file() {
-  struct stat output {};
+  struct stat output{};
   return ::fstat(STDOUT_FILENO, &output) == 0 && S_ISREG(output.st_mode);
 }
 

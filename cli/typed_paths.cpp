@@ -31,7 +31,7 @@ Status TypedPaths::resolve(std::string& path) {
   if (path.empty() || is_absolute_path(path) || path.starts_with('/')) return {};
   if (!folders_) {
     auto status = ask(home_, StatusRequest{});
-    if (!status) return tl::unexpected(status.error());
+    if (!status) return std::unexpected(status.error());
     folders_ = std::move(status->folders);
   }
   std::error_code error;
@@ -50,9 +50,8 @@ Status TypedPaths::resolve(std::string& path) {
 }
 
 Result<LocateReply> TypedPaths::pin(std::string& folder, std::string& path) {
-  const auto target = resolve(path).and_then([&] {
-    return ask(home_, LocateRequest{folder, path});
-  });
+  const auto target =
+      resolve(path).and_then([&] { return ask(home_, LocateRequest{folder, path}); });
   if (!target) return target;
   folder = target->folder;
   path = "./" + target->path;
@@ -94,7 +93,7 @@ Status TypedPaths::resolve_pattern(std::string& pattern) {
   const std::string typed = pattern;
   const bool is_any_name =
       typed.starts_with('*') && !typed.starts_with("**") && typed.find('/') == typed.npos;
-  return resolve(pattern).map([&] {
+  return resolve(pattern).transform([&] {
     if (is_any_name && pattern != typed) pattern.insert(pattern.size() - typed.size(), "*");
   });
 }

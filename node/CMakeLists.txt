@@ -3,11 +3,6 @@ add_library(syncline_node STATIC ${sources})
 syncline_unity(syncline_node)
 # Every folder of the node needs the variants of events and messages, which take seconds to parse.
 syncline_precompile(syncline_node <spdlog/spdlog.h> replica/base/env.h)
-# g++ 12 sees uninitialised reads in moved-from variants that it has inlined (GCC bug 105562 and its
-# kin); clang does not.
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  target_compile_options(syncline_node PRIVATE -Wno-maybe-uninitialized)
-endif()
 target_link_libraries(syncline_node PUBLIC syncline_storage syncline_llhttp PkgConfig::UV
                       PRIVATE syncline_enet spdlog::spdlog nlohmann_json::nlohmann_json Threads::Threads
                               PkgConfig::PROMETHEUS)

@@ -151,7 +151,7 @@ int add_ignore_rules(const Arguments& a) {
     return edit_ignore_rules(*fs, a.setup.folder, request);
   });
   fmt::print("{}\n",
-             edited ? encode_reply(edited->reply) : encode_reply(tl::unexpected(edited.error())));
+             edited ? encode_reply(edited->reply) : encode_reply(std::unexpected(edited.error())));
   return kDone;
 }
 
@@ -174,7 +174,7 @@ Result<std::string> losses_of_join(const std::string& token, const Arguments& a)
   if (std::filesystem::is_empty(a.setup.folder, error) || error) return "";
   const auto preview = preview_join(token, a.setup, &Transport::create,
                                     a.yes ? kShortTimes : JoinTimes{}, /*adopts_times=*/true);
-  if (!preview && !a.yes) return tl::unexpected(preview.error());
+  if (!preview && !a.yes) return std::unexpected(preview.error());
   if (!preview)
     return "The files that the first sync will replace could not be counted. Versions with "
            "different "

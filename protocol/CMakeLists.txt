@@ -22,5 +22,5 @@ elseif(SYNCLINE_TARGET STREQUAL "linux-arm64")  # libsodium 1.0.18 has AES for x
   target_compile_definitions(syncline_protocol PRIVATE SYNCLINE_OPENSSL_AES)
   target_link_libraries(syncline_protocol PRIVATE PkgConfig::CRYPTO)
 endif()
-target_link_libraries(syncline_protocol PUBLIC PkgConfig::SODIUM PkgConfig::XXHASH fmt::fmt tl::expected
+target_link_libraries(syncline_protocol PUBLIC PkgConfig::SODIUM PkgConfig::XXHASH fmt::fmt
                       PRIVATE nlohmann_json::nlohmann_json PkgConfig::ZSTD syncline_blake3)

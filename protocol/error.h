@@ -1,17 +1,8 @@
 #pragma once
 #include <cstdint>
+#include <expected>
 #include <string>
 #include <utility>
-
-// Makes the compiler warn of every Status and Result that is dropped. The library's releases before
-// 1.2 lack the attribute, and it must precede the definition. So include the library only from
-// here.
-namespace tl {
-template <class T, class E>
-class [[nodiscard]] expected;
-}  // namespace tl
-
-#include <tl/expected.hpp>
 
 namespace syncline {
 
@@ -38,12 +29,12 @@ struct Error {
 };
 
 template <class T>
-using Result = tl::expected<T, Error>;
+using Result = std::expected<T, Error>;
 using Status = Result<void>;
 
-inline tl::unexpected<Error> fail(Error::Code code, std::string message,
-                                  Error::Cause cause = Error::Cause::other) {
-  return tl::unexpected<Error>(Error{code, std::move(message), cause});
+inline std::unexpected<Error> fail(Error::Code code, std::string message,
+                                   Error::Cause cause = Error::Cause::other) {
+  return std::unexpected<Error>(Error{code, std::move(message), cause});
 }
 
 }  // namespace syncline

@@ -60,7 +60,7 @@ std::string quoted_rule(const std::string& text) {
          (text.size() > kLongestShown ? "...`" : "`");
 }
 
-tl::unexpected<Error> refuse_rule(const IgnoreRule& rule, std::string_view why) {
+std::unexpected<Error> refuse_rule(const IgnoreRule& rule, std::string_view why) {
   return fail(Error::Code::invalid, fmt::format("cannot add {}: {}", quoted_rule(rule.text), why));
 }
 
@@ -108,7 +108,7 @@ Result<IgnoreEdit> with_rules_added(std::string_view bytes, std::span<const Igno
                                     std::string_view folder_path) {
   const IgnoreRules before = IgnoreRules::parse(bytes);
   auto file = split_ignore_file(bytes, before);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   std::map<std::string, std::size_t> old_lines;
   for (const IgnoreRule& rule : before.rules())
     old_lines.emplace(identity_of_rule(rule), rule.line);
@@ -119,7 +119,7 @@ Result<IgnoreEdit> with_rules_added(std::string_view bytes, std::span<const Igno
   std::set<std::size_t> moved;
   std::set<std::string> given;
   for (const IgnoreRule& rule : rules) {
-    if (const Status good = check_is_one_rule(rule); !good) return tl::unexpected(good.error());
+    if (const Status good = check_is_one_rule(rule); !good) return std::unexpected(good.error());
     if (!given.insert(identity_of_rule(rule)).second) continue;
     const auto old = old_lines.find(identity_of_rule(rule));
     const std::size_t overruler = before.overruling(rule).line;
@@ -144,12 +144,12 @@ Result<IgnoreEdit> with_rules_added(std::string_view bytes, std::span<const Igno
       edit.changes[same->second].rule.line = file->lines.size();
   }
   edit.bytes = above.empty() && !edit.is_converted ? std::string(bytes) : file->bytes();
-  return check_added_rules(edit, before, folder_path).map([&] { return edit; });
+  return check_added_rules(edit, before, folder_path).transform([&] { return edit; });
 }
 
 Result<IgnoreEdit> with_rules_removed(std::string_view bytes, std::span<const IgnoreRule> rules) {
   auto file = split_ignore_file(bytes, IgnoreRules::parse(bytes));
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   const auto key_of_rule = [](const IgnoreRule& rule) {
     return rule.text.empty() ? std::to_string(rule.line) : identity_of_rule(rule);
   };

@@ -26,7 +26,7 @@ constexpr std::array<std::pair<std::string_view, int (*)(int)>, 12> kClasses{
      {"upper", std::isupper},
      {"xdigit", std::isxdigit}}};
 
-tl::unexpected<Error> bad_pattern(const char* why) { return fail(Error::Code::invalid, why); }
+std::unexpected<Error> bad_pattern(const char* why) { return fail(Error::Code::invalid, why); }
 
 // Detects components that no canonical path has. Such a pattern would match nothing.
 bool has_impossible_name(std::string_view text) {
@@ -80,7 +80,7 @@ Result<Set> compile_set(std::string_view text, std::size_t& at) {
       before = 0;
     } else if (c == '[' && begins_class(text, at)) {
       if (const Status known = compile_class(text, at, set); !known)
-        return tl::unexpected(known.error());
+        return std::unexpected(known.error());
       before = 0;
     } else {
       if (c == '\\') c = next();
@@ -108,7 +108,7 @@ Result<std::vector<IgnorePattern::State>> compile_states(std::string_view text, 
       states.back().advance = in_name;
     } else if (wild && text[at] == '[') {
       const auto set = compile_set(text, at);
-      if (!set) return tl::unexpected(set.error());
+      if (!set) return std::unexpected(set.error());
       states.back().advance = *set;
     } else {
       if (wild && text[at] == '\\' && ++at == text.size())
@@ -144,7 +144,7 @@ Result<IgnorePattern> IgnorePattern::parse(std::string_view text) {
     return out;
   }
   auto states = compile_states(text, wild);
-  if (!states) return tl::unexpected(states.error());
+  if (!states) return std::unexpected(states.error());
   out.states = *std::move(states);
   // rsync counts a '/' inside a set as one more name, which the pattern then cannot match.
   const auto takes_slash = [](const State& state) { return state.advance[index_of('/')]; };

@@ -181,8 +181,8 @@ Bytes encode_member(const Member& member) { return encode(member); }
 Result<Member> decode_member(BytesView bytes) {
   Reader r(bytes);
   Member m = read_member(r);
-  if (!r.done()) return tl::unexpected(malformed("member").error());
-  if (const Status good = check(m); !good) return tl::unexpected(good.error());
+  if (!r.done()) return std::unexpected(malformed("member").error());
+  if (const Status good = check(m); !good) return std::unexpected(good.error());
   return m;
 }
 
@@ -200,7 +200,7 @@ Result<Actor> decode_actor(BytesView bytes) {
   a.name = r.bytes(limits::node_name_bytes);
   if (!a.name.empty() && !valid_node_name(a.name)) r.fail();
   read_trailing_extensions(r);
-  if (!r.done() || a.actor.is_zero()) return tl::unexpected(malformed("actor").error());
+  if (!r.done() || a.actor.is_zero()) return std::unexpected(malformed("actor").error());
   return a;
 }
 
@@ -224,7 +224,7 @@ Result<Departure> decode_departure(BytesView bytes) {
   d.state = static_cast<MemberState>(state);
   d.by = r.id<NodeId>();
   read_trailing_extensions(r);
-  if (!r.done() || d.node.is_zero()) return tl::unexpected(malformed("departure").error());
+  if (!r.done() || d.node.is_zero()) return std::unexpected(malformed("departure").error());
   return d;
 }
 
@@ -260,7 +260,7 @@ Result<ClusterFolder> decode_folder(BytesView bytes) {
   folder.generation = read_folder_generation(read_trailing_extensions(r));
   if (!r.done() || !valid_folder_name(folder.name) ||
       (folder.id != kFirstFolder && folder.id != folder_id_of(folder.name, folder.generation)))
-    return tl::unexpected(malformed("folder").error());
+    return std::unexpected(malformed("folder").error());
   return folder;
 }
 
@@ -279,8 +279,8 @@ Result<JoinRequest> decode_join_request(BytesView bytes) {
   request.oldest_version = r.u32();
   read_trailing_extensions(r);
   if (!r.done() && other_version) return JoinRequest{request.version, {}, request.version};
-  if (!r.done()) return tl::unexpected(malformed("join request").error());
-  if (const Status good = check(request.member); !good) return tl::unexpected(good.error());
+  if (!r.done()) return std::unexpected(malformed("join request").error());
+  if (const Status good = check(request.member); !good) return std::unexpected(good.error());
   return request;
 }
 
@@ -329,10 +329,10 @@ Result<JoinReply> decode_join_reply(BytesView bytes) {
     const BytesView field = fields.bytes(limits::extension_bytes);
     if (tag == kMoreFoldersTag) reply.more_folders = decode_folder_places(field);
   }
-  if (!r.done()) return tl::unexpected(malformed("answer to the join request").error());
+  if (!r.done()) return std::unexpected(malformed("answer to the join request").error());
   for (const Member& m : reply.members)
-    if (const Status good = check(m); !good) return tl::unexpected(good.error());
-  if (const Status good = check(reply.you); !good) return tl::unexpected(good.error());
+    if (const Status good = check(m); !good) return std::unexpected(good.error());
+  if (const Status good = check(reply.you); !good) return std::unexpected(good.error());
   return reply;
 }
 

@@ -74,7 +74,7 @@ std::string render_reverted(const RevertReply& reply) {
 Status confirm_first_sync(const Context& context, const Result<PreviewReply>& preview) {
   // A directory that is missing replaces nothing.
   if (!preview && preview.error().code == Error::Code::not_found) return {};
-  if (!preview) return tl::unexpected(preview.error());
+  if (!preview) return std::unexpected(preview.error());
   const std::string replacements = replacements_text(*preview);
   if (replacements.empty()) return {};
   announce(context, replacements);

@@ -151,7 +151,7 @@ Result<IgnoreEditReply> edit_rules_of_folder(const Context& context, IgnoreEditR
   if (std::string directory = with_slashes(request.folder); is_absolute_path(directory)) {
     while (directory.size() > 1 && directory.ends_with('/')) directory.pop_back();
     const auto name = name_of_folder_at(context, directory);
-    if (!name) return tl::unexpected(name.error());
+    if (!name) return std::unexpected(name.error());
     request.folder = *name;
     if (request.folder.empty() && request.action == IgnoreEditRequest::Action::add)
       return add_rules_to_directory(request, directory);

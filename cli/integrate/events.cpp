@@ -41,7 +41,7 @@ Status show_events(const std::string& home, const ShowEvents& show, bool json) {
     const auto reply = ask(home, request);
     if (!reply) {
       if (!show.follow || !connected || reply.error().code == Error::Code::invalid)
-        return tl::unexpected(reply.error());
+        return std::unexpected(reply.error());
       if (!std::exchange(warned, true))
         fmt::print(stderr, "syncline: waiting for Syncline to answer\n");
       std::this_thread::sleep_for(kReconnectPause);

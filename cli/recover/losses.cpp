@@ -62,7 +62,7 @@ bool must_confirm(LossCommand command, const LossesReply& losses) {
 Status keep_copies(const Context& context, LossesRequest request) {
   if (request.command != LossCommand::restored && request.command != LossCommand::revert) return {};
   request.keep = true;
-  return ask(context.home, request, kWalkMs).map([&](const LossesReply& kept) {
+  return ask(context.home, request, kWalkMs).transform([&](const LossesReply& kept) {
     announce_copies(context, kept);
   });
 }

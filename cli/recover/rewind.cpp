@@ -1,3 +1,5 @@
+#include <utility>
+
 #include "cli/commands.h"
 #include "cli/output.h"
 #include "cli/recover/run_rewind.h"
@@ -23,7 +25,7 @@ void add_rewind_command(Command above) {
             TypedPaths(context, options.request.folder).resolve(options.request.path);
         !read)
       return failed(read.error());
-    options.request.paths = {{options.request.path}};
+    options.request.paths = {{std::exchange(options.request.path, {})}};
     return run_rewind(context, options);
   });
 }

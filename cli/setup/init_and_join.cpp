@@ -77,7 +77,7 @@ Status print_founded(const SetupReport& node, const StatusReply& status) {
   print_scans(status);
   warn_of_rsync_jobs(node.folder);
   const auto invite = ask(node.home, InviteRequest{.uses = kFirstTokenUses});
-  if (!invite) return tl::unexpected(invite.error());
+  if (!invite) return std::unexpected(invite.error());
   fmt::print("To add the other servers, run this on each of them within one hour:\n  {}\n",
              join_command(invite->token, node.folder));
   return {};
@@ -122,7 +122,7 @@ Status start_new_node(const Context& context, const SetupReport& node) {
   }
   if (quiet) return start_service();
   const auto status = start_and_await_sync(context, node);
-  if (!status) return tl::unexpected(status.error());
+  if (!status) return std::unexpected(status.error());
   if (founded) return print_founded(node, *status);
   print_joined(node, *status);
   return {};

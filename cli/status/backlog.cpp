@@ -33,7 +33,7 @@ Result<ServerBacklog> read_backlog(const Context& context, const BacklogOptions&
   do {
     if (!options.all) request.limit = kUsuallyListed - backlog.changes.size();
     const auto page = ask(context.home, request);
-    if (!page) return tl::unexpected(page.error());
+    if (!page) return std::unexpected(page.error());
     backlog.known = page->known;
     backlog.missing_folders = page->missing_folders;
     backlog.count += page->count;
@@ -50,7 +50,7 @@ Result<std::vector<UnreadBacklog>> servers_with_backlogs(const std::string& home
                                                          const std::string& name) {
   auto status = ask(home, StatusRequest{});
   const auto ready = status.and_then([&](const auto&) { return ask(home, ReadyRequest{}); });
-  if (!ready) return tl::unexpected(ready.error());
+  if (!ready) return std::unexpected(ready.error());
   std::vector<UnreadBacklog> servers;
   servers.push_back(
       {status->id, {.server = status->node, .self = true, .unnamed = ready->missing}});
@@ -107,12 +107,12 @@ std::string render_backlog(const ServerBacklog& backlog, const BacklogOptions& o
 
 Status show_backlogs(const Context& context, const BacklogOptions& options) {
   const auto servers = servers_with_backlogs(context.home, options.server);
-  if (!servers) return tl::unexpected(servers.error());
+  if (!servers) return std::unexpected(servers.error());
   std::vector<ServerBacklog> backlogs;
   std::string text;
   for (const UnreadBacklog& server : *servers) {
     auto backlog = read_backlog(context, options, server);
-    if (!backlog) return tl::unexpected(backlog.error());
+    if (!backlog) return std::unexpected(backlog.error());
     if (!context.json) text += render_backlog(*backlog, options);
     backlogs.push_back(*std::move(backlog));
   }

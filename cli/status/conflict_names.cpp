@@ -53,7 +53,7 @@ Result<ConflictChoice> read_conflict_names(const Context& context, const std::st
     const bool is_whole_id = name.id.size() == kConflictIdDigits;
     if (is_whole_id && !exists_here(word)) continue;
     if (const Status read = paths.resolve_pattern(name.path); !read)
-      return tl::unexpected(read.error());
+      return std::unexpected(read.error());
     if (name.path != word && is_root_by_dots(paths, folder, word))
       name.path += name.path.ends_with('/') ? "." : "/.";  // see Target::Reach
     if (!is_whole_id && !name.id.empty() && exists_in_a_folder(context, name.path)) name.id.clear();

@@ -195,7 +195,7 @@ std::string barrier_lines(const BarrierStatus& b) {
 
 // Without `all_columns`, leaves out the figures that are zero while all is well.
 std::string folder_table(const StatusReply& s, bool all_columns) {
-  const auto shows = [&](std::uint64_t FolderStatus::*figure) {
+  const auto shows = [&](std::uint64_t FolderStatus::* figure) {
     return all_columns ||
            std::ranges::any_of(s.folders, [&](const FolderStatus& f) { return f.*figure > 0; });
   };

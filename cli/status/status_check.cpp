@@ -90,7 +90,7 @@ Result<StatusReply> ask_status(const std::string& home, const std::string& folde
   auto status = ask(home, StatusRequest{});
   if (!status || folder.empty()) return status;
   const auto own = ask(home, ReadyRequest{{folder}});
-  if (!own) return tl::unexpected(own.error());
+  if (!own) return std::unexpected(own.error());
   status->ready = own->ready;
   status->state = own->state;
   status->reason = own->reason;

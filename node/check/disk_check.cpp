@@ -16,7 +16,7 @@ namespace syncline {
 static Result<bool> is_ours_alone(FileSystem& fs, const FileStat& root) {
   constexpr std::uint32_t kWritableByOthers = 0022;
   const auto file = fs.open_new("owner", 0600).and_then(&File::stat);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   (void)fs.remove_file("owner");
   return root.uid == file->uid && (root.mode & ~file->mode & kWritableByOthers) == 0;
 }
@@ -25,13 +25,13 @@ static Result<bool> is_ours_alone(FileSystem& fs, const FileStat& root) {
 static Result<std::vector<CheckDiagnostic>> probe_in(FileSystem& folder, const std::string& name,
                                                      const std::string& path) {
   const auto fs = open_file_system(path);
-  if (!fs) return tl::unexpected(fs.error());
+  if (!fs) return std::unexpected(fs.error());
   const auto made = folder.stat(name), opened = (*fs)->stat("");
   const auto items = (*fs)->list("");
   const bool is_in_place =
       made && opened && made->fingerprint == opened->fingerprint && items && items->empty();
   const Result<bool> is_ours = is_in_place ? is_ours_alone(**fs, *opened) : false;
-  if (!is_ours) return tl::unexpected(is_ours.error());
+  if (!is_ours) return std::unexpected(is_ours.error());
   if (!*is_ours)
     return fail(Error::Code::busy, path + " was changed by another program; try again");
   return run_probes(**fs, path_to_open_root(**fs));
@@ -39,7 +39,7 @@ static Result<std::vector<CheckDiagnostic>> probe_in(FileSystem& folder, const s
 
 Result<std::vector<CheckDiagnostic>> check_disk(const std::string& folder) {
   const auto fs = open_file_system(folder);
-  if (!fs) return tl::unexpected(fs.error());
+  if (!fs) return std::unexpected(fs.error());
   const std::string name =
       fmt::format("{}/folder.check-{:08x}", kOwnDirectory, randombytes_random());
   const bool has_made_parent = (*fs)->make_directory(kOwnDirectory, 0700).has_value();

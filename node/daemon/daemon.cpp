@@ -163,10 +163,10 @@ Status Daemon::start_servers() {
   auto control = Reserve(home_.path + "/index").spend_on_start([this] {
     return ControlServer::start(loop_.uv(), home_.path + "/control.sock", *this);
   });
-  if (!control) return tl::unexpected(control.error());
+  if (!control) return std::unexpected(control.error());
   control_ = std::move(*control);
   const auto token = http_token(home_.path);
-  if (!token) return tl::unexpected(token.error());
+  if (!token) return std::unexpected(token.error());
   HttpServer::Options options{home_.config.http, *token, node_tag(home_)};
   options.socket = process_variable("SYNCLINE_HTTP_SOCKET");
   options.hand_over = std::bind_front(&SiteHandovers::add, &site_handovers_);
@@ -174,13 +174,13 @@ Status Daemon::start_servers() {
   auto http = HttpServer::start(
       options, *this, [this](std::function<void()> fn) { loop_.post(std::move(fn)); }, &clients_,
       &barriers_);
-  if (!http) return tl::unexpected(http.error());
+  if (!http) return std::unexpected(http.error());
   http_ = std::move(*http);
   return {};
 }
 
 Result<Daemon::End> Daemon::run() {
-  if (Status s = driver_.open(home_, kv_options()); !s) return tl::unexpected(s.error());
+  if (Status s = driver_.open(home_, kv_options()); !s) return std::unexpected(s.error());
   members_.open(driver_.index(), driver_.replica());
   events_.open();
   hooks_.open();
@@ -188,7 +188,7 @@ Result<Daemon::End> Daemon::run() {
   owners_.open();
   folders_.load();
   if (Status s = links_.listen().and_then([this] { return start_servers(); }); !s)
-    return tl::unexpected(s.error());
+    return std::unexpected(s.error());
   settings_.update();  // before the first Tick: config.toml may keep less of the history
   loop_.watch(links_.transport().fd(), [] {});
   loop_.on_stop_signal([this](Loop::StopSignal signal) { handover_.on_stop_signal(signal); });
@@ -205,7 +205,7 @@ Result<Daemon::End> Daemon::run() {
   if (result_) result_ = add_more_folders(folders_, [this] { settings_.update(); });
   if (result_) loop_.run();
   shut_down();
-  return (result_ ? handover_.result() : result_).map([this] { return end_; });
+  return (result_ ? handover_.result() : result_).transform([this] { return end_; });
 }
 
 // Nobody founds a cluster, so a new node cannot tell that its key is the wrong one. Until it has
@@ -299,7 +299,7 @@ bool Daemon::commit() {
     const bool slow = effects.error().code == Error::Code::busy;
     retry_commit_.set(Clock::now() + (slow ? kRetrySlowCommit : kRetryFailedCommit));
     if (effects.error().code == Error::Code::invalid) {
-      result_ = tl::unexpected(effects.error());
+      result_ = std::unexpected(effects.error());
       loop_.stop();
     }
     return false;
@@ -417,7 +417,7 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
       },
       [&](const FolderPreviewRequest& r) {
         const auto folder = folders_.validate(r.add, generation(r.add));
-        if (!folder) return answer(tl::unexpected(folder.error()));
+        if (!folder) return answer(std::unexpected(folder.error()));
         const std::string awaited = peer_with_unknown_files(folder->id, driver_.replica(), links_);
         preview_folder(*folder, r.adopts_times, awaited, driver_, home_.cluster.hash_key,
                        scheduler_, answer);
@@ -442,19 +442,19 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
 
 Result<Daemon::End> run_daemon(const std::string& path) {
   const auto goes_on = await_home(path);
-  if (!goes_on) return tl::unexpected(goes_on.error());
+  if (!goes_on) return std::unexpected(goes_on.error());
   if (!*goes_on) return Daemon::End::stopped;
   const auto home = load_home(path);
-  if (!home) return tl::unexpected(home.error());
+  if (!home) return std::unexpected(home.error());
   const auto lock = HomeLock::take(home->path);
-  if (!lock) return tl::unexpected(lock.error());
+  if (!lock) return std::unexpected(lock.error());
   set_log_level(home->config.log);
   const auto end = Daemon(*home).run();
   if (end != Daemon::End::other_key) return end;
   spdlog::info(
       "this server has never connected to another server of its cluster, so it starts over with "
       "the new key");
-  return discard_keyed_home(*home).map([&] { return *end; });
+  return discard_keyed_home(*home).transform([&] { return *end; });
 }
 
 }  // namespace

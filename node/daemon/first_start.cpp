@@ -24,7 +24,7 @@ bool is_first_try(const Home& home) {
 Result<bool> await_home(const std::string& path) {
   if (has_home(path)) return true;
   const auto config = config_of_variables();
-  if (!config) return tl::unexpected(config.error());
+  if (!config) return std::unexpected(config.error());
   if (config->key_file.empty()) return true;  // load_home() says what to do
   const SetupOptions options{path, config->folders.at("first").path, "", "", ""};
   if (options.folder.empty())

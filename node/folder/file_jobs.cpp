@@ -16,7 +16,7 @@ namespace {
 Result<Staged> staged(Folder& folder, const Hash128& hash, bool to_version) {
   auto signature = folder.staging().take_signature(hash);
   if (!to_version) return Staged{std::move(signature)};
-  return folder.versions().take_staged(hash).map([] { return Staged{}; });
+  return folder.versions().take_staged(hash).transform([] { return Staged{}; });
 }
 
 struct Runner {
@@ -25,7 +25,7 @@ struct Runner {
   FileOutcome operator()(const ApplyJob& job) { return folder.apply(job.request); }
 
   FileOutcome operator()(const CheckNameJob& job) {
-    return folder.check_name(job.path).map([] { return Staged{}; });
+    return folder.check_name(job.path).transform([] { return Staged{}; });
   }
 
   FileOutcome operator()(const ReadJob& job) {
@@ -47,7 +47,7 @@ struct Runner {
     for (const auto& [offset, piece] : job.pieces) {
       const Status written =
           folder.staging().write(job.hash, offset, piece, job.size, job.signature_for);
-      if (!written) return Result<Staged>(tl::unexpected(written.error()));
+      if (!written) return Result<Staged>(std::unexpected(written.error()));
     }
     return Result<Staged>();
   }
@@ -99,7 +99,7 @@ struct Runner {
   FileOutcome operator()(const DropVersionJob& job) {
     const Status gone = job.to_history ? folder.history().take_from_versions(job.hash)
                                        : folder.versions().drop(job.hash);
-    return gone.map([] { return Staged{}; });
+    return gone.transform([] { return Staged{}; });
   }
 
   FileOutcome operator()(const TrimHistoryJob& job) {

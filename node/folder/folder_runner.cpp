@@ -24,7 +24,7 @@ Result<std::shared_ptr<FileSystem>> SystemPlatform::open_disk() { return open_di
 Result<Watcher*> SystemPlatform::start_watching(const FileSystem& disk,
                                                 std::function<std::size_t()> drain) {
   auto watcher = open_watcher(path_to_open_root(disk));
-  if (!watcher) return tl::unexpected(watcher.error());
+  if (!watcher) return std::unexpected(watcher.error());
   watcher_ = std::move(*watcher);
   drain_ = std::move(drain);
   polling_ = false;

@@ -14,7 +14,7 @@ constexpr std::chrono::seconds kShortenedRulesWait{10};
 
 Result<IgnoreRules> read_rules(FileSystem& fs, const std::string& folder_path,
                                const std::string& of_cluster) {
-  return read_ignore_file(fs).map([&](const std::string& own) {
+  return read_ignore_file(fs).transform([&](const std::string& own) {
     const std::string text = of_cluster.empty() ? own : decode_text(own) + of_cluster;
     IgnoreRules rules = IgnoreRules::parse(text, folder_path);
     if (rules.warnings().empty()) return rules;

@@ -61,7 +61,7 @@ class Loader {
     return {};
   }
 
-  tl::unexpected<Error> bad(std::uint32_t line, std::string_view what) const {
+  std::unexpected<Error> bad(std::uint32_t line, std::string_view what) const {
     return fail(Error::Code::invalid, fmt::format("{}:{}: {}", file_, line, what));
   }
 
@@ -179,12 +179,12 @@ Result<Config> parse_config(std::string_view bytes, const std::string& file) {
   const std::string text = decode_text(bytes);
   const Loader loader(file);
   if (const Status depth = check_key_depth(loader, text); !depth)
-    return tl::unexpected(depth.error());
+    return std::unexpected(depth.error());
   toml::parse_result parsed = toml::parse(text, std::string_view(file));
   if (!parsed)
     return loader.bad(parsed.error().source().begin.line, printable(parsed.error().description()));
   if (const Status migrated = migrate_config(parsed.table(), file); !migrated)
-    return tl::unexpected(migrated.error());
+    return std::unexpected(migrated.error());
 
   Config c;
   Status folder, bounds, balancer, hook, hooks;
@@ -197,7 +197,7 @@ Result<Config> parse_config(std::string_view bytes, const std::string& file) {
   keys["hooks"] = [&](const toml::node& n) { return hook_sections(loader, n, c, hooks); };
   const Status all = loader.take(parsed.table(), keys, "");
   for (const Status& status : {all, folder, bounds, balancer, hook, hooks})
-    if (!status) return tl::unexpected(status.error());
+    if (!status) return std::unexpected(status.error());
   if (c.name.empty()) return loader.bad(1, "\"name\" is missing");
   if (!c.hook.command.empty() && c.hook.user.empty())
     return loader.bad(parsed.table().get("hook")->source().begin.line,
@@ -224,7 +224,7 @@ Result<Config> with_environment(Config config, const std::string& first_folder,
       {"hook_", hook_settings(config.hook)}};
   for (const auto& [section, settings] : sections)
     if (const Status taken = take_variables(section, settings, variable); !taken)
-      return tl::unexpected(taken.error());
+      return std::unexpected(taken.error());
   if (!config.hook.command.empty() && config.hook.user.empty())
     return fail(Error::Code::invalid,
                 "SYNCLINE_HOOK_COMMAND needs a user to run as, such as "

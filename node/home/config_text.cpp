@@ -129,7 +129,7 @@ Result<std::string> with_folder(std::string_view bytes, const std::string& file,
                                 const std::string& name, const FolderSettings& settings) {
   const std::string text = decode_text(bytes);
   auto expected = parse_config(text, file);
-  if (!expected) return tl::unexpected(expected.error());
+  if (!expected) return std::unexpected(expected.error());
   FolderSettings& folder = expected->folders[name];
   folder.path = settings.path;
   folder.durability = settings.durability;

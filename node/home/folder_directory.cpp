@@ -37,7 +37,7 @@ std::string record_text(const DirectoryRecord& r) {
 
 Result<DirectoryRecord> read_directory_record(const std::string& file) {
   const auto text = read_private(file, limits::home_file_bytes);
-  if (!text) return tl::unexpected(text.error());
+  if (!text) return std::unexpected(text.error());
   std::istringstream in(*text);
   DirectoryRecord r;
   in >> r.uid >> r.gid >> std::oct >> r.mode >> std::dec >> r.inode >> r.birth_ns >> r.was_shared;
@@ -195,7 +195,7 @@ Status check_directory(FileSystem& fs, const RootDirectory& directory, const Dir
   if (accepted || !is_empty) return accepted;
   // The usual cause is a disk that is not mounted, and the missing marker says that better.
   const auto marker = read_marker(fs, identity);
-  return marker ? accepted : tl::unexpected(marker.error());
+  return marker ? accepted : std::unexpected(marker.error());
 }
 
 // True if those who may write to `parent` are kept out of `directory`, which is below it, and are
@@ -266,7 +266,7 @@ std::string cure_for_symlink(const std::string& path, const std::string& locatio
 
 // Windows has no owners to check, which is no error.
 Status without_owners(const Error& error) {
-  return error.code == Error::Code::unsupported ? Status{} : tl::unexpected(error);
+  return error.code == Error::Code::unsupported ? Status{} : std::unexpected(error);
 }
 
 }  // namespace
@@ -374,7 +374,7 @@ Status record_if_shared(const std::string& home, FolderId folder, FileSystem& fs
   set_shared_with_site(fs, true);
   const std::string file = directory_file(home, folder);
   auto record = read_directory_record(file);
-  if (!record) return tl::unexpected(record.error());
+  if (!record) return std::unexpected(record.error());
   return std::exchange(record->was_shared, true) ? Status{}
                                                  : write_private(file, record_text(*record));
 }
@@ -389,11 +389,11 @@ Result<std::unique_ptr<FileSystem>> open_folder_directory(const Home& home,
     if (!root) return without_owners(root.error());
     const auto known = read_directory_record(directory_file(home.path, folder.id));
     if (!known && known.error().code == Error::Code::not_found) return {};
-    if (!known) return tl::unexpected(known.error());
+    if (!known) return std::unexpected(known.error());
     set_shared_with_site(**fs, known->was_shared);
     return check_directory(**fs, *root, *known, folder, {home.cluster.cluster, folder.id}, consent);
   };
-  if (const Status accepted = check(); !accepted) return tl::unexpected(accepted.error());
+  if (const Status accepted = check(); !accepted) return std::unexpected(accepted.error());
   return fs;
 }
 

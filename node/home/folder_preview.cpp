@@ -11,7 +11,7 @@ namespace syncline {
 
 Result<FolderPreview> FolderPreview::open(const FolderSettings& folder) {
   auto files = open_file_system(folder.path);
-  if (!files) return tl::unexpected(files.error());
+  if (!files) return std::unexpected(files.error());
   FolderPreview preview;
   preview.files_ = *std::move(files);
   preview.mode_ = folder.mode;
@@ -32,7 +32,7 @@ Status FolderPreview::visit(const std::string& path) {
   if (stat->type != FileType::directory) return {};
   auto items = files_->list(path);
   if (!items && items.error().code == Error::Code::not_found) return {};
-  if (!items) return tl::unexpected(items.error());
+  if (!items) return std::unexpected(items.error());
   std::ranges::sort(*items, std::greater{}, &DirectoryItem::name);
   for (const DirectoryItem& item : *items) {
     std::string child = path.empty() ? item.name : path + '/' + item.name;
@@ -52,7 +52,7 @@ Result<std::vector<std::string>> FolderPreview::next_paths() {
     const std::string path = std::move(unvisited_.back());
     unvisited_.pop_back();
     bytes += path.size();
-    if (const Status visited = visit(path); !visited) return tl::unexpected(visited.error());
+    if (const Status visited = visit(path); !visited) return std::unexpected(visited.error());
     if (path == kIgnoreFile) break;  // its outcome decides whose rules apply to the others
   }
   std::vector<std::string> paths;
@@ -67,15 +67,16 @@ bool FolderPreview::has_only_directories() const {
 
 Result<Hash128> FolderPreview::hash_of(const LocalFile& file, const HashKey& key) {
   if (file.stat.type == FileType::symlink)
-    return files_->read_link(file.path).map([&](const std::string& to) { return key.hash(to); });
+    return files_->read_link(file.path).transform(
+        [&](const std::string& to) { return key.hash(to); });
   const auto opened = files_->open(file.path);
-  if (!opened) return tl::unexpected(opened.error());
+  if (!opened) return std::unexpected(opened.error());
   const std::uint64_t size = file.stat.fingerprint.size;
   ContentHasher hasher(key);
   std::string piece(std::min<std::uint64_t>(size, 1 << 20), '\0');
   for (std::uint64_t at = 0; at < size; at += piece.size()) {
     const auto got = (*opened)->read_at(at, piece);
-    if (!got) return tl::unexpected(got.error());
+    if (!got) return std::unexpected(got.error());
     hasher.update(BytesView(piece).substr(0, *got));
   }
   read_bytes_ += size;

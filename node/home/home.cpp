@@ -18,7 +18,8 @@
 namespace syncline {
 namespace {
 
-tl::unexpected<Error> bad_line(const std::string& file, std::uint32_t line, std::string_view what) {
+std::unexpected<Error> bad_line(const std::string& file, std::uint32_t line,
+                                std::string_view what) {
   return fail(Error::Code::invalid, fmt::format("{}:{}: {}", file, line, what));
 }
 
@@ -96,7 +97,7 @@ Result<std::vector<ClusterKey>> load_keys(const std::string& file) {
   std::vector<ClusterKey> keys;
   const auto text = read_private(file, limits::home_file_bytes);
   if (!text && text.error().code == Error::Code::not_found) return keys;
-  if (!text) return tl::unexpected(text.error());
+  if (!text) return std::unexpected(text.error());
   for (const HomeLine& line : home_lines(*text)) {
     const auto key = decode_key(from_hex(line.value).value_or(""));
     if (line.key != "key" || !key)
@@ -111,7 +112,7 @@ Result<std::vector<Bytes>> load_statements(const std::string& file) {
   std::vector<Bytes> statements;
   const auto text = read_private(file, limits::members_file_bytes);
   if (!text && text.error().code == Error::Code::not_found) return statements;
-  if (!text) return tl::unexpected(text.error());
+  if (!text) return std::unexpected(text.error());
   for (const HomeLine& line : home_lines(*text)) {
     const auto value = from_hex(line.value);
     if (line.key != "statement" || !value || value->empty() || value->size() > limits::value_bytes)
@@ -211,31 +212,31 @@ Result<Home> load_home(const std::string& path) {
                 identity.error().message +
                     "; restore it, or see \"The keys are lost\" in the manual's recovery.md");
   for (const auto* file : {&cluster, &identity, &config, &members})
-    if (!*file) return tl::unexpected(file->error());
+    if (!*file) return std::unexpected(file->error());
 
   auto secrets = parse_cluster(*cluster, path + "/cluster");
-  if (!secrets) return tl::unexpected(secrets.error());
+  if (!secrets) return std::unexpected(secrets.error());
   auto keys = parse_identity(*identity, path + "/identity");
-  if (!keys) return tl::unexpected(keys.error());
+  if (!keys) return std::unexpected(keys.error());
   home.founder = read("founder") == to_hex(keys->node) + "\n";
   auto settings = parse_config(*config, path + "/config.toml").and_then([&](Config written) {
     // The variables must not bring a removed folder back, or redirect another one.
     const std::string& name = secrets->folders.front().name;
     return with_environment(std::move(written), first_folder_name(path, name) == name ? name : "");
   });
-  if (!settings) return tl::unexpected(settings.error());
+  if (!settings) return std::unexpected(settings.error());
   auto list = parse_members(*members, path + "/members", secrets->cluster);
-  if (!list) return tl::unexpected(list.error());
+  if (!list) return std::unexpected(list.error());
   if (std::ranges::none_of(*list, [&](const Member& m) { return m.node == keys->node; }))
     return bad_line(
         path + "/members", 1,
         "does not list this server; the files in this state directory come from different servers");
   auto folders = load_folders(path, secrets->folders.front(), *settings);
-  if (!folders) return tl::unexpected(folders.error());
+  if (!folders) return std::unexpected(folders.error());
   auto cluster_keys = load_keys(path + "/keys");
-  if (!cluster_keys) return tl::unexpected(cluster_keys.error());
+  if (!cluster_keys) return std::unexpected(cluster_keys.error());
   auto statements = load_statements(path + "/trust");
-  if (!statements) return tl::unexpected(statements.error());
+  if (!statements) return std::unexpected(statements.error());
   home.statements = *std::move(statements);
   home.folders = *std::move(folders);
   home.keys = *std::move(cluster_keys);
@@ -285,11 +286,11 @@ Result<std::string> http_token(const std::string& home) {
                       "must be one word of at least 16 characters");
     return std::string(lines[0].key);
   } else if (text.error().code != Error::Code::not_found) {
-    return tl::unexpected(text.error());
+    return std::unexpected(text.error());
   }
   const std::string token = to_hex(random_id<Key32>());
   if (const Status done = write_private(path, token + "\n"); !done)
-    return tl::unexpected(done.error());
+    return std::unexpected(done.error());
   return token;
 }
 

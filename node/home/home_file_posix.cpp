@@ -28,7 +28,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-tl::unexpected<Error> failed(const std::string& path, std::string_view what, int error) {
+std::unexpected<Error> failed(const std::string& path, std::string_view what, int error) {
   const auto code = error == ENOENT                                       ? Error::Code::not_found
                     : error == ENOSPC                                     ? Error::Code::full
                     : error == EACCES || error == EROFS || error == EPERM ? Error::Code::refused
@@ -97,7 +97,7 @@ Status write_private(const std::string& path, BytesView content) {
 Result<Bytes> read_private(const std::string& path, std::size_t limit) {
   const Fd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
   if (fd.get() < 0) return failed(path, "cannot be read", errno);
-  struct stat info {};
+  struct stat info{};
   if (::fstat(fd.get(), &info) != 0) return failed(path, "cannot be read", errno);
   if (!S_ISREG(info.st_mode)) return fail(Error::Code::invalid, path + ": is not a regular file");
   if ((take_from_group(fd.get(), info) & 077) != 0)
@@ -119,14 +119,14 @@ Result<Bytes> read_private(const std::string& path, std::size_t limit) {
 }
 
 static bool is_mount_point(const fs::path& path) {
-  struct statx status {};
+  struct statx status{};
   return ::statx(AT_FDCWD, path.c_str(), 0, 0, &status) == 0 &&
          (status.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
 }
 
 // Compose and Podman mount the file itself. Kubernetes mounts its directory, read-only.
 static bool is_mounted_secret(const fs::path& path) {
-  struct statvfs mount {};
+  struct statvfs mount{};
   return is_mount_point(path) ||
          (is_mount_point(path.parent_path()) && ::statvfs(path.c_str(), &mount) == 0 &&
           (mount.f_flag & ST_RDONLY) != 0);
@@ -161,7 +161,7 @@ Status make_private_directory(const std::string& path, std::vector<std::string>&
   }
   if (errno != EEXIST) return failed(path, "cannot be created", errno);
 
-  struct stat info {};
+  struct stat info{};
   if (::stat(path.c_str(), &info) != 0) return failed(path, "cannot be examined", errno);
   if (!S_ISDIR(info.st_mode)) return fail(Error::Code::refused, path + ": is not a directory");
   if ((info.st_mode & 077) == 0) return {};
@@ -214,8 +214,7 @@ Result<HomeLock> HomeLock::take(const std::string& home) {
                       pid.empty() ? "unknown" : pid, home));
     }
     // A failed set-up removes its lock file. Check that the name still leads to the locked file.
-    struct stat locked {
-    }, named{};
+    struct stat locked{}, named{};
     if (::fstat(fd.get(), &locked) != 0) return failed(path, "cannot be examined", errno);
     if (::stat(path.c_str(), &named) != 0 || named.st_ino != locked.st_ino) continue;
     // The pid only improves the message above, so a full disk does not have to take it.

@@ -18,7 +18,7 @@ constexpr DWORD kRenamePauseMs = 10;
 
 Status write_new(const std::string& path, BytesView content) {
   const auto file = win32::open_path(path, GENERIC_WRITE, CREATE_NEW, win32::private_security());
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   if (const Status written = win32::write_at(file->get(), 0, content, path); !written)
     return written;
   if (::FlushFileBuffers(file->get())) return {};
@@ -53,7 +53,7 @@ Status write_private(const std::string& path, BytesView content) {
 
 Result<Bytes> read_private(const std::string& path, std::size_t limit) {
   const auto file = win32::open_path(path, GENERIC_READ);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   if (!win32::Security(file->get()).is_private())
     return fail(
         Error::Code::refused,
@@ -64,7 +64,7 @@ Result<Bytes> read_private(const std::string& path, std::size_t limit) {
     return fail(Error::Code::full, fmt::format("{}: longer than {} bytes", path, limit));
   Bytes content(size.QuadPart, '\0');
   const auto got = win32::read_at(file->get(), 0, content, path);
-  if (!got) return tl::unexpected(got.error());
+  if (!got) return std::unexpected(got.error());
   content.resize(*got);
   return content;
 }
@@ -112,16 +112,16 @@ std::string real_path(const std::string& path) {
 }
 
 Result<std::string> trusted_real_path(const std::string& path) {
-  return check_writable_directory(path).map([&] { return real_path(path); });
+  return check_writable_directory(path).transform([&] { return real_path(path); });
 }
 
 Result<HomeLock> HomeLock::take(const std::string& home) {
   if (const Status closed = check_private_directory(home); !closed)
-    return tl::unexpected(closed.error());
+    return std::unexpected(closed.error());
   const std::string path = home + "/lock";
   auto file =
       win32::open_path(path, GENERIC_READ | GENERIC_WRITE, OPEN_ALWAYS, win32::private_security());
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   if (!::LockFile(file->get(), kLockedByte, 0, 1, 0)) {
     std::string pid(16, '\n');
     (void)win32::read_at(file->get(), 0, pid, path);
@@ -132,7 +132,7 @@ Result<HomeLock> HomeLock::take(const std::string& home) {
   }
   const Status written =
       win32::write_at(file->get(), 0, fmt::format("{}\n", ::GetCurrentProcessId()), path);
-  if (!written) return tl::unexpected(written.error());
+  if (!written) return std::unexpected(written.error());
   return HomeLock(reinterpret_cast<std::intptr_t>(file->release()));
 }
 

@@ -25,7 +25,7 @@ std::string config_file(const std::string& home) { return home + "/config.toml";
 Status load_folder_states(const std::string& file, std::vector<HomeFolder>& folders) {
   const auto text = read_private(file, limits::home_file_bytes);
   if (!text && text.error().code == Error::Code::not_found) return {};
-  if (!text) return tl::unexpected(text.error());
+  if (!text) return std::unexpected(text.error());
   Json states = Json::parse(*text, nullptr, false);
   if (!states.is_object() || !states["paused"].is_array() || !states["removing"].is_array())
     return fail(Error::Code::invalid, file + ": is damaged; remove it, and no folder is paused");
@@ -88,7 +88,7 @@ Result<std::vector<HomeFolder>> load_folders(const std::string& home, const Join
     return fail(Error::Code::invalid, fmt::format("{}:1: [folders.\"{}\"] with \"path\" is missing",
                                                   config_file(home), first));
   if (const Status loaded = load_folder_states(states_file(home), folders); !loaded)
-    return tl::unexpected(loaded.error());
+    return std::unexpected(loaded.error());
   return folders;
 }
 
@@ -107,7 +107,7 @@ Result<FolderSettings> read_folder_settings(const std::string& home, const std::
   const std::string file = config_file(home);
   return read_private(file, limits::home_file_bytes)
       .and_then([&](const Bytes& text) { return parse_config(text, file); })
-      .map([&](Config config) { return config.folders[name]; });
+      .transform([&](Config config) { return config.folders[name]; });
 }
 
 Status write_folder_settings(const std::string& home, const std::string& name,

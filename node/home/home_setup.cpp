@@ -82,7 +82,7 @@ Result<HomeSetup> HomeSetup::begin(const SetupOptions& options, MissingFolder mi
       options.owner.empty() ? owner_from_environment(options.folder) : options.owner;
   setup.config_.ephemeral = keyed != nullptr;
   auto config = with_environment(setup.config_, "");
-  if (!config) return tl::unexpected(config.error());
+  if (!config) return std::unexpected(config.error());
   setup.config_ = *std::move(config);
   if (options.archive) {
     setup.config_.archive = true;
@@ -94,10 +94,10 @@ Result<HomeSetup> HomeSetup::begin(const SetupOptions& options, MissingFolder mi
   if (good && missing == MissingFolder::create) good = setup.new_folder_.create(options.folder);
   if (good) good = setup.check_folder(options.folder);
   if (good) good = make_private_directory(setup.home_, setup.made_);
-  if (!good) return tl::unexpected(good.error());
+  if (!good) return std::unexpected(good.error());
 
   auto lock = HomeLock::take(setup.home_);
-  if (!lock) return tl::unexpected(lock.error());
+  if (!lock) return std::unexpected(lock.error());
   setup.lock_ = *std::move(lock);
   const auto cluster = read_private(setup.home_ + "/cluster", limits::home_file_bytes);
   if (cluster)
@@ -105,15 +105,15 @@ Result<HomeSetup> HomeSetup::begin(const SetupOptions& options, MissingFolder mi
                 fmt::format("{} is already set up. To sync another folder, run: syncline folder "
                             "add PATH. To start over, stop Syncline and move that directory away",
                             setup.home_));
-  if (cluster.error().code != Error::Code::not_found) return tl::unexpected(cluster.error());
+  if (cluster.error().code != Error::Code::not_found) return std::unexpected(cluster.error());
   setup.written_.push_back(setup.home_ + "/lock");
-  if (good = setup.check_marker(keyed); !good) return tl::unexpected(good.error());
+  if (good = setup.check_marker(keyed); !good) return std::unexpected(good.error());
   return setup;
 }
 
 Status HomeSetup::check_folder(const std::string& folder) {
   const auto path = usable_folder(folder, home_, {});
-  if (!path) return tl::unexpected(path.error());
+  if (!path) return std::unexpected(path.error());
   folder_.path = lasting_path(folder);
   folder_name_ = fs::path(*path).filename().string();
   return check_writable_directory(*path)
@@ -145,7 +145,7 @@ Status HomeSetup::check_marker(const Token* keyed) {
       text ? parse_cluster(*text, home_ + kPending) : Result<ClusterSecrets>(in_use);
   if (!pending) return in_use;
   auto files = open_file_system(folder_.path);
-  if (!files) return tl::unexpected(files.error());
+  if (!files) return std::unexpected(files.error());
   if (!remove_marker(**files, {pending->cluster, pending->folders.front().id})) return in_use;
   return {};
 }
@@ -166,7 +166,7 @@ Status HomeSetup::write(const std::string& name, const std::string& text) {
 
 Status HomeSetup::mark_folder(const ClusterSecrets& cluster) {
   auto files = open_file_system(folder_.path);
-  if (!files) return tl::unexpected(files.error());
+  if (!files) return std::unexpected(files.error());
   // The site may have swapped the directory since begin().
   if (const Status good = check_new_directory(**files, confirmed_owner_); !good) return good;
   if (const Status done = create_marker(**files, {cluster.cluster, cluster.folders.front().id});
@@ -215,16 +215,16 @@ HomeSetup::~HomeSetup() {
 
 Result<Home> init_home(const SetupOptions& options) {
   auto setup = HomeSetup::begin(options);
-  if (!setup) return tl::unexpected(setup.error());
+  if (!setup) return std::unexpected(setup.error());
   const Identity identity = make_identity();
   const ClusterSecrets cluster = make_cluster(setup->folder_name());
   const Member self = make_member(identity, cluster.cluster, setup->config().name,
                                   own_addresses(setup->config()), NodeId{});
-  if (const Status good = check(self); !good) return tl::unexpected(good.error());
+  if (const Status good = check(self); !good) return std::unexpected(good.error());
   if (const Status done = setup->mark_founder(identity.node); !done)
-    return tl::unexpected(done.error());
+    return std::unexpected(done.error());
   if (const Status done = setup->finish(identity, cluster, {self}); !done)
-    return tl::unexpected(done.error());
+    return std::unexpected(done.error());
   return load_home(options.home);
 }
 
@@ -250,7 +250,7 @@ Result<Token> read_key_file(const std::string& path) {
 
 Status make_keyed_home(const Token& key, const SetupOptions& options) {
   auto setup = HomeSetup::begin(options, HomeSetup::MissingFolder::create, &key);
-  if (!setup) return tl::unexpected(setup.error());
+  if (!setup) return std::unexpected(setup.error());
   const Token::Secrets& secrets = key.secrets.value();
   const ClusterSecrets cluster{
       key.cluster, secrets.hash_key, secrets.psk, {{secrets.folder_id, secrets.folder}}};

@@ -18,7 +18,7 @@ Result<EditedRules> edit_ignore_rules(FileSystem& fs, const std::string& folder_
     const auto computed = request.action == IgnoreEditRequest::Action::add
                               ? with_rules_added(bytes, rules, own_path)
                               : with_rules_removed(bytes, rules);
-    return computed.map([&](const IgnoreEdit& result) { return (edit = result).bytes; });
+    return computed.transform([&](const IgnoreEdit& result) { return (edit = result).bytes; });
   });
   if (!written)
     return fail(written.error().code, fmt::format("{}/{} was not changed: {}", folder_path,

@@ -18,7 +18,7 @@
 namespace syncline {
 namespace {
 
-tl::unexpected<Error> refused(std::string why) {
+std::unexpected<Error> refused(std::string why) {
   return fail(Error::Code::refused, std::move(why));
 }
 
@@ -95,7 +95,7 @@ Result<Bytes> ask(const Token& token, const Identity& identity, Bytes request, c
   options.keys = identity.link;
   Newcomer newcomer(std::move(request));
   auto transport = factory(options, newcomer);
-  if (!transport) return tl::unexpected(transport.error());
+  if (!transport) return std::unexpected(transport.error());
   const ClusterKey key = key_of(token);
   JoinTarget target{token.join_key, key.id(), key.secret, token.addresses};
   put_public_last(target.addresses);
@@ -142,11 +142,11 @@ Result<PreviewReply> preview_join(const std::string& text, const SetupOptions& o
                                   const TransportFactory& factory, const JoinTimes& times,
                                   bool adopts_times) {
   const auto token = unexpired_token(text);
-  if (!token) return tl::unexpected(token.error());
+  if (!token) return std::unexpected(token.error());
   const auto setup = HomeSetup::begin(options, HomeSetup::MissingFolder::create);  // never finished
-  if (!setup) return tl::unexpected(setup.error());
+  if (!setup) return std::unexpected(setup.error());
   auto preview = FolderPreview::open(setup->folder());
-  if (!preview) return tl::unexpected(preview.error());
+  if (!preview) return std::unexpected(preview.error());
   while (!preview->done()) {
     const auto paths = preview->next_paths();
     if (!paths)
@@ -161,9 +161,9 @@ Result<PreviewReply> preview_join(const std::string& text, const SetupOptions& o
     const auto bytes = ask_until_index_is_finished(
         ask_inviter, [&](const auto& each) { return needs_answer && is_index_unfinished(each); });
     if (!needs_answer && is_index_unfinished(bytes)) continue;
-    if (!bytes) return tl::unexpected(bytes.error());
+    if (!bytes) return std::unexpected(bytes.error());
     const auto answer = read_preview_answer(*bytes, paths->size());
-    if (!answer) return tl::unexpected(answer.error());
+    if (!answer) return std::unexpected(answer.error());
     while (!preview->compare(*answer)) continue;
   }
   if (adopts_times) preview->adopt_times();
@@ -174,12 +174,12 @@ Result<Home> join_cluster(const std::string& text, const SetupOptions& options,
                           const TransportFactory& factory, const JoinTimes& times,
                           std::vector<FolderPlace>* more_folders) {
   const auto token = unexpired_token(text);
-  if (!token) return tl::unexpected(token.error());
+  if (!token) return std::unexpected(token.error());
   // Runs all local checks before the token is used up.
   auto setup = HomeSetup::begin(options, HomeSetup::MissingFolder::create);
-  if (!setup) return tl::unexpected(setup.error());
+  if (!setup) return std::unexpected(setup.error());
   // A refusal after the admission would leave a member that never comes.
-  if (const Status usable = setup->probe_disk(); !usable) return tl::unexpected(usable.error());
+  if (const Status usable = setup->probe_disk(); !usable) return std::unexpected(usable.error());
   const Identity identity = make_identity();
   Member self = make_member(identity, token->cluster, setup->config().name,
                             claimed_addresses(setup->config()), NodeId{});
@@ -188,14 +188,14 @@ Result<Home> join_cluster(const std::string& text, const SetupOptions& options,
   auto reply = ask(*token, identity, encode_join_request({kProtocolVersion, self}), setup->config(),
                    factory, times)
                    .and_then(decode_join_reply);
-  if (!reply) return tl::unexpected(reply.error());
+  if (!reply) return std::unexpected(reply.error());
   const auto members = accept_admission(*reply, *token, self);
-  if (!members) return tl::unexpected(members.error());
+  if (!members) return std::unexpected(members.error());
 
   const ClusterSecrets cluster{reply->cluster, reply->hash_key, reply->psk, reply->folders};
   if (is_behind_nat(setup->config(), reply->you)) setup->advertise(reply->you.addresses);
   if (const Status done = setup->finish(identity, cluster, *members); !done)
-    return tl::unexpected(done.error());
+    return std::unexpected(done.error());
   if (more_folders) *more_folders = reply->more_folders;
   auto home = load_home(options.home);
   if (home) adopt_folder_owner(*home, home->folders.front(), reply->owner);

@@ -18,14 +18,14 @@ Status NewFolder::create(const std::string& folder) {
   if (const Status made = create(above); !made) return made;
   if (const Status good = check_writable_directory(above); !good) return good;
   const auto parent = open_file_system(above);
-  if (!parent) return tl::unexpected(parent.error());
+  if (!parent) return std::unexpected(parent.error());
   const std::string name = path.filename().string();
   if (const Status made = (*parent)->make_directory(name, 0755); !made) return made;
   made_.push_back(path.string());
   // The umask may have removed permissions. The site may have swapped the name for a private
   // directory by now, so check the directory through the descriptor that changes it.
   const auto directory = open_file_system(path.string());
-  if (!directory) return tl::unexpected(directory.error());
+  if (!directory) return std::unexpected(directory.error());
   if (const auto items = (*directory)->list(""); !items || !items->empty())
     return fail(Error::Code::busy, path.string() + " was changed by another program; try again");
   return (*directory)->set_attributes("", 0755, std::nullopt);

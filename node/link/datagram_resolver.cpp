@@ -32,7 +32,7 @@ void Resolver::start(const std::shared_ptr<Query>& query, const HostPort& host) 
 
 std::optional<Result<std::vector<Endpoint>>> Resolver::ask(const std::string& address) {
   const Result<HostPort> parsed = parse_host_port(address);
-  if (!parsed) return tl::unexpected(parsed.error());
+  if (!parsed) return std::unexpected(parsed.error());
   if (const auto number = numeric_endpoint(*parsed)) return std::vector<Endpoint>{*number};
 
   const auto found = queries_.find(address);

@@ -497,7 +497,7 @@ Result<std::unique_ptr<DatagramSocket>> DatagramSocket::bind(const HostPort& lis
     at = *number;
   } else {
     const auto resolved = resolve(listen);
-    if (!resolved) return tl::unexpected(resolved.error());
+    if (!resolved) return std::unexpected(resolved.error());
     at = resolved->front();
   }
   int family = at.is_v4() ? AF_INET : AF_INET6;
@@ -507,10 +507,10 @@ Result<std::unique_ptr<DatagramSocket>> DatagramSocket::bind(const HostPort& lis
     at.ip = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 0, 0, 0, 0};
     family = AF_INET;
     auto again = open_socket(at, family, listen);
-    if (!again) return tl::unexpected(again.error());
+    if (!again) return std::unexpected(again.error());
     return finish(std::move(*again), family, options);
   }
-  if (!fd) return tl::unexpected(fd.error());
+  if (!fd) return std::unexpected(fd.error());
   return finish(std::move(*fd), family, options);
 }
 

@@ -213,7 +213,7 @@ Result<std::unique_ptr<DatagramSocket>> DatagramSocket::bind(const HostPort& lis
   std::optional<Endpoint> at = numeric_endpoint(listen);
   if (!at) {
     const auto resolved = resolve(listen);
-    if (!resolved) return tl::unexpected(resolved.error());
+    if (!resolved) return std::unexpected(resolved.error());
     at = resolved->front();
   }
   sockaddr_storage address{};

@@ -25,9 +25,9 @@ Result<std::unique_ptr<Transport>> LinkTransport::create(const Options& options,
                                                          TransportHandler& handler) {
   if (sodium_init() < 0) return fail(Error::Code::unsupported, "libsodium cannot be initialised");
   const Result<HostPort> listen = parse_host_port(options.listen);
-  if (!listen) return tl::unexpected(listen.error());
+  if (!listen) return std::unexpected(listen.error());
   auto socket = DatagramSocket::bind(*listen, tuning.socket);
-  if (!socket) return tl::unexpected(socket.error());
+  if (!socket) return std::unexpected(socket.error());
   return std::unique_ptr<Transport>(
       new LinkTransport(options, tuning, std::move(*socket), handler));
 }

@@ -121,7 +121,7 @@ Status LinkTransport::send_init(Dial::For what, const NodeId& node, Id id,
   options.ephemeral = new_ephemeral();
   auto handshake = HandshakeInitiator::start(options, dialer.cookie(now_));
   sodium_memzero(&options.psk, sizeof options.psk);
-  if (!handshake) return tl::unexpected(handshake.error());
+  if (!handshake) return std::unexpected(handshake.error());
   reply({to}, handshake->message());
   dials_.emplace(options.index, Dial{what, node, id, now_, std::move(*handshake)});
   const auto oldest = dialer.add_pending(options.index);

@@ -54,7 +54,7 @@ Result<std::unique_ptr<ChildProcess>> ChildProcess::start(Loop& loop, Options op
                                                           Ended ended) {
   uv_process_options_t spawn{};
   const std::string program = options.command.front();
-  if (const Status s = isolate(options, spawn); !s) return tl::unexpected(s.error());
+  if (const Status s = isolate(options, spawn); !s) return std::unexpected(s.error());
   std::unique_ptr<ChildProcess> child(new ChildProcess(new State));
   State& state = *child->state_;
   state.process.data = state.errors.data = &state;

@@ -112,7 +112,7 @@ JoinReply welcome(const Member& caller, const AdmitContext& c) {
   return reply;
 }
 
-tl::unexpected<Error> bad_answer(std::string_view what) {
+std::unexpected<Error> bad_answer(std::string_view what) {
   return fail(Error::Code::invalid, fmt::format("bad answer from the inviting server: {}", what));
 }
 

@@ -281,7 +281,7 @@ Result<const Member*> Members::find_peer(const std::string& word, std::string_vi
 
 Result<EvictReply> Members::plan_eviction(const std::string& word, WallTime now) const {
   const auto found = find_peer(word, "to remove it, run: syncline cluster leave");
-  if (!found) return tl::unexpected(found.error());
+  if (!found) return std::unexpected(found.error());
   EvictReply reply{(*found)->name, (*found)->node};
   for (const Member& m : roster_.admitted_by(reply.id, keys_))
     reply.admitted.push_back({m.name, m.node});

@@ -76,7 +76,7 @@ Status Relay::run() {
                         HttpLimits::within(http_port::raise_open_files(kRelayOpenFiles) / 2));
   auto bound = listener.bind({"::", options_.port});
   if (!bound) bound = listener.bind({"0.0.0.0", options_.port});  // a kernel without IPv6
-  if (!bound) return tl::unexpected(bound.error());
+  if (!bound) return std::unexpected(bound.error());
   loop_.on_stop_signal([this](Loop::StopSignal) {
     if (phase_ != Phase::running) return;
     phase_ = Phase::handing_over;

@@ -6,10 +6,10 @@
 
 namespace syncline {
 
-static tl::unexpected<Error> no_such_folder() {
+static std::unexpected<Error> no_such_folder() {
   return fail(Error::Code::not_found, "this server does not have the folder");
 }
-static tl::unexpected<Error> no_such_conflict() {
+static std::unexpected<Error> no_such_conflict() {
   return fail(Error::Code::not_found, "no such open conflict");
 }
 

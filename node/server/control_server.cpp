@@ -80,7 +80,7 @@ class Client : public std::enable_shared_from_this<Client> {
     }
     const auto request = decode_request(std::string_view(input_).substr(0, end));
     input_.erase(0, end + 1);
-    if (!request) return send(encode_reply(tl::unexpected(request.error())));
+    if (!request) return send(encode_reply(std::unexpected(request.error())));
     handler_.handle(*request, [weak = weak_from_this()](const Result<ControlReply>& reply) {
       if (const auto client = weak.lock()) client->send(encode_reply(reply));
     });
@@ -151,7 +151,7 @@ Result<std::unique_ptr<ControlServer>> ControlServer::start(uv_loop_t* loop,
     if (status == 0) static_cast<Impl*>(s->data)->connected();
   };
   if (const Status bound = bind_private_socket(impl->pipe, path); !bound)
-    return tl::unexpected(bound.error());
+    return std::unexpected(bound.error());
   const int error = uv_listen(reinterpret_cast<uv_stream_t*>(&impl->pipe), 16, connected);
   if (error != 0) return fail(Error::Code::io, fmt::format("{}: {}", path, uv_strerror(error)));
   return server;

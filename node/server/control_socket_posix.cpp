@@ -33,7 +33,7 @@ Status bind_private_socket(uv_pipe_t& pipe, const std::string& path) {
 }
 
 void remove_socket(const std::string& path) {
-  struct stat info {};
+  struct stat info{};
   if (::lstat(path.c_str(), &info) == 0 && S_ISSOCK(info.st_mode)) ::unlink(path.c_str());
 }
 

@@ -18,7 +18,7 @@ Status bind_private_socket(uv_pipe_t& pipe, const std::string& path) {
   if (error != 0) return fail(Error::Code::io, fmt::format("{}: {}", name, uv_strerror(error)));
   if (!win32::make_private(handle)) return win32::os_error(::GetLastError(), "protect", name);
   const auto file = win32::open_path(path, GENERIC_WRITE, CREATE_ALWAYS, win32::private_security());
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   return win32::write_at(file->get(), 0, name, path);
 }
 

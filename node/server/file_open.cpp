@@ -35,11 +35,11 @@ std::string joined(const std::vector<std::string>& names) {
 
 Result<std::unique_ptr<File>> FileOpener::open(std::string& path) const {
   if (!is_canonical_path(path) || path == kRootPath || is_own_path(path))
-    return tl::unexpected(refused(path));
+    return std::unexpected(refused(path));
   auto opened = open_here(path);
   if (opened || opened.error().code != Error::Code::not_found) return opened;
   auto target = follow(path);
-  if (!target) return tl::unexpected(target.error());
+  if (!target) return std::unexpected(target.error());
   if (*target == path) return opened;
   path = *target;
   return open_here(path);
@@ -51,10 +51,10 @@ Result<std::unique_ptr<File>> FileOpener::open_here(const std::string& path) con
   if (known && known->pending())
     return fail(Error::Code::not_found, "its newest version is not here yet");
   auto file = fs.open(path);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   const auto stat = (*file)->stat();
-  if (!stat) return tl::unexpected(stat.error());
-  if (stat->type != FileType::file) return tl::unexpected(refused(path));
+  if (!stat) return std::unexpected(stat.error());
+  if (stat->type != FileType::file) return std::unexpected(refused(path));
   return file;
 }
 
@@ -70,7 +70,7 @@ Result<std::string> FileOpener::follow(const std::string& path) const {
     const std::string name = std::move(rest.front());
     rest.pop_front();
     if (name == "..") {
-      if (done.empty()) return tl::unexpected(refused(path));
+      if (done.empty()) return std::unexpected(refused(path));
       done.pop_back();
       continue;
     }
@@ -78,19 +78,19 @@ Result<std::string> FileOpener::follow(const std::string& path) const {
     if (!on_disk) continue;
     const std::string here = joined(done);
     const auto stat =
-        is_own_path(here) ? Result<FileStat>(tl::unexpected(refused(path))) : fs.stat(here);
-    if (!stat && stat.error().code == Error::Code::refused) return tl::unexpected(stat.error());
+        is_own_path(here) ? Result<FileStat>(std::unexpected(refused(path))) : fs.stat(here);
+    if (!stat && stat.error().code == Error::Code::refused) return std::unexpected(stat.error());
     on_disk = stat.has_value();
     if (!stat || stat->type != FileType::symlink) continue;
     const auto target = fs.read_link(here);
     if (!target || target->starts_with('/') || ++links > kLinksMax ||
         target->size() > limits::symlink_target_bytes)
-      return tl::unexpected(refused(path));
+      return std::unexpected(refused(path));
     done.pop_back();
     split_before(rest, *target);
   }
   const std::string target = joined(done);
-  if (!is_canonical_path(target) || is_own_path(target)) return tl::unexpected(refused(path));
+  if (!is_canonical_path(target) || is_own_path(target)) return std::unexpected(refused(path));
   return target;
 }
 

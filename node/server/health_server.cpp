@@ -54,7 +54,7 @@ struct HealthServer::Impl final : HttpListener::Site {
   using Check = std::pair<bool, std::vector<std::string>>;  // is it /readyz, and its folders
 
   // Runs on the node's loop.
-  void judge(const std::string& host, const ReadyRequest& question, bool ReadyReply::*wanted,
+  void judge(const std::string& host, const ReadyRequest& question, bool ReadyReply::* wanted,
              std::function<void(Verdict)> done) {
     node.handle(question, [=, this](const Result<ControlReply>& reply) {
       if (is_no_such_folder(reply)) return done(Verdict::no_such_folder);
@@ -72,7 +72,7 @@ struct HealthServer::Impl final : HttpListener::Site {
   }
 
   // Beyond the quota a check gets the latest verdict, so that a flood does not fail an honest one.
-  void check(HttpExchange& exchange, bool ReadyReply::*wanted) {
+  void check(HttpExchange& exchange, bool ReadyReply::* wanted) {
     const bool is_readyz = wanted == &ReadyReply::ready;
     const ReadyRequest question = ready_request_of(exchange.request);
     const Check key{is_readyz, question.folders};
@@ -123,7 +123,7 @@ Result<std::unique_ptr<HealthServer>> HealthServer::start(Options options, Loop&
                                                           WebProbe& probe) {
   auto impl = std::make_unique<Impl>(std::move(options), loop, handler, probe);
   const auto bound = impl->listener.bind(impl->options.listen);
-  if (!bound) return tl::unexpected(bound.error());
+  if (!bound) return std::unexpected(bound.error());
   impl->listener.begin();
   return std::unique_ptr<HealthServer>(new HealthServer(std::move(impl)));
 }

@@ -310,7 +310,7 @@ struct HttpServer::Impl final : HttpListener::Site {
     // The last quarter stays free for health checks.
     if (barriers) barrier.emplace(*barriers, each.trusted * 3 / 4);
     const auto bound = listeners.emplace_back(*this, post, each).bind(*address);
-    if (!bound) return tl::unexpected(bound.error());
+    if (!bound) return std::unexpected(bound.error());
     local = page_address = *bound;
     if (!local.is_wildcard() || listeners.front().share_port())
       for (const std::string& host : loopbacks) add_loopback(host, post, each);
@@ -352,7 +352,7 @@ Result<std::unique_ptr<HttpServer>> HttpServer::start(const Options& options,
                                                       FileSource* files, BarrierSource* barriers) {
   auto impl = std::make_unique<Impl>(options, handler, files);
   if (const Status bound = impl->listen(post, barriers); !bound)
-    return tl::unexpected(bound.error());
+    return std::unexpected(bound.error());
   return std::unique_ptr<HttpServer>(new HttpServer(std::move(impl)));
 }
 

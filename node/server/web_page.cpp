@@ -51,10 +51,10 @@ std::string csp_hash(std::string_view text) {
 void refuse_page_request(http::Response& response, const Error& why) {
   http_reply_error(response, http_status_of(why.code), why.code, why.message);
   // The error's text may lead up to a time, which the page adds in the browser's zone.
-  response.set_content(encode_reply(tl::unexpected(why)) + "\n", "application/json");
+  response.set_content(encode_reply(std::unexpected(why)) + "\n", "application/json");
 }
 
-tl::unexpected<Error> page_file_has_changed() {
+std::unexpected<Error> page_file_has_changed() {
   return fail(Error::Code::busy, "the file has just changed; try again");
 }
 
@@ -194,7 +194,7 @@ Result<Bytes> WebPage::read_piece(const Contents& contents, std::uint64_t offset
   if (!contents.is_live) return files_->read_kept(contents.folder, contents.hash, offset, length);
   std::string path = contents.path;
   const auto opened = files_->open(contents.folder, path);
-  if (!opened) return tl::unexpected(opened.error());
+  if (!opened) return std::unexpected(opened.error());
   Bytes bytes(length, '\0');
   const auto stat = (*opened)->stat();
   if (path != contents.path || !stat || stat->fingerprint.size != contents.size ||

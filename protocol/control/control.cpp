@@ -140,7 +140,7 @@ Status read(const Json& object, T& into) {
   if constexpr (std::same_as<T, WaitRequest>) {
     if (const auto at = object.find("nodes"); at != object.end()) {
       const auto nodes = nodes_of(*at);
-      if (!nodes) return tl::unexpected(nodes.error());
+      if (!nodes) return std::unexpected(nodes.error());
       into.nodes = *nodes;
     }
   }
@@ -212,7 +212,7 @@ Result<Reply> decode_reply(std::string_view text) {
     json::In io(*object);
     io("code", code), io("error", message), io("time", time);
     if (!io.ok()) return bad(io.error());
-    return tl::unexpected(Error{.code = code, .message = printable(message), .time_ms = time.ms});
+    return std::unexpected(Error{.code = code, .message = printable(message), .time_ms = time.ms});
   }
   Reply reply;
   if (const Status done = read(*object, reply); !done) return bad(done.error().message);
@@ -298,14 +298,14 @@ Result<SetupReport> parse_setup_report(std::string_view text) {
 Result<WaitRequest> parse_wait(std::string_view text) {
   if (text.empty()) return WaitRequest{};
   const auto object = parse_object(text, limits::control_request_bytes);
-  if (!object) return tl::unexpected(object.error());
+  if (!object) return std::unexpected(object.error());
   WaitRequest wait;
-  if (const Status done = read(*object, wait); !done) return tl::unexpected(done.error());
+  if (const Status done = read(*object, wait); !done) return std::unexpected(done.error());
   // An empty or misspelt path must not pass for the wait without one, which confirms no upload.
   if (wait.path.empty() && object->size() > object->count("folder") + object->count("timeout_ms"))
     return fail(Error::Code::invalid,
                 "\"path\" is missing; without it, give only \"folder\" and \"timeout_ms\"");
-  if (const Status good = check(wait); !good) return tl::unexpected(good.error());
+  if (const Status good = check(wait); !good) return std::unexpected(good.error());
   return wait;
 }
 

@@ -239,7 +239,7 @@ void fields(Io& io, T& v) {
   io("id", v.id), io("key", v.key, limits::token_bytes);
 }
 template <class Io, class T>
-requires json::Is<T, KeysRequest> || json::Is<T, KeyIssueRequest>
+  requires json::Is<T, KeysRequest> || json::Is<T, KeyIssueRequest>
 void fields(Io&, T&) {}
 template <class Io, json::Is<KeyRevokeRequest> T>
 void fields(Io& io, T& v) {
@@ -336,8 +336,8 @@ void fields(Io& io, T& v) {
   io("folders", v.folders, limits::folders);
 }
 template <class Io, class T>
-requires json::Is<T, StatusRequest> || json::Is<T, MembersRequest> ||
-    json::Is<T, HandOverRequest> || json::Is<T, BootstrapRequest>
+  requires json::Is<T, StatusRequest> || json::Is<T, MembersRequest> ||
+           json::Is<T, HandOverRequest> || json::Is<T, BootstrapRequest>
 void fields(Io&, T&) {}
 template <class Io, json::Is<ResumeRequest> T>
 void fields(Io& io, T& v) {

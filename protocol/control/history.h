@@ -145,7 +145,6 @@ struct RewindRequest {
     restore,   // `path` to the time `to`, or to `version`
     undelete,  // what has gone after `to`; `path` is a pattern, as in .synclineignore
     reject,    // the one alarm that fits `folder`, `server` and `to` (its start), where given
-    check,     // changes nothing; reports the files whose version of the time `to` nobody knows
   };
   Action action = Action::rewind;
   std::string folder{}, path{};

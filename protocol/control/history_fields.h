@@ -10,8 +10,7 @@
 namespace syncline {
 
 inline const auto& names(RewindRequest::Action) {
-  static constexpr std::array<std::string_view, 5> words{"rewind", "restore", "undelete", "reject",
-                                                         "check"};
+  static constexpr std::array<std::string_view, 4> words{"rewind", "restore", "undelete", "reject"};
   return words;
 }
 
@@ -29,7 +28,7 @@ void fields(Io& io, T& v) {
   io("versions", v.versions, limits::history_listed);
 }
 template <class Io, class T>
-requires json::Is<T, HistoryRequest> || json::Is<T, LocateRequest>
+  requires json::Is<T, HistoryRequest> || json::Is<T, LocateRequest>
 void fields(Io& io, T& v) {
   io("folder", v.folder, limits::name_bytes), io("path", v.path, limits::control_path_bytes);
 }

@@ -23,13 +23,9 @@ class In;
 
 // Enums are written as words: names(E) gives them in the order of the values, which start at 0.
 template <class E>
-concept Named = std::is_enum_v<E> && requires(E e) {
-  names(e).size();
-};
+concept Named = std::is_enum_v<E> && requires(E e) { names(e).size(); };
 template <class T>
-concept Described = requires(Out& io, const T& v) {
-  fields(io, v);
-};
+concept Described = requires(Out& io, const T& v) { fields(io, v); };
 // Matches S when a struct is read, and const S when it is written.
 template <class T, class S>
 concept Is = std::same_as<std::remove_const_t<T>, S>;

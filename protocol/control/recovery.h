@@ -28,7 +28,7 @@ struct Plan {
   static constexpr std::size_t kMaxTokenBytes = 128, kMaxWarnings = 64;
   static constexpr std::size_t kFewLines = 10;  // how many paths of a list a question shows
   // Opaque to clients. It stands for exactly the changes that were shown, and the node stores
-  // nothing about it. Empty in the reply of an older node.
+  // nothing about it.
   std::string token{};
   bool asks = false;  // the user must confirm this plan, unless they have said --yes
   std::vector<PlanWarning> warnings{};

@@ -61,7 +61,7 @@ class HandshakeInitiator {
     std::string reason;
     std::optional<HandshakeRefusal> code{};  // nullopt: the response was not authentic
     bool is_proven = false;  // by the responder's key; otherwise anybody could have sent it
-  };                         // keep waiting
+  };  // keep waiting
   // A Mac is the cookie for the next attempt.
   using Outcome = std::variant<Ignored, HandshakeDone, Refused, Mac>;
   // Handles a response, cookie or refusal that carries our index.

@@ -21,7 +21,7 @@ Status encode_target(const Signature& base, const HashKey& key, const DeltaSourc
   std::vector<DeltaOp> ops;
   for (std::uint64_t at = 0; at < target.bytes; at = scanner.position()) {
     const auto found = scanner.scan(at, std::min(at + segment, target.bytes), scanner.next());
-    if (!found) return tl::unexpected<Error>(found.error());
+    if (!found) return std::unexpected<Error>(found.error());
     for (const DeltaOp& op : *found) append(ops, op);
     // The last operation may grow in the next segment.
     const auto ready = scanner.position() < target.bytes ? std::prev(ops.end()) : ops.end();
@@ -44,7 +44,7 @@ Result<DeltaStats> make_delta(const Signature& base, const HashKey& key, const D
   DeltaEncoder encoder(target, options, sink);
   encoder.begin({base.file_hash, base.file_bytes, target_hash, target.bytes});
   const Status status = encode_target(base, key, target, options, encoder);
-  if (!status) return tl::unexpected<Error>(status.error());
+  if (!status) return std::unexpected<Error>(status.error());
   return encoder.stats();
 }
 

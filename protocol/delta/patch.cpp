@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::size_t kOperationBytesMax = 20;  // two varints
 
-tl::unexpected<Error> malformed_delta(const char* why) {
+std::unexpected<Error> malformed_delta(const char* why) {
   return fail(Error::Code::invalid, std::string("malformed delta: ") + why);
 }
 

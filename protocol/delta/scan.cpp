@@ -50,7 +50,7 @@ Result<std::vector<DeltaOp>> DeltaScanner::scan(std::uint64_t begin, std::uint64
       gap();
     }
   }
-  if (window_.error()) return tl::unexpected<Error>(*window_.error());
+  if (window_.error()) return std::unexpected<Error>(*window_.error());
   return std::move(ops_);
 }
 

@@ -11,7 +11,7 @@ static constexpr std::size_t kReadAheadBytes = 1024 * 1024;
 Status read_exactly(const ReadAt& read, std::uint64_t offset, std::span<char> into) {
   while (!into.empty()) {
     const Result<std::size_t> got = read(offset, into);
-    if (!got) return tl::unexpected<Error>(got.error());
+    if (!got) return std::unexpected<Error>(got.error());
     CHECK(*got <= into.size());
     if (*got == 0) return fail(Error::Code::busy, "the file became shorter while it was read");
     offset += *got;

@@ -10,8 +10,10 @@ else()
 endif()
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL CMAKE_HOST_SYSTEM_PROCESSOR)
   set(SYNCLINE_CROSS_COMPILER ON)
-  set(CMAKE_C_COMPILER ${CMAKE_SYSTEM_PROCESSOR}-linux-gnu-gcc)
-  set(CMAKE_CXX_COMPILER ${CMAKE_SYSTEM_PROCESSOR}-linux-gnu-g++)
+  set(cross /usr/local/lib/syncline-cross/${SYNCLINE_TARGET})  # see scripts/lib/toolchain.sh
+  set(CMAKE_C_COMPILER ${cross}/bin/${CMAKE_SYSTEM_PROCESSOR}-conda-linux-gnu-gcc)
+  set(CMAKE_CXX_COMPILER ${cross}/bin/${CMAKE_SYSTEM_PROCESSOR}-conda-linux-gnu-g++)
+  set(SYNCLINE_CROSS_SYSROOT ${cross}/${CMAKE_SYSTEM_PROCESSOR}-conda-linux-gnu/sysroot)
 endif()
 get_filename_component(SYNCLINE_LINUX_PREFIX
                        ${CMAKE_CURRENT_LIST_DIR}/../../build/${SYNCLINE_TARGET}-libraries/prefix

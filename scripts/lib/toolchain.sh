@@ -6,6 +6,8 @@ toolchain=${toolchain:?}
 gcc_version=16
 cmake_version=4.4
 node_version=26
+cross_gcc_version=15 # the latest that conda-forge has for other systems
+cross_compilers=/usr/local/lib/syncline-cross # as in scripts/cmake/linux.cmake and mingw-w64.cmake
 
 # has_version OLDEST COMMAND...: whether the first number that COMMAND prints is OLDEST or later.
 has_version() {
@@ -22,7 +24,7 @@ lacking_programs() {
     [[ ${CXX:-} ]] || has_version "$gcc_version" c++ -dumpfullversion || echo "GCC $gcc_version"
     has_version "$cmake_version" cmake --version || echo "CMake $cmake_version"
   fi
-  if [[ " $* " == *" test "* ]]; then
+  if [[ " $* " == *" test "* || " $* " == *" lint "* ]]; then
     has_version "$node_version" node --version || echo "Node.js $node_version"
   fi
 }
@@ -57,12 +59,39 @@ install_toolchain() {
   "$@" mkdir "$partial" "$toolchain/runtime"
   # lib/ also has libuv, zstd and OpenSSL, which must not replace Debian's in our programs.
   "$@" ln -s "$toolchain"/lib/lib{stdc++,gcc_s,atomic,*san}.so.* "$toolchain/runtime"
-  for pair in cc:gcc gcc:gcc c++:g++ g++:g++; do
-    compiler_wrapper "${pair#*:}" | "$@" tee "$partial/${pair%:*}" >/dev/null
+  for pair in cc:gcc c++:g++; do
+    program=${pair#*:}
+    compiler_wrapper "$program" | "$@" tee "$partial/$program" >/dev/null
+    "$@" chmod 755 "$partial/$program"
+    "$@" ln -s "$program" "$partial/${pair%:*}" # ccache knows GCC by the name that a link leads to
   done
-  "$@" chmod 755 "$partial"/*
   for program in cmake ctest node npm; do "$@" ln -s "../bin/$program" "$partial"; done
   "$@" ln -sr "$toolchain"/bin/*-conda-linux-gnu-gcov "$partial/gcov"
   "$@" mv "$partial" "$toolchain/path"
   say "to call cmake yourself, first run: export PATH=$toolchain/path:\$PATH"
+}
+
+# has_cross_compiler windows|linux-amd64|linux-arm64
+has_cross_compiler() { [[ -e $cross_compilers/$1/gcc-$cross_gcc_version-is-complete ]]; }
+
+# install_cross_compiler windows|linux-amd64|linux-arm64 [sudo]
+install_cross_compiler() {
+  local prefix=$cross_compilers/$1 glibc=2.34 packages
+  # The static libraries of Debian 13 call functions that the oldest glibc does not have.
+  [[ $(os_release VERSION_CODENAME) == bookworm ]] || glibc=2.39
+  case $1 in
+    windows) packages=("gxx_impl_win-64=$cross_gcc_version") ;;
+    linux-amd64) packages=("gxx_impl_linux-64=$cross_gcc_version" "sysroot_linux-64=$glibc") ;;
+    linux-arm64)
+      packages=("gxx_impl_linux-aarch64=$cross_gcc_version" "sysroot_linux-aarch64=$glibc")
+      ;;
+  esac
+  say "installing GCC $cross_gcc_version for $1 in $prefix"
+  umask 022
+  "${@:2}" rm -rf "$prefix"
+  # A sysroot asks for its glibc on this machine, although nothing runs with it here.
+  "${@:2}" env CONDA_OVERRIDE_GLIBC=$glibc "$(command -v micromamba)" create -q -y -p "$prefix" \
+    -c conda-forge "${packages[@]}" || die "micromamba failed (see above)"
+  [[ $1 == windows ]] || "${@:2}" rm "$prefix"/lib/gcc/*/*/specs # it gives every program a run path
+  "${@:2}" touch "$prefix/gcc-$cross_gcc_version-is-complete"
 }

@@ -42,7 +42,7 @@ void close_to_group(AttributePlan& plan) {
 Result<bool> put_xattr(File& file, const std::string& name, std::optional<BytesView> value) {
   const Status set = file.set_extended_attribute(name, value);
   if (set) return value.has_value();
-  if (!value || set.error().code != Error::Code::unsupported) return tl::unexpected(set.error());
+  if (!value || set.error().code != Error::Code::unsupported) return std::unexpected(set.error());
   return put_xattr(file, name, std::nullopt);
 }
 
@@ -51,7 +51,7 @@ Status put_acl(File& file, const char* name, Acl& shown, const Acl& wanted, cons
   if (shown == wanted) return {};
   const Bytes value = encode_posix_acl(whole);
   return put_xattr(file, name, wanted.empty() ? std::nullopt : std::optional<BytesView>(value))
-      .map([&](bool has) { shown = has ? wanted : Acl{}; });
+      .transform([&](bool has) { shown = has ? wanted : Acl{}; });
 }
 
 Status put_xattrs(File& file, Xattrs& shown, const Xattrs& wanted) {
@@ -63,7 +63,7 @@ Status put_xattrs(File& file, Xattrs& shown, const Xattrs& wanted) {
   for (const auto& [name, value] : wanted) {
     const bool is_set = before.contains(name) && before.at(name) == value;
     const auto has = is_set ? Result<bool>(true) : put_xattr(file, name, value);
-    if (!has) return tl::unexpected(has.error());
+    if (!has) return std::unexpected(has.error());
     if (*has) shown[name] = value;
   }
   return {};
@@ -91,7 +91,7 @@ std::string AttributeMapper::name_of(std::uint32_t id, bool is_group, Status& lo
   if (traits.owners == Owners::number || traits.named_owners == Owners::number)
     return std::to_string(id);
   const auto name = names_(id, is_group);
-  if (!name && name.error().code != Error::Code::not_found) lookups = tl::unexpected(name.error());
+  if (!name && name.error().code != Error::Code::not_found) lookups = std::unexpected(name.error());
   return !name || name->empty() || name->size() > limits::name_bytes ? std::to_string(id) : *name;
 }
 
@@ -99,7 +99,7 @@ std::optional<std::uint32_t> AttributeMapper::id_of(const std::string& name, boo
                                                     Status& lookups) {
   if (name.empty()) return std::nullopt;
   const auto id = ids_(name, is_group);
-  if (!id && id.error().code != Error::Code::not_found) lookups = tl::unexpected(id.error());
+  if (!id && id.error().code != Error::Code::not_found) lookups = std::unexpected(id.error());
   return !id || *id == UINT32_MAX ? std::nullopt : *id;  // to chown(), that number means "as it is"
 }
 
@@ -139,7 +139,7 @@ Metadata AttributeMapper::synced_of(const Xattrs& all) const {
 Result<DiskState> AttributeMapper::read(const FileStat& stat, File* file, std::string& problem) {
   DiskState state{content_of(stat), stat.fingerprint, local_attributes(stat)};
   const auto all = file ? file->extended_attributes() : Xattrs{};
-  if (!all) return tl::unexpected(all.error());
+  if (!all) return std::unexpected(all.error());
   if (!traits.acls && !all->empty() && all->contains(kAclXattr)) {
     const Acl unsynced = without_mode_entries(decode_posix_acl(all->at(kAclXattr)));
     state.content.mode = mode_without_acl(state.content.mode, unsynced);
@@ -155,7 +155,7 @@ Result<DiskState> AttributeMapper::read(const FileStat& stat, File* file, std::s
     metadata.user = name_of(stat.uid, false, lookups);
     metadata.group = name_of(stat.gid, true, lookups);
   }
-  if (!lookups) return tl::unexpected(lookups.error());
+  if (!lookups) return std::unexpected(lookups.error());
   if (!set_metadata(state.content, std::move(metadata)))
     problem = fmt::format(
         "its extended attributes and ACL exceed {} bytes, so it is synced without them; remove "
@@ -186,12 +186,12 @@ Result<AttributePlan> AttributeMapper::plan(const Content& content,
     plan.owner = {uid.value_or(fallback->uid), gid.value_or(fallback->gid)};
     if (!gid && !wanted.group.empty() && !chosen) close_to_group(plan);
   }
-  if (!lookups) return tl::unexpected(lookups.error());
+  if (!lookups) return std::unexpected(lookups.error());
   return plan;
 }
 
 Result<bool> AttributeMapper::is_as_planned(const Content& content, const LocalAttributes& local) {
-  return plan(content, FileOwner{local.uid, local.gid}).map([&](AttributePlan planned) {
+  return plan(content, FileOwner{local.uid, local.gid}).transform([&](AttributePlan planned) {
     if (local.gid == kPlaceholderGroup) keep_enterable(planned, content);
     if (planned.owner && planned.owner->gid != local.gid) return false;
     LocalAttributes wanted;
@@ -205,8 +205,9 @@ Result<bool> AttributeMapper::is_as_planned(const Content& content, const LocalA
 Result<AttributeMapper::Written> AttributeMapper::write(File& file, FileStat& stat,
                                                         const AttributePlan& plan,
                                                         bool visible) const {
-  auto shown = file.extended_attributes().map([&](const Xattrs& all) { return synced_of(all); });
-  if (!shown) return tl::unexpected(shown.error());
+  auto shown =
+      file.extended_attributes().transform([&](const Xattrs& all) { return synced_of(all); });
+  if (!shown) return std::unexpected(shown.error());
   if (plan.keeps_acls) {
     shown->acl.clear();
     shown->default_acl.clear();
@@ -232,7 +233,7 @@ Result<AttributeMapper::Written> AttributeMapper::write(File& file, FileStat& st
     done =
         put_acl(file, kDefaultAclXattr, shown->default_acl, wanted.default_acl, wanted.default_acl);
   if (done) done = put_xattrs(file, shown->xattrs, wanted.xattrs);
-  if (!done) return tl::unexpected(done.error());
+  if (!done) return std::unexpected(done.error());
   if (shown->acl != wanted.acl) out.local.mode = mode_without_acl(plan.mode, wanted.acl);
   set_digests(out.local, *shown);
   return out;

@@ -17,13 +17,13 @@ static Result<std::int64_t> probe_with_file(FileSystem& fs, const std::string& p
   };
   const bool had_twin = finds_twin();
   const auto file = fs.open_new(path, 0600);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   if (!had_twin && finds_twin()) return refuse("treats 'a' and 'A' as the same name");
   (void)(*file)->set_attributes(kUnusualMode, std::nullopt);  // some disks fail, others pretend
   const auto stat = (*file)->set_attributes(std::nullopt, kOnEveryStepNs - 1).and_then([&] {
     return (*file)->stat();
   });
-  if (!stat) return tl::unexpected(stat.error());
+  if (!stat) return std::unexpected(stat.error());
   if (stat->mode != kUnusualMode) return refuse("does not store file modes");
   const std::int64_t grain_ns = kOnEveryStepNs - stat->fingerprint.mtime_ns;
   if (grain_ns < 1 || grain_ns > kCoarsestNs) return refuse("does not store modification times");

@@ -93,7 +93,7 @@ std::string windows_name_problem(std::string_view name) {
   return is_device_name(name) ? fmt::format("'{}' names a device", name) : "";
 }
 
-tl::unexpected<Error> case_twin_error(std::string_view path, std::string_view existing) {
+std::unexpected<Error> case_twin_error(std::string_view path, std::string_view existing) {
   // The directories of a path in staging would mean nothing to the reader.
   if (is_own_path(path)) path.remove_prefix(path.rfind('/') + 1);
   return fail(Error::Code::unsupported, fmt::format("'{}' differs only in case from '{}', and this "

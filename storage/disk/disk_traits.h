@@ -62,6 +62,6 @@ inline std::uint32_t default_mode(Kind kind) {
 std::string windows_name_problem(std::string_view name);
 
 // The error of a disk that takes a component of `path` for the name `existing`.
-tl::unexpected<Error> case_twin_error(std::string_view path, std::string_view existing);
+std::unexpected<Error> case_twin_error(std::string_view path, std::string_view existing);
 
 }  // namespace syncline

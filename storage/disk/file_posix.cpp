@@ -65,7 +65,7 @@ constexpr Meaning kMeanings[] = {
 
 }  // namespace
 
-tl::unexpected<Error> os_error(int error, std::string_view verb, std::string_view path) {
+std::unexpected<Error> os_error(int error, std::string_view verb, std::string_view path) {
   for (const Meaning& meaning : kMeanings) {
     if (meaning.error != error) continue;
     return fail(
@@ -76,7 +76,7 @@ tl::unexpected<Error> os_error(int error, std::string_view verb, std::string_vie
   return fail(Error::Code::io, fmt::format("cannot {} '{}': {}", verb, path, std::strerror(error)));
 }
 
-tl::unexpected<Error> owner_error(int error, std::string_view verb, std::string_view path) {
+std::unexpected<Error> owner_error(int error, std::string_view verb, std::string_view path) {
   if (error != EDQUOT) return os_error(error, verb, path);
   return fail(Error::Code::io,
               "the disk quota of its owner or group is exceeded on this server; raise that quota "
@@ -157,7 +157,7 @@ namespace {
 
 constexpr std::uint64_t kShortBytes = 64 << 20;  // reads and copies up to here are not interrupted
 
-tl::unexpected<Error> interruption() { return fail(Error::Code::io, "Syncline is stopping"); }
+std::unexpected<Error> interruption() { return fail(Error::Code::io, "Syncline is stopping"); }
 
 class PosixFile : public File {
  public:
@@ -208,7 +208,7 @@ class PosixFile : public File {
 
   Status write_hole(std::uint64_t offset, std::size_t size) override {
     const auto before = stat();
-    if (!before) return tl::unexpected(before.error());
+    if (!before) return std::unexpected(before.error());
     if (offset < before->fingerprint.size &&
         ::fallocate(fd_.get(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
                     static_cast<off_t>(offset), static_cast<off_t>(size)) != 0)

@@ -19,10 +19,10 @@ struct stat;
 namespace syncline::posix {
 
 // Turns an errno into "cannot VERB 'PATH': reason", with advice where there is any.
-tl::unexpected<Error> os_error(int error, std::string_view verb, std::string_view path);
+std::unexpected<Error> os_error(int error, std::string_view verb, std::string_view path);
 // The same for a call whose space is charged to a user of the site, and not to the node. That
 // user's exhausted quota is not Error::full, because the disk still takes everybody else's files.
-tl::unexpected<Error> owner_error(int error, std::string_view verb, std::string_view path);
+std::unexpected<Error> owner_error(int error, std::string_view verb, std::string_view path);
 
 // The end of a message about EROFS.
 inline constexpr const char* kReadOnlyAdvice =

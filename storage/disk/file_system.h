@@ -172,7 +172,7 @@ class FileSystem {
   virtual Result<std::uint64_t> free_bytes() = 0;
   // Where the size of the disk is unknown, the free space stands in.
   virtual Result<DiskUsage> usage() {
-    return free_bytes().map([](std::uint64_t free) {
+    return free_bytes().transform([](std::uint64_t free) {
       return DiskUsage{{free, Footprint::kEndless}, {free, Footprint::kEndless}};
     });
   }

@@ -168,7 +168,7 @@ Status PosixFileSystem::open_store(const std::string& in_home) {
 Status PosixFileSystem::probe() {
   const auto grain_ns = probe_disk(*this);
   if (!grain_ns && grain_ns.error().code == Error::Code::refused)
-    return tl::unexpected(grain_ns.error());
+    return std::unexpected(grain_ns.error());
   constexpr std::int64_t kSecondNs = 1'000'000'000;
   const auto root = stat("");
   time_grain_ns_ =
@@ -187,7 +187,7 @@ Result<FileStat> PosixFileSystem::to_file_stat(const struct stat& raw,
 
 Result<FileStat> PosixFileSystem::stat(std::string_view path) {
   auto at = place(path);
-  if (!at) return tl::unexpected(at.error());
+  if (!at) return std::unexpected(at.error());
   if (!posix::is_private_path(path) && is_foreign(at->fd(), at->name))
     return os_error(EXDEV, "look into", path);
   struct stat raw;
@@ -229,12 +229,12 @@ bool PosixFileSystem::denies_search(std::string_view directory) {
 }
 
 // A scan must tell a directory that locks this node out, such as lost+found, from a failing disk.
-static tl::unexpected<Error> listing_error(Error error, int root, std::string_view directory) {
+static std::unexpected<Error> listing_error(Error error, int root, std::string_view directory) {
   const std::string path = "./" + std::string(directory);
   if (error.code == Error::Code::io &&
       ::faccessat(root, path.c_str(), R_OK | X_OK, AT_EACCESS) != 0 && errno == EACCES)
     error.code = Error::Code::refused;
-  return tl::unexpected(std::move(error));
+  return std::unexpected(std::move(error));
 }
 
 Result<std::vector<DirectoryItem>> PosixFileSystem::list(std::string_view directory) {
@@ -283,7 +283,7 @@ std::vector<Result<FileStat>> PosixFileSystem::stat_many(std::string_view direct
 
 Result<std::string> PosixFileSystem::read_link(std::string_view path) {
   auto at = place(path);
-  if (!at) return tl::unexpected(at.error());
+  if (!at) return std::unexpected(at.error());
   std::string target(limits::symlink_target_bytes + 1, '\0');
   const ssize_t size = ::readlinkat(at->fd(), at->c_name(), target.data(), target.size());
   if (size < 0) return os_error(errno, "read the symlink", path);
@@ -316,7 +316,7 @@ Result<Fd> PosixFileSystem::open_for_reading(std::string_view path) {
                                                   path, raw.st_uid));
   // The application may have removed its link between open() and fstat().
   const auto named = stat(path);
-  if (!named) return tl::unexpected(named.error());
+  if (!named) return std::unexpected(named.error());
   if (named->links == 1 && named->fingerprint == posix::to_file_stat(raw).fingerprint) return fd;
   return fail(Error::Code::busy, fmt::format("'{}' changed while it was opened", path));
 }
@@ -334,14 +334,14 @@ posix::Tracking PosixFileSystem::tracking(std::string_view path) {
 
 Result<std::unique_ptr<File>> PosixFileSystem::open(std::string_view path) {
   auto fd = open_for_reading(path);
-  if (!fd) return tl::unexpected(fd.error());
+  if (!fd) return std::unexpected(fd.error());
   return posix::make_file(*std::move(fd), std::string(path), interrupted_, tracking(path));
 }
 
 Result<std::unique_ptr<File>> PosixFileSystem::open_write(std::string_view path, std::uint32_t mode,
                                                           int more_flags) {
   auto at = place(path);
-  if (!at) return tl::unexpected(at.error());
+  if (!at) return std::unexpected(at.error());
   // A hard link or FIFO may have been planted before the private directory was taken back.
   struct stat raw;
   if ((more_flags & O_EXCL) == 0 && posix::is_private_path(path) &&
@@ -358,7 +358,7 @@ Result<std::unique_ptr<File>> PosixFileSystem::open_write(std::string_view path,
 
 Status PosixFileSystem::make_directory(std::string_view path, std::uint32_t mode) {
   auto at = place(path);
-  if (!at) return tl::unexpected(at.error());
+  if (!at) return std::unexpected(at.error());
   if (::mkdirat(at->fd(), at->c_name(), static_cast<mode_t>(mode)) != 0) {
     const auto report = posix::is_private_path(path) ? os_error : posix::owner_error;
     return report(errno, "make the directory", path);
@@ -380,7 +380,7 @@ void PosixFileSystem::spread(std::string_view directory) {
 
 Status PosixFileSystem::make_symlink(std::string_view path, std::string_view target) {
   auto at = place(path);
-  if (!at) return tl::unexpected(at.error());
+  if (!at) return std::unexpected(at.error());
   if (::symlinkat(std::string(target).c_str(), at->fd(), at->c_name()) != 0)
     return os_error(errno, "make the symlink", path);
   return {};
@@ -389,9 +389,9 @@ Status PosixFileSystem::make_symlink(std::string_view path, std::string_view tar
 Status PosixFileSystem::rename(std::string_view from, std::string_view to, unsigned flags,
                                std::string_view verb) {
   auto source = place(from);
-  if (!source) return tl::unexpected(source.error());
+  if (!source) return std::unexpected(source.error());
   auto target = place(to);
-  if (!target) return tl::unexpected(target.error());
+  if (!target) return std::unexpected(target.error());
   const auto try_rename = [&] {
     const long done = ::syscall(SYS_renameat2, source->fd(), source->c_name(), target->fd(),
                                 target->c_name(), flags);
@@ -446,14 +446,14 @@ Status PosixFileSystem::replace(std::string_view from, std::string_view to) {
 
 Status PosixFileSystem::remove_file(std::string_view path) {
   auto at = place(path);
-  if (!at) return tl::unexpected(at.error());
+  if (!at) return std::unexpected(at.error());
   if (::unlinkat(at->fd(), at->c_name(), 0) != 0) return os_error(errno, "remove", path);
   return {};
 }
 
 Status PosixFileSystem::remove_directory(std::string_view path) {
   auto at = place(path);
-  if (!at) return tl::unexpected(at.error());
+  if (!at) return std::unexpected(at.error());
   if (::unlinkat(at->fd(), at->c_name(), AT_REMOVEDIR) != 0)
     return os_error(errno, "remove the directory", path);
   return {};
@@ -477,10 +477,10 @@ Result<Fd> PosixFileSystem::open_directory_or_symlink(const Place& at, std::stri
 
 Result<std::unique_ptr<File>> PosixFileSystem::open_directory(std::string_view path) {
   const auto at = place(path);
-  if (!at) return tl::unexpected(at.error());
+  if (!at) return std::unexpected(at.error());
   struct stat raw;
   auto fd = open_directory_or_symlink(*at, path, O_RDONLY | O_DIRECTORY, raw);
-  if (!fd) return tl::unexpected(fd.error());
+  if (!fd) return std::unexpected(fd.error());
   return posix::make_file(*std::move(fd), std::string(path), interrupted_);
 }
 
@@ -494,12 +494,12 @@ bool change_mode(int fd, mode_t mode) {
 Status PosixFileSystem::set_attributes(std::string_view path, std::optional<std::uint32_t> mode,
                                        std::optional<std::int64_t> mtime_ns) {
   const auto at = place(path);
-  if (!at) return tl::unexpected(at.error());
+  if (!at) return std::unexpected(at.error());
   struct stat raw;
   auto fd = open_directory_or_symlink(*at, path, mode ? O_RDONLY | O_DIRECTORY : O_PATH, raw);
   if (!fd && mode && !privileges_.overrides_modes)
     fd = open_directory_or_symlink(*at, path, O_PATH | O_DIRECTORY, raw);
-  if (!fd) return tl::unexpected(fd.error());
+  if (!fd) return std::unexpected(fd.error());
   if (mode && !change_mode(fd->get(), static_cast<mode_t>(*mode)))
     return os_error(errno, "set the mode of", path);
   if (!mtime_ns) return {};
@@ -517,10 +517,10 @@ Status PosixFileSystem::set_attributes(std::string_view path, std::optional<std:
 
 Status PosixFileSystem::set_owner(std::string_view path, std::uint32_t uid, std::uint32_t gid) {
   const auto at = place(path);
-  if (!at) return tl::unexpected(at.error());
+  if (!at) return std::unexpected(at.error());
   struct stat raw;
   const auto fd = open_directory_or_symlink(*at, path, O_PATH, raw);
-  if (!fd) return tl::unexpected(fd.error());
+  if (!fd) return std::unexpected(fd.error());
   if (raw.st_uid != ::geteuid() && raw.st_uid != uid)
     return os_error(EPERM, "set the owner of", path);
   if (::fchownat(fd->get(), "", uid, gid, AT_EMPTY_PATH) != 0)
@@ -530,7 +530,7 @@ Status PosixFileSystem::set_owner(std::string_view path, std::uint32_t uid, std:
 
 Result<Bytes> PosixFileSystem::label_at(std::string_view path) {
   if (!has_labels_) return {};
-  return place(path).map([](const Place& at) { return posix::read_label(at.fd()); });
+  return place(path).transform([](const Place& at) { return posix::read_label(at.fd()); });
 }
 
 // Only in the store, because in the tree an application could swap the entry for another one.
@@ -547,9 +547,9 @@ Bytes PosixFileSystem::relabel(std::string_view working_file, std::uint64_t inod
 Status PosixFileSystem::make_copy(std::string_view from, std::string_view to,
                                   const std::function<Status(int source, int target)>& fill) {
   const auto source = open_for_reading(from);
-  if (!source) return tl::unexpected(source.error());
+  if (!source) return std::unexpected(source.error());
   auto at = place(to);
-  if (!at) return tl::unexpected(at.error());
+  if (!at) return std::unexpected(at.error());
   const Fd target(
       ::openat(at->fd(), at->c_name(), O_RDWR | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600));
   if (!target.valid()) return os_error(errno, "copy to", to);
@@ -600,7 +600,7 @@ Status PosixFileSystem::check_free_space(std::uint64_t bytes) {
 }
 
 Result<std::uint64_t> PosixFileSystem::free_bytes() {
-  return usage().map([](const DiskUsage& disk) { return disk.free.bytes; });
+  return usage().transform([](const DiskUsage& disk) { return disk.free.bytes; });
 }
 
 Result<DiskUsage> PosixFileSystem::usage() {

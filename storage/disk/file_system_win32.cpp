@@ -66,10 +66,10 @@ class WindowsFileSystem final : public FileSystem {
   Status clone(std::string_view from, std::string_view to) override;
   Status sync_all() override;
   Result<std::uint64_t> free_bytes() override {
-    return space().map([](const Space& space) { return space.free.QuadPart; });
+    return space().transform([](const Space& space) { return space.free.QuadPart; });
   }
   Result<DiskUsage> usage() override {
-    return space().map([](const Space& space) {
+    return space().transform([](const Space& space) {
       return DiskUsage{{space.total.QuadPart, Footprint::kEndless},
                        {space.free.QuadPart, Footprint::kEndless}};
     });
@@ -84,7 +84,7 @@ class WindowsFileSystem final : public FileSystem {
   struct Space {
     ULARGE_INTEGER free, total;
   };
-  static tl::unexpected<Error> no_links(std::string_view path) {
+  static std::unexpected<Error> no_links(std::string_view path) {
     return fail(Error::Code::unsupported,
                 fmt::format("'{}': links and junctions are not synced on Windows", path));
   }
@@ -136,7 +136,7 @@ Status WindowsFileSystem::open_store(const std::string&) {
   auto pinned = paths_->open(
       kOwnDirectory, {FILE_TRAVERSE, FILE_DIRECTORY_FILE, FILE_SHARE_READ | FILE_SHARE_WRITE},
       NtFile::Oplock::none);
-  if (!pinned) return tl::unexpected(pinned.error());
+  if (!pinned) return std::unexpected(pinned.error());
   pinned_store_.emplace(*std::move(pinned));
   paths_->remake_own_directories();
   return {};
@@ -151,12 +151,12 @@ Status WindowsFileSystem::make_directory(std::string_view path, std::uint32_t) {
   const auto made = paths_->create(path, {.options = FILE_DIRECTORY_FILE,
                                           .disposition = FILE_CREATE,
                                           .hidden_and_private = path == kOwnDirectory});
-  return made ? Status{} : tl::unexpected(made.error());
+  return made ? Status{} : std::unexpected(made.error());
 }
 
 Status WindowsFileSystem::explain_busy(Status status, std::string_view path) {
   if (status || status.error().code != Error::Code::busy) return status;
-  auto users = paths_->open(path).map(&NtFile::users).value_or(std::vector<std::string>{});
+  auto users = paths_->open(path).transform(&NtFile::users).value_or(std::vector<std::string>{});
   if (users.empty()) users = {"another program"};
   return fail(Error::Code::busy, fmt::format("it is open in {}", fmt::join(users, ", ")));
 }
@@ -166,7 +166,7 @@ Status WindowsFileSystem::explain_busy(Status status, std::string_view path) {
 Status WindowsFileSystem::inherit_acl(const NtFile& file, const NtFile& directory,
                                       std::string_view from, std::string_view to) {
   const auto stat = file.stat();
-  if (!stat) return tl::unexpected(stat.error());
+  if (!stat) return std::unexpected(stat.error());
   if (stat->links > 1) return {};  // its other name may be outside the folder
   std::optional<Security> model;
   const MovedAside& old = moved_aside_[::GetCurrentThreadId()];
@@ -189,14 +189,14 @@ Status WindowsFileSystem::try_name(Naming how, std::string_view from, std::strin
     junctions_checked_ = true;
   }
   const auto directory = paths_->open_parent(to);
-  if (!directory) return tl::unexpected(directory.error());
+  if (!directory) return std::unexpected(directory.error());
   const bool shows = is_in_own_directory(from) && !is_in_own_directory(to);
   const bool keeps = is_in_own_directory(to) && !to.starts_with(kStagingPrefix);
   ACCESS_MASK access = DELETE | FILE_WRITE_ATTRIBUTES;
   if (shows || keeps) access |= READ_CONTROL | WRITE_DAC;
   if (keeps) access |= WRITE_OWNER;
   const auto file = paths_->open(from, {access});
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   if (const Status set = shows ? inherit_acl(*file, *directory, from, to) : Status{}; !set)
     return set;
   files_->add_name(from, to);
@@ -233,20 +233,20 @@ Status WindowsFileSystem::remove(std::string_view path, ULONG kind) {
 Status WindowsFileSystem::set_attributes(std::string_view path, std::optional<std::uint32_t>,
                                          std::optional<std::int64_t> mtime_ns) {
   const auto directory = paths_->open(path, {FILE_WRITE_ATTRIBUTES, FILE_DIRECTORY_FILE});
-  if (!directory) return tl::unexpected(directory.error());
+  if (!directory) return std::unexpected(directory.error());
   return mtime_ns ? directory->set_mtime(*mtime_ns) : Status{};
 }
 
 Status WindowsFileSystem::clone(std::string_view from, std::string_view to) {
   const auto source = open(from);
-  if (!source) return tl::unexpected(source.error());
+  if (!source) return std::unexpected(source.error());
   auto target = open_new(to, 0);
-  if (!target) return tl::unexpected(target.error());
+  if (!target) return std::unexpected(target.error());
   std::vector<char> buffer(kCopyBytes);
   for (std::uint64_t offset = 0;; offset += buffer.size()) {
     const auto got = (*source)->read_at(offset, buffer);
     const Status put =
-        got ? (*target)->write_at(offset, {buffer.data(), *got}) : tl::unexpected(got.error());
+        got ? (*target)->write_at(offset, {buffer.data(), *got}) : std::unexpected(got.error());
     if (!put) {
       target->reset();
       (void)remove_file(to);
@@ -324,9 +324,9 @@ Result<RootDirectory> describe_root(const FileSystem&) {
 
 Result<std::unique_ptr<FileSystem>> open_file_system(const std::string& root) {
   auto paths = win32::Resolver::open_root(root);
-  if (!paths) return tl::unexpected(paths.error());
+  if (!paths) return std::unexpected(paths.error());
   auto volume = win32::volume_of((*paths)->root().get(), root);
-  if (!volume) return tl::unexpected(volume.error());
+  if (!volume) return std::unexpected(volume.error());
   return std::make_unique<win32::WindowsFileSystem>(*std::move(paths), root, *std::move(volume));
 }
 

@@ -145,8 +145,9 @@ class ReopenedFile final : public HandleFile {
       return fail(Error::Code::busy, fmt::format("an application is opening '{}'", path_));
     for (const std::string& name : files_->names(ticket_)) {
       auto file = paths_->reopen(name, mode);
-      const auto stat = file ? file->stat() : tl::unexpected(file.error());
-      if (!stat && stat.error().code != Error::Code::not_found) return tl::unexpected(stat.error());
+      const auto stat = file ? file->stat() : std::unexpected(file.error());
+      if (!stat && stat.error().code != Error::Code::not_found)
+        return std::unexpected(stat.error());
       if (!stat || stat->fingerprint.inode != latest_.fingerprint.inode) continue;
       latest_ = *stat;
       return std::make_shared<NtFile>(*std::move(file));
@@ -193,7 +194,7 @@ Result<std::unique_ptr<File>> open_for_reading(std::shared_ptr<Resolver> paths,
                                                std::shared_ptr<OpenFiles> files,
                                                std::string_view path) {
   const auto stat = paths->open(path, {.options = 0}).and_then(&NtFile::stat);
-  if (!stat) return tl::unexpected(stat.error());
+  if (!stat) return std::unexpected(stat.error());
   return std::make_unique<ReopenedFile>(std::move(paths), std::move(files), path, *stat);
 }
 
@@ -202,7 +203,7 @@ Result<std::unique_ptr<File>> open_for_writing(Resolver& paths, std::string_view
   auto file = paths.create(path, {.access = FILE_GENERIC_READ | FILE_GENERIC_WRITE,
                                   .options = FILE_NON_DIRECTORY_FILE,
                                   .disposition = disposition});
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   return std::make_unique<WrittenFile>(*std::move(file), path);
 }
 

@@ -45,7 +45,7 @@ DWORD make_junction(const NtFile& directory, const NtFile& target) {
 // Leaves `directory` a junction to .syncline.
 Status rename_into_junction(Resolver& paths, const NtFile& directory, const NtFile& bait) {
   const auto parent = paths.open_parent(kIntended), outside = paths.open_parent(kEscaped);
-  if (!parent || !outside) return tl::unexpected((parent ? outside : parent).error());
+  if (!parent || !outside) return std::unexpected((parent ? outside : parent).error());
   // Where the volume has no junctions, the rename is an ordinary one.
   const DWORD error = make_junction(directory, *outside);
   if (error != 0 && error != ERROR_NOT_SUPPORTED && error != ERROR_INVALID_FUNCTION)
@@ -58,7 +58,7 @@ Status rename_into_junction(Resolver& paths, const NtFile& directory, const NtFi
     return fail(Error::Code::refused,
                 "a junction can lead a rename out of the folder on this disk, so Syncline writes "
                 "nothing there; please send us the output of `syncline doctor`");
-  if (escaped.error().code != Error::Code::not_found) return tl::unexpected(escaped.error());
+  if (escaped.error().code != Error::Code::not_found) return std::unexpected(escaped.error());
   return {};
 }
 
@@ -69,12 +69,12 @@ Status check_junctions(Resolver& paths) {
       paths.create(kJunction, {.access = FILE_GENERIC_WRITE,
                                .options = FILE_DIRECTORY_FILE | FILE_OPEN_REPARSE_POINT,
                                .disposition = FILE_OPEN_IF});
-  if (!directory) return tl::unexpected(directory.error());
+  if (!directory) return std::unexpected(directory.error());
   control_junction(*directory, FSCTL_DELETE_REPARSE_POINT);  // a crash may have left it
   const auto bait = paths.create(kBait, {.access = DELETE | FILE_WRITE_ATTRIBUTES,
                                          .options = FILE_NON_DIRECTORY_FILE,
                                          .disposition = FILE_OPEN_IF});
-  if (!bait) return tl::unexpected(bait.error());
+  if (!bait) return std::unexpected(bait.error());
   const Status safe = rename_into_junction(paths, *directory, *bait);
   control_junction(*directory, FSCTL_DELETE_REPARSE_POINT);
   (void)bait->remove();

@@ -81,7 +81,7 @@ std::int64_t to_unix_ns(std::int64_t ticks) {
          kTickNs;
 }
 
-tl::unexpected<Error> nt_error(NTSTATUS status, std::string_view verb, std::string_view path) {
+std::unexpected<Error> nt_error(NTSTATUS status, std::string_view verb, std::string_view path) {
   // Like a mount on Linux: the files behind a junction must not count as deleted.
   if (status == kReparsePoint)
     return fail(Error::Code::unsupported,

@@ -8,7 +8,7 @@
 // names as they are. `path` is only for error messages.
 namespace syncline::win32 {
 
-tl::unexpected<Error> nt_error(NTSTATUS status, std::string_view verb, std::string_view path);
+std::unexpected<Error> nt_error(NTSTATUS status, std::string_view verb, std::string_view path);
 
 // The arguments of NtCreateFile().
 struct OpenMode {

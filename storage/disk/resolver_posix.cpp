@@ -55,7 +55,7 @@ bool may_be_sites(std::string_view path) {
 
 }  // namespace
 
-tl::unexpected<Error> private_directory_error(std::string_view path) {
+std::unexpected<Error> private_directory_error(std::string_view path) {
   return fail(Error::Code::unsupported,
               fmt::format("'{}' is not synced, because only root may enter it", path),
               Error::Cause::private_directory);
@@ -89,7 +89,7 @@ Status Resolver::fix_store() {
   if (root_path_.empty()) return {};
   return store()
       .and_then([this](const auto& found) { return found->fix(root()); })
-      .and_then([this] { return private_directory(kOwnDirectory).map([](const auto&) {}); });
+      .and_then([this] { return private_directory(kOwnDirectory).transform([](const auto&) {}); });
 }
 
 Result<std::shared_ptr<const Store>> Resolver::store() {
@@ -97,7 +97,7 @@ Result<std::shared_ptr<const Store>> Resolver::store() {
   if (store_ && !store_->is_removed()) return store_;
   inner_store_ = 0;  // a new directory may get its number
   auto opened = Store::open(root(), walk_, root_path_, store_in_home_);
-  if (!opened) return tl::unexpected(opened.error());
+  if (!opened) return std::unexpected(opened.error());
   if (opened->is_inside()) inner_store_ = opened->inode();
   return store_ = std::make_shared<const Store>(*std::move(opened));
 }
@@ -109,7 +109,7 @@ Result<Fd> Resolver::open(std::string_view path, int flags, std::string_view ver
     std::string_view above = parent_path(path);
     while (!is_fixed_private_directory(above)) above = parent_path(above);
     auto checked = private_directory(above);
-    if (!checked) return tl::unexpected(checked.error());
+    if (!checked) return std::unexpected(checked.error());
     base = *std::move(checked);
     rest.remove_prefix(above.size() + 1);
   } else if (HeldDirectories::current && (flags & O_DIRECTORY) == 0 &&
@@ -247,19 +247,19 @@ Result<std::shared_ptr<Fd>> Resolver::private_directory(std::string_view path) {
     private_directories_[std::string(path)] = {fd, raw.st_ino};
   }
   if (raw.st_uid == user_ && (raw.st_mode & 077) == 0) return fd;
-  return take_back(fd->get(), root(), path).map([&] { return fd; });
+  return take_back(fd->get(), root(), path).transform([&] { return fd; });
 }
 
 Result<std::shared_ptr<Fd>> Resolver::open_private_directory(std::string_view path) {
   const auto share = [](Fd fd) { return std::make_shared<Fd>(std::move(fd)); };
-  if (root_path_.empty()) return open(path, O_RDONLY | O_DIRECTORY, "open").map(share);
+  if (root_path_.empty()) return open(path, O_RDONLY | O_DIRECTORY, "open").transform(share);
   if (path == kOwnDirectory) {
-    return store().map(
+    return store().transform(
         [&](const auto& found) { return share(Fd(::fcntl(found->fd(), F_DUPFD_CLOEXEC, 0))); });
   }
   // A job such as `find -empty -delete` may have removed it.
   if (const auto at = place(path)) (void)::mkdirat(at->fd(), at->c_name(), 0700);
-  return open(path, O_RDONLY | O_DIRECTORY, "open").map(share);
+  return open(path, O_RDONLY | O_DIRECTORY, "open").transform(share);
 }
 
 bool Resolver::is_private_directory(ino_t inode) {
@@ -275,7 +275,7 @@ Result<Place> Resolver::place(std::string_view path) {
     return Place{std::move(directory), std::string(path.substr(parent.size() + 1))};
   };
   if (is_private_path(path) && is_fixed_private_directory(parent))
-    return private_directory(parent).map(in);
+    return private_directory(parent).transform(in);
   HeldDirectories* held = HeldDirectories::current;
   if (held && &held->of != this) held = nullptr;
   if (held) {
@@ -286,9 +286,9 @@ Result<Place> Resolver::place(std::string_view path) {
   // its directory became the store, and may still hold it open.
   const bool is_of_history = parent_path(parent) == ".syncline/history";
   auto fd = open(parent, (is_of_history ? O_RDONLY : O_PATH) | O_DIRECTORY, "open the directory");
-  if (!fd) return tl::unexpected(fd.error());
+  if (!fd) return std::unexpected(fd.error());
   if (const Status ours = is_of_history ? take_back(fd->get(), root(), parent) : Status{}; !ours)
-    return tl::unexpected(ours.error());
+    return std::unexpected(ours.error());
   Place out = in(std::make_shared<Fd>(*std::move(fd)));
   if (held) held->open.emplace_back(parent, out.directory);
   return out;

@@ -21,7 +21,7 @@ struct Place {
 };
 
 // Returns the error for `path`, which is in a private directory of root's (see FileSystem).
-tl::unexpected<Error> private_directory_error(std::string_view path);
+std::unexpected<Error> private_directory_error(std::string_view path);
 
 // Returns true for the paths of working files. The marker's paths are in the tree.
 bool is_private_path(std::string_view path);

@@ -27,12 +27,12 @@ bool is_in_own_directory(std::string_view path) {
 
 Result<std::shared_ptr<Resolver>> Resolver::open_root(const std::string& root) {
   auto handle = open_path(root, FILE_TRAVERSE | FILE_READ_ATTRIBUTES);
-  if (!handle) return tl::unexpected(handle.error());
+  if (!handle) return std::unexpected(handle.error());
   NtFile directory(*std::move(handle), root);
   if (directory.stat().value_or(FileStat{}).type != FileType::directory)
     return os_error(ERROR_DIRECTORY, "open the folder", root);
   auto real = directory.real_path();
-  if (!real) return tl::unexpected(real.error());
+  if (!real) return std::unexpected(real.error());
   return std::make_shared<Resolver>(std::move(directory), *std::move(real) + '/');
 }
 
@@ -44,7 +44,7 @@ Result<NtFile> Resolver::find(std::string& path, const OpenMode& mode, NtFile::O
     auto file = NtFile::open(root_.get(), path, mode, oplock, path);
     if (!file || path.empty()) return file;
     const auto real = file->real_path();
-    if (!real && real.error().code != Error::Code::not_found) return tl::unexpected(real.error());
+    if (!real && real.error().code != Error::Code::not_found) return std::unexpected(real.error());
     const bool inside = real && real->starts_with(real_root_);
     if (inside && (attempt == kOpenAttempts || real->substr(real_root_.size()) == path)) {
       path = real->substr(real_root_.size());
@@ -79,9 +79,9 @@ Result<NtFile> Resolver::open_parent(std::string_view path) {
 
 Result<NtFile> Resolver::create(std::string_view path, const OpenMode& mode) {
   if (is_in_own_directory(path)) return open_own_for(path, path, mode);
-  if (const Status free = check_spelling(path); !free) return tl::unexpected(free.error());
+  if (const Status free = check_spelling(path); !free) return std::unexpected(free.error());
   const auto parent = open_parent(path);
-  if (!parent) return tl::unexpected(parent.error());
+  if (!parent) return std::unexpected(parent.error());
   return NtFile::open(parent->get(), last_name(path), mode, NtFile::Oplock::none, path);
 }
 
@@ -98,7 +98,7 @@ Result<std::shared_ptr<NtFile>> Resolver::own_directory() {
   const std::lock_guard lock(mutex_);
   if (own_) return own_;
   auto opened = open(kOwnDirectory, kAsParent, NtFile::Oplock::none);
-  if (!opened) return tl::unexpected(opened.error());
+  if (!opened) return std::unexpected(opened.error());
   if (!Security(opened->get()).is_private())
     return fail(Error::Code::refused,
                 fmt::format("other users have access to '{}'; see \"Permissions\" in "
@@ -110,7 +110,7 @@ Result<std::shared_ptr<NtFile>> Resolver::own_directory() {
 // Only a file that is being renamed out of .syncline can get in an application's way.
 Result<NtFile> Resolver::open_own(std::string_view path, const OpenMode& mode) {
   const auto directory = own_directory();
-  if (!directory) return tl::unexpected(directory.error());
+  if (!directory) return std::unexpected(directory.error());
   const bool may_leave = (mode.access & DELETE) != 0 && !is_wine();
   return NtFile::open((*directory)->get(),
                       path.substr(std::min(path.size(), kOwnDirectory.size() + 1)), mode,

@@ -49,7 +49,7 @@ Fd duplicate(int fd) { return Fd(::fcntl(fd, F_DUPFD_CLOEXEC, 0)); }
 
 // All zero if there is no such entry. "" is the directory itself.
 struct stat status_at(int directory, const std::string& name = "") {
-  struct stat raw {};
+  struct stat raw{};
   if (::fstatat(directory, name.c_str(), &raw, AT_SYMLINK_NOFOLLOW | AT_EMPTY_PATH) != 0) return {};
   return raw;
 }
@@ -297,7 +297,7 @@ Result<Store> Store::open(int root, const PathEnd& walk, const std::string& root
                           const std::string& in_home) {
   std::vector<StoreSite> sites = sites_for(root, walk, root_path, in_home);
   if (const Status whole = check_not_cut_off(sites, root, walk); !whole)
-    return tl::unexpected(whole.error());
+    return std::unexpected(whole.error());
   move_to_best_site(sites, root);
   Fd inside;
   for (const bool make : {false, true}) {
@@ -330,7 +330,7 @@ Result<Store> Store::open(int root, const PathEnd& walk, const std::string& root
     inside = open_or_make(root, kOwnName);
   if (!inside.valid()) return os_error(errno, "make the directory", kOwnName);
   if (const Status taken = take_back(inside.get(), root, kOwnName); !taken)
-    return tl::unexpected(taken.error());
+    return std::unexpected(taken.error());
   Fd same = duplicate(inside.get());
   return Store(duplicate(root), kOwnName, std::move(same), std::move(inside), "");
 }

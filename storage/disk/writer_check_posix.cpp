@@ -47,7 +47,7 @@ void wait_for_running_write(int fd) {
 }
 
 Fingerprint fingerprint_without_ctime(int fd) {
-  struct stat raw {};
+  struct stat raw{};
   if (::fstat(fd, &raw) != 0) return {};
   raw.st_ctim = {};
   return to_file_stat(raw).fingerprint;

@@ -95,7 +95,7 @@ void PathWriter::apply_absent() {
 // Gives the entry the SELinux label of its future directory. A rename would leave it the label of
 // staging, with which the web server may not use it. Fails if that directory cannot be opened.
 Status PathWriter::label(Built& built) {
-  return folder_.fs.label_at(request_.path).map([&](const Bytes& wanted) {
+  return folder_.fs.label_at(request_.path).transform([&](const Bytes& wanted) {
     Bytes former = folder_.fs.relabel(built.at, built.fingerprint.inode, wanted);
     if (built.former_label.empty()) built.former_label = std::move(former);
   });
@@ -170,8 +170,8 @@ Status PathWriter::make_parent(const std::string& directory) {
     return folder_.fs.set_attributes(at, local.mode, std::nullopt);
   });
   if (done)
-    done =
-        folder_.fs.label_at(directory).map([&](const Bytes& to) { folder_.fs.relabel(at, 0, to); });
+    done = folder_.fs.label_at(directory).transform(
+        [&](const Bytes& to) { folder_.fs.relabel(at, 0, to); });
   if (done) done = folder_.fs.rename_new(at, directory);
   if (!done) (void)folder_.fs.remove_directory(at);
   return done;
@@ -347,8 +347,8 @@ Result<LocalAttributes> PathWriter::change_metadata(File& file, FileStat stat) {
     return *request_.expect.local;
   const auto plan = plan_in_place(stat);
   auto written =
-      plan ? folder_.attributes.write(file, stat, *plan, true) : tl::unexpected(plan.error());
-  if (!written) return tl::unexpected(written.error());
+      plan ? folder_.attributes.write(file, stat, *plan, true) : std::unexpected(plan.error());
+  if (!written) return std::unexpected(written.error());
   const LocalAttributes before = request_.expect.local.value_or(LocalAttributes{});
   if (plan->keeps_acls) written->local.acls = before.acls;
   if (plan->keeps_xattrs) written->local.xattrs = before.xattrs;
@@ -359,21 +359,20 @@ Result<LocalAttributes> PathWriter::change_directory_metadata(const FileStat& st
   if (request_.expect.local && same_attributes(request_.content, request_.expect.content))
     return *request_.expect.local;
   if (!folder_.attributes.traits.has_metadata())
-    return plan_in_place(stat).map([&](const AttributePlan& plan) {
-      return LocalAttributes{plan.mode, stat.uid, stat.gid};
-    });
+    return plan_in_place(stat).transform(
+        [&](const AttributePlan& plan) { return LocalAttributes{plan.mode, stat.uid, stat.gid}; });
   if (const Status reopened = reopen_directory(folder_.fs, request_.path, stat); !reopened)
-    return tl::unexpected(reopened.error());
+    return std::unexpected(reopened.error());
   const auto directory = folder_.fs.open_directory(request_.path);
-  const auto opened = directory ? (*directory)->stat() : tl::unexpected(directory.error());
-  if (!opened) return tl::unexpected(opened.error());
+  const auto opened = directory ? (*directory)->stat() : std::unexpected(directory.error());
+  if (!opened) return std::unexpected(opened.error());
   if (opened->fingerprint.inode != stat.fingerprint.inode)
     return fail(Error::Code::not_found, "an application has swapped the directory");
   const auto local = change_metadata(**directory, *opened);
   if (!local || local->uid != 0 || !folder_.fs.can_set_owner()) return local;
   // Between its old mode and its new one, a directory that goes to root may be private to root. It
   // could not be opened again then.
-  return (*directory)->set_attributes(local->mode, std::nullopt).map([&] { return *local; });
+  return (*directory)->set_attributes(local->mode, std::nullopt).transform([&] { return *local; });
 }
 
 // True if the node is not root, and the entry belongs to another user. The node learns its own user

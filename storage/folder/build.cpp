@@ -89,7 +89,7 @@ bool PathWriter::build_file(Built& built) {
     built.at.clear();
     return give_up(Outcome::no_content);
   }
-  const auto stat = file ? (*file)->stat() : tl::unexpected(file.error());
+  const auto stat = file ? (*file)->stat() : std::unexpected(file.error());
   if (!stat && stat.error().code != Error::Code::refused) return give_up(stat.error());
   if (!stat || stat->type != FileType::file || stat->links > 1 ||
       content_of(*stat).mode != stat->mode) {
@@ -119,15 +119,15 @@ bool PathWriter::copy_visible_file(Built& built) {
 Result<FileStat> PathWriter::set_metadata(Built& built, const AttributePlan& plan) {
   File& file = *built.file;
   if (Status timed = file.set_attributes(std::nullopt, request_.content.mtime_ns); !timed)
-    return tl::unexpected(timed.error());
+    return std::unexpected(timed.error());
   auto now = file.stat();
   if (!now) return now;
   const auto written = folder_.attributes.write(file, *now, plan, false);
-  if (!written) return tl::unexpected(written.error());
+  if (!written) return std::unexpected(written.error());
   built.local = written->local;
   const bool is_set = now->mode == built.local->mode;
   if (Status set = is_set ? Status{} : file.set_attributes(built.local->mode, std::nullopt); !set)
-    return tl::unexpected(set.error());
+    return std::unexpected(set.error());
   return now;  // this stat predates the chmod; record_applied() takes a new one
 }
 
@@ -138,21 +138,20 @@ Result<LocalAttributes> PathWriter::set_metadata(const std::string& at, Kind kin
   if (kind == Kind::symlink || !folder_.attributes.traits.has_extended()) {
     const Status owned =
         plan.owner ? folder_.fs.set_owner(at, plan.owner->uid, plan.owner->gid) : Status{};
-    return owned.map([&] { return LocalAttributes{plan.mode}; });
+    return owned.transform([&] { return LocalAttributes{plan.mode}; });
   }
   const auto directory = folder_.fs.open_directory(at);
-  auto stat = directory ? (*directory)->stat() : tl::unexpected(directory.error());
-  if (!stat) return tl::unexpected(stat.error());
-  return folder_.attributes.write(**directory, *stat, plan, false).map([](const auto& written) {
-    return written.local;
-  });
+  auto stat = directory ? (*directory)->stat() : std::unexpected(directory.error());
+  if (!stat) return std::unexpected(stat.error());
+  return folder_.attributes.write(**directory, *stat, plan, false)
+      .transform([](const auto& written) { return written.local; });
 }
 
 bool PathWriter::finish_file(Built& built, const AttributePlan& plan) {
   // A file that is only being renamed already has the right attributes.
   Result<FileStat> stat = built.was_taken ? FileStat{} : set_metadata(built, plan);
   if (stat && (folder_.strict || built.needs_sync)) {
-    if (Status synced = built.file->sync(); !synced) stat = tl::unexpected(synced.error());
+    if (Status synced = built.file->sync(); !synced) stat = std::unexpected(synced.error());
     // Drop the cached directory handles, because directories may have been renamed during the slow
     // sync.
     hold_.renew();

@@ -195,7 +195,7 @@ void Cleaner::keep_displaced(const std::string& at, const std::string& path) {
                         ? folder_.fs.open(at)
                         : fail(Error::Code::unsupported, "no file");
   const auto hashed = file ? hash_untrusted(folder_.fs, **file, stat->fingerprint.size, folder_.key)
-                           : tl::unexpected(file.error());
+                           : std::unexpected(file.error());
   if (!hashed) return;
   const OrphanedWrite orphan{path, {}, {}, folder_.retired.describe(**file, *stat, hashed->hash)};
   if (folder_.retired.keep_orphan(at, orphan, stat->links)) folder_.retired.report(orphan);

@@ -140,7 +140,7 @@ Fingerprint PathWriter::fingerprint_after_move(const std::string& at, const File
 void PathWriter::dispose_of_displaced_file(const std::string& at, const Current& current) {
   auto file = folder_.fs.open(at);
   const bool writer = file && (*file)->open_for_writing().value_or(false);
-  const auto stat = file ? (*file)->stat() : tl::unexpected(file.error());
+  const auto stat = file ? (*file)->stat() : std::unexpected(file.error());
   if (!stat || writer)
     return retire(at, request_.expect.content.hash, {}, !current.guarded,
                   request_.keep == Keep::for_conflict);

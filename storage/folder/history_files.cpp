@@ -106,7 +106,7 @@ Result<bool> HistoryFiles::carry_over(FileSystem& former, const Hash128& hash, s
       fs_.check_free_space(size).and_then([&] { return make_directory_for(hash); }).and_then([&] {
         return fs_.open_new(kUnfinished, kSealedMode);
       });
-  if (!copy) return tl::unexpected(copy.error());
+  if (!copy) return std::unexpected(copy.error());
   Status written;
   std::uint64_t offset = 0;
   const Status read = read_pieces(**source, 0, size, [&](BytesView piece) {
@@ -121,7 +121,7 @@ Result<bool> HistoryFiles::carry_over(FileSystem& former, const Hash128& hash, s
     written = fs_.replace(kUnfinished, folder_names::past(hash));
   }
   (void)fs_.remove_file(kUnfinished);
-  return written.map([&] { return is_genuine; });
+  return written.transform([&] { return is_genuine; });
 }
 
 // Moves the file `from` to its place in the history.
@@ -144,7 +144,7 @@ Status HistoryFiles::move_in(const Hash128& hash, const std::string& from) {
 Status HistoryFiles::take_from_versions(const Hash128& hash) {
   const std::string from = folder_names::version(hash);
   const auto file = fs_.open(from);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   if (const auto stat = (*file)->stat(); stat && stat->links <= 1) seal(**file);
   return move_in(hash, from);
 }

@@ -19,7 +19,7 @@ struct OpenIgnoreFile {
 
 Result<OpenIgnoreFile> open_ignore_file(FileSystem& fs) {
   const auto stat = fs.stat(kIgnoreFile);
-  if (!stat && stat.error().code != Error::Code::not_found) return tl::unexpected(stat.error());
+  if (!stat && stat.error().code != Error::Code::not_found) return std::unexpected(stat.error());
   if (!stat) return OpenIgnoreFile{};
   if (stat->type != FileType::file)
     return fail(Error::Code::unsupported,
@@ -29,13 +29,13 @@ Result<OpenIgnoreFile> open_ignore_file(FileSystem& fs) {
   const auto being_written = fail(Error::Code::busy, "it is being written");
   auto file = fs.open(kIgnoreFile);
   if (!file && file.error().code == Error::Code::not_found) return OpenIgnoreFile{};
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   if ((*file)->guard(File::Purpose::read).value_or(false)) return being_written;
   std::string text(limits::ignore_file_bytes + 1, '\0');
   std::size_t got = 0;
   while (got < text.size()) {
     const auto some = (*file)->read_at(got, std::span(text).subspan(got));
-    if (!some) return tl::unexpected(some.error());
+    if (!some) return std::unexpected(some.error());
     if (*some == 0) break;
     got += *some;
   }
@@ -48,12 +48,12 @@ Result<OpenIgnoreFile> open_ignore_file(FileSystem& fs) {
 // private file that it has moved to this name.
 Status inherit_from_ignore_file(FileSystem& fs, File& made, File* old) {
   const auto model = old ? old->stat() : fs.stat("");
-  if (!model) return tl::unexpected(model.error());
+  if (!model) return std::unexpected(model.error());
   if (fs.can_set_owner()) {
     if (Status owned = made.set_owner(model->uid, model->gid); !owned) return owned;
   }
   const auto extended = old ? old->extended_attributes() : Xattrs{};
-  if (!extended) return tl::unexpected(extended.error());
+  if (!extended) return std::unexpected(extended.error());
   for (const auto& [name, value] : *extended) {
     if (Status set = made.set_extended_attribute(name, value); !set) return set;
   }
@@ -76,7 +76,7 @@ Status put_ignore_file(FileSystem& fs, const std::string& from, OpenIgnoreFile o
 }  // namespace
 
 Result<std::string> read_ignore_file(FileSystem& fs) {
-  return open_ignore_file(fs).map([](OpenIgnoreFile open) { return std::move(open.text); });
+  return open_ignore_file(fs).transform([](OpenIgnoreFile open) { return std::move(open.text); });
 }
 
 std::string folder_path_for_rules(FileSystem& fs, const std::string& path) {
@@ -86,13 +86,13 @@ std::string folder_path_for_rules(FileSystem& fs, const std::string& path) {
 Status edit_ignore_file(FileSystem& fs,
                         const std::function<Result<std::string>(const std::string&)>& edit) {
   auto old = open_ignore_file(fs);
-  if (!old) return tl::unexpected(old.error());
+  if (!old) return std::unexpected(old.error());
   const auto text = edit(old->text);
-  if (!text) return tl::unexpected(text.error());
+  if (!text) return std::unexpected(text.error());
   if (*text == old->text) return {};
   const std::string draft = fmt::format("{}.{}.tmp", kIgnoreFile, fs.now_ns());
   auto made = fs.open_new(draft, 0600);
-  if (!made) return tl::unexpected(made.error());
+  if (!made) return std::unexpected(made.error());
   File& file = **made;
   Status done = (text->empty() ? Status{} : file.write_at(0, *text))
                     .and_then([&] { return inherit_from_ignore_file(fs, file, old->file.get()); })

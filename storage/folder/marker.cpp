@@ -37,7 +37,7 @@ std::optional<Folder::Identity> parse_marker(std::string_view text) {
   return identity;
 }
 
-tl::unexpected<Error> no_marker() {
+std::unexpected<Error> no_marker() {
   return fail(Error::Code::not_found,
               fmt::format("the marker file '{}' is missing, so nothing is synced; mount the "
                           "folder's file system, or run `syncline folder resume --restored` to "
@@ -54,7 +54,7 @@ Result<std::unique_ptr<File>> open_marker(FileSystem& fs, const Folder::Identity
   if (!file) return file.error().code == Error::Code::not_found ? no_marker() : std::move(file);
   std::string text(kMarkerBytesMax, '\0');
   const auto got = (*file)->read_at(0, text);
-  if (!got) return tl::unexpected(got.error());
+  if (!got) return std::unexpected(got.error());
   const auto found = parse_marker(text.substr(0, *got));
   if (!found) return no_marker();
   if (*found == wanted)
@@ -68,7 +68,7 @@ Result<std::unique_ptr<File>> open_marker(FileSystem& fs, const Folder::Identity
 Status check_identity(FileSystem& fs, const Folder::Identity& wanted) {
   const auto file = open_marker(fs, wanted);
   if (file) return {};
-  if (file.error().code != Error::Code::not_found) return tl::unexpected(file.error());
+  if (file.error().code != Error::Code::not_found) return std::unexpected(file.error());
   return fail(Error::Code::refused, file.error().message);
 }
 
@@ -90,7 +90,7 @@ Result<std::unique_ptr<File>> write_marker_file(FileSystem& fs, const std::strin
   // marker, which would stop the folder from syncing.
   const Status written =
       (*file)->write_at(0, marker_text(identity)).and_then([&] { return (*file)->sync(); });
-  return written ? std::move(file) : tl::unexpected(written.error());
+  return written ? std::move(file) : std::unexpected(written.error());
 }
 
 // Builds a new `.syncline` directory with its marker at `at` in the node's private directory
@@ -99,7 +99,7 @@ Status build_marker(FileSystem& fs, const std::string& at, const Folder::Identit
                     std::int64_t mtime_ns) {
   if (const Status made = fs.make_directory(at, 0700); !made) return made;
   const auto file = write_marker_file(fs, at + "/folder", identity);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   const Bytes label = fs.label_at(kOwnDirectory).value_or("");
   const std::uint64_t inode = (*file)->stat().value_or(FileStat{}).fingerprint.inode;
   for (const char* name : {"/folder", ""}) fs.relabel(at + name, inode, label);
@@ -123,7 +123,7 @@ void discard_marker(FileSystem& fs, const std::string& at) {
 Result<Marker> read_marker(FileSystem& fs, const Folder::Identity& identity) {
   const auto opened = open_marker(fs, identity);
   const auto file = opened.and_then(&File::stat);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   Marker marker{file->fingerprint};
   const auto seal = fs.stat(names::kSeal);  // write_marker() removes it
   if (seal) marker.fingerprint.inode = seal->fingerprint.inode;
@@ -166,7 +166,7 @@ Status write_marker(FileSystem& fs, const Folder::Identity& identity, std::int64
 
 Status set_marker_mtime(FileSystem& fs, const Folder::Identity& identity, std::int64_t mtime_ns) {
   const auto file = open_marker(fs, identity);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   return (*file)->set_attributes(std::nullopt, mtime_ns);
 }
 
@@ -183,7 +183,7 @@ Status create_marker(FileSystem& fs, const Folder::Identity& identity) {
   if (found) return {};
   if (found.error().code == Error::Code::refused)
     return fail(Error::Code::exists, found.error().message);
-  if (found.error().code != Error::Code::not_found) return tl::unexpected(found.error());
+  if (found.error().code != Error::Code::not_found) return std::unexpected(found.error());
   const Status made = fs.make_directory(kOwnDirectory, 0700);
   if (!made && made.error().code != Error::Code::exists) return made;
   if (auto usable = fs.probe(); !usable) return usable;
@@ -195,11 +195,11 @@ Status create_marker(FileSystem& fs, const Folder::Identity& identity) {
 
 Result<std::unique_ptr<Folder>> Folder::open(FileSystem& fs, const HashKey& key,
                                              const Identity& identity) {
-  if (auto root = fs.check_root(); !root) return tl::unexpected(root.error());
-  if (auto ours = check_identity(fs, identity); !ours) return tl::unexpected(ours.error());
-  if (auto usable = fs.probe(); !usable) return tl::unexpected(usable.error());
+  if (auto root = fs.check_root(); !root) return std::unexpected(root.error());
+  if (auto ours = check_identity(fs, identity); !ours) return std::unexpected(ours.error());
+  if (auto usable = fs.probe(); !usable) return std::unexpected(usable.error());
   auto impl = std::make_unique<Impl>(fs, key, identity);
-  if (auto opened = impl->staging.open(); !opened) return tl::unexpected(opened.error());
+  if (auto opened = impl->staging.open(); !opened) return std::unexpected(opened.error());
   impl->marker_hash = key.hash(marker_text(identity));
   return std::unique_ptr<Folder>(new Folder(std::move(impl)));
 }

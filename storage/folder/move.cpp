@@ -87,7 +87,7 @@ constexpr std::uint64_t kHashedMax = 1 << 30;
 bool PathWriter::has_hash(const KnownFile& known) {
   const auto file = folder_.fs.open(known.path);
   const auto hashed = file ? hash_file(**file, known.disk.content.size, folder_.key)
-                           : Result<HashedFile>(tl::unexpected(file.error()));
+                           : Result<HashedFile>(std::unexpected(file.error()));
   return hashed && hashed->hash == known.disk.content.hash;
 }
 

@@ -103,7 +103,7 @@ bool PathObserver::take(const FileStat& stat, File* file) {
 bool PathObserver::take_directory(const FileStat& stat, const DiskState& known) {
   if (!fs_.traits().has_extended()) return take(stat);
   const auto directory = fs_.open_directory(out_.path);
-  const auto opened = directory ? (*directory)->stat() : tl::unexpected(directory.error());
+  const auto opened = directory ? (*directory)->stat() : std::unexpected(directory.error());
   if (opened && opened->fingerprint.inode == stat.fingerprint.inode)
     return take(*opened, directory->get());
   if (opened || opened.error().code == Error::Code::not_found) {
@@ -341,12 +341,12 @@ Result<SharedBytes> Folder::read(std::string_view path, const Fingerprint& expec
   if (size > limits::message_bytes)
     return fail(Error::Code::invalid, "the requested range is larger than a message");
   auto file = impl_->fs.open(path);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   auto bytes = read_part(**file, offset, size);
   if (!bytes) return bytes;
   // Take the stat after the read, so that it shows changes both before and during the read.
   const auto stat = (*file)->stat();
-  if (!stat) return tl::unexpected(stat.error());
+  if (!stat) return std::unexpected(stat.error());
   if (!expect.fits(stat->fingerprint))
     return fail(Error::Code::busy, fmt::format("'{}' has changed", path));
   return bytes;
@@ -360,9 +360,9 @@ Result<Bytes> Folder::make_delta(std::string_view path, const Fingerprint& expec
   if (base.file_hash != base_hash)
     return fail(Error::Code::invalid, "the signature belongs to a different base file");
   auto file = impl_->fs.open(path);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   const auto stat = (*file)->stat();
-  if (!stat) return tl::unexpected(stat.error());
+  if (!stat) return std::unexpected(stat.error());
   if (!expect.fits(stat->fingerprint))
     return fail(Error::Code::busy, fmt::format("'{}' has changed", path));
   Bytes delta;
@@ -377,7 +377,7 @@ Result<Bytes> Folder::make_delta(std::string_view path, const Fingerprint& expec
   options.max_delta_bytes = max_bytes;
   options.target_signature = own;
   const auto made = syncline::make_delta(base, impl_->key, source, hash, sink, options);
-  if (!made) return tl::unexpected(made.error());
+  if (!made) return std::unexpected(made.error());
   const auto after = (*file)->stat();
   if (!after || after->fingerprint != stat->fingerprint)
     return fail(Error::Code::busy, fmt::format("'{}' has changed", path));

@@ -33,7 +33,7 @@ bool is_worth_a_reflink(const PatchRequest& request) {
 Status write_changed_blocks(File& file, std::uint64_t offset, BytesView data, bool holes) {
   constexpr std::size_t kBlockBytes = Footprint::kBlockBytes;
   const auto read = read_part(file, offset, data.size());
-  if (!read) return tl::unexpected(read.error());
+  if (!read) return std::unexpected(read.error());
   const BytesView old = *read;
   const auto differs = [&](std::size_t at) {
     return at >= old.size() || old.substr(at, kBlockBytes) != data.substr(at, kBlockBytes);
@@ -81,14 +81,14 @@ Status write_patched(const PatchRequest& request, File& base, File& target, File
 
 Status patch_file(FileSystem& fs, const PatchRequest& request, SignatureBuilder& builder) {
   const auto base = fs.open(request.base_path);
-  if (!base) return tl::unexpected(base.error());
+  if (!base) return std::unexpected(base.error());
   // Without a reflink the whole file is written, so the reason for a failure does not matter.
   const bool is_reflink =
       is_worth_a_reflink(request) && fs.reflink(request.base_path, request.target_path);
   const auto target = fs.open_write(request.target_path);
-  if (!target) return tl::unexpected(target.error());
+  if (!target) return std::unexpected(target.error());
   const auto reflink = is_reflink ? fs.open_write(request.target_path) : std::unique_ptr<File>();
-  if (!reflink) return tl::unexpected(reflink.error());
+  if (!reflink) return std::unexpected(reflink.error());
   return write_patched(request, **base, **target, reflink->get(), builder);
 }
 

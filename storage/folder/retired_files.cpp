@@ -180,7 +180,7 @@ Status RetiredFiles::keep_orphan(const std::string& from, const OrphanedWrite& o
   w.id(orphan.disk.content.hash), w.id(orphan.replaced), w.id(orphan.by), w.bytes(orphan.path);
   const std::string note = folder_names::orphan_note(key_.hash(w.data()));
   auto file = fs_.open_write(note);
-  auto noted = file ? (*file)->write_at(0, w.data()) : Status(tl::unexpected(file.error()));
+  auto noted = file ? (*file)->write_at(0, w.data()) : Status(std::unexpected(file.error()));
   // Sync the note, because after a power loss nothing else says to which path the write belongs.
   if (noted) noted = (*file)->sync();
   if (!noted) return noted;
@@ -202,7 +202,7 @@ void RetiredFiles::recall(const std::string& note) {
   Bytes bytes(3 * Hash128::size + 2 + limits::path_bytes, '\0');
   auto file = fs_.open(note);
   const auto size =
-      file ? (*file)->read_at(0, bytes) : Result<std::size_t>(tl::unexpected(file.error()));
+      file ? (*file)->read_at(0, bytes) : Result<std::size_t>(std::unexpected(file.error()));
   Reader r(BytesView(bytes).substr(0, size.value_or(0)));
   OrphanedWrite orphan;
   Content& content = orphan.disk.content;
@@ -212,7 +212,7 @@ void RetiredFiles::recall(const std::string& note) {
   // Without a valid path, the receiver of the report looks the path up by the two hashes.
   orphan.path = folder_names::checked_path(std::string(r.bytes(limits::path_bytes)));
   const auto kept = fs_.open(folder_names::version(content.hash));
-  const auto stat = kept ? (*kept)->stat() : Result<FileStat>(tl::unexpected(kept.error()));
+  const auto stat = kept ? (*kept)->stat() : Result<FileStat>(std::unexpected(kept.error()));
   const bool whole =
       r.done() && stat && stat->type == FileType::file && is_whole(**kept, *stat, content.hash);
   // If versions/ has no intact copy, the note is useless. Either the crash came before the file was

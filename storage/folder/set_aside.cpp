@@ -23,7 +23,7 @@ Status SetAside::move(FileSystem& fs, const std::string& path) const {
 
 Status SetAside::copy(FileSystem& fs, const std::string& from, const std::string& as) const {
   const auto stat = fs.stat(from);
-  if (!stat) return tl::unexpected(stat.error());
+  if (!stat) return std::unexpected(stat.error());
   if (const Status fits = fs.check_free_space(stat->fingerprint.size); !fits) return fits;
   const std::string target = make_parents(fs, as);
   if (stat->type == FileType::symlink)

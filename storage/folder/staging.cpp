@@ -31,7 +31,7 @@ Status Staging::open() {
   }
   fs_.spread(names::kStaging);
   const auto there = fs_.list(names::kStaging);
-  if (!there) return tl::unexpected(there.error());
+  if (!there) return std::unexpected(there.error());
   for (const DirectoryItem& item : *there) {
     if (const auto i = names::parse_building_directory(item.name)) older_.insert(*i);
   }
@@ -40,7 +40,7 @@ Status Staging::open() {
     if (auto made = make(names::building_directory(i)); !made) return made;
   }
   const auto items = list();
-  if (!items) return tl::unexpected(items.error());
+  if (!items) return std::unexpected(items.error());
   for (const std::string& item : *items) {
     const auto found = names::parse(item);
     if (!found) continue;
@@ -60,7 +60,7 @@ Result<std::vector<std::string>> Staging::list() {
   for (const unsigned i : older_) directories.push_back(names::building_directory(i));
   for (const std::string& directory : directories) {
     const auto items = fs_.list(directory);
-    if (!items) return tl::unexpected(items.error());
+    if (!items) return std::unexpected(items.error());
     for (const DirectoryItem& item : *items) {
       const bool is_one_of_them =
           directory == names::kStaging && names::parse_building_directory(item.name);
@@ -131,7 +131,7 @@ Status Staging::note(const Hash128& hash, Part& part) {
   for (std::size_t i = 0; i < raw.size(); ++i)
     raw[i] = static_cast<char>(part.have >> (56 - 8 * i));
   auto file = fs_.open_write(names::progress(hash));
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   const Status written = (*file)->write_at(0, {raw.data(), raw.size()});
   if (written) part.saved = part.have;
   // The first write has failed, and an empty progress file would say that nothing has arrived.
@@ -177,7 +177,7 @@ Status Staging::write(const Hash128& hash, std::uint64_t offset, BytesView piece
   }
   if (const Status space = fs_.check_free_space(piece.size()); !space) return space;
   auto found = part(hash);
-  if (!found) return tl::unexpected(found.error());
+  if (!found) return std::unexpected(found.error());
   Part& part = **found;
   if (offset > part.have) {
     if (part.later.size() >= limits::staged_gaps)
@@ -187,7 +187,7 @@ Status Staging::write(const Hash128& hash, std::uint64_t offset, BytesView piece
   std::unique_ptr<File> opened;
   if (!part.file) {
     auto file = fs_.open_write(names::part(hash));
-    if (!file) return tl::unexpected(file.error());
+    if (!file) return std::unexpected(file.error());
     opened = *std::move(file);
     if (part.have == 0 && part.later.empty() && !part.hasher)
       start_hasher(part, *opened, size, use);
@@ -217,7 +217,7 @@ Status Staging::write(const Hash128& hash, std::uint64_t offset, BytesView piece
 Result<SharedBytes> Staging::read(const Hash128& hash, std::uint64_t offset, std::size_t size) {
   const auto read_from = [&](const std::string& name) -> Result<SharedBytes> {
     const auto file = fs_.open(name);
-    if (!file) return tl::unexpected(file.error());
+    if (!file) return std::unexpected(file.error());
     return read_part(**file, offset, size);
   };
   if (auto bytes = read_from(names::part(hash))) return bytes;
@@ -239,7 +239,7 @@ Status Staging::finish(const Hash128& hash, std::uint64_t size) {
     return {};
   }
   auto found = part(hash);
-  if (!found) return tl::unexpected(found.error());
+  if (!found) return std::unexpected(found.error());
   const bool gaps = (*found)->have < size;
   const auto hasher = (*found)->hashed == size ? std::move((*found)->hasher) : nullptr;
   const std::uint64_t inode = (*found)->inode;
@@ -251,7 +251,7 @@ Status Staging::finish(const Hash128& hash, std::uint64_t size) {
   }
   if (size == 0) {
     auto empty = fs_.open_write(names::part(hash));
-    if (!empty) return tl::unexpected(empty.error());
+    if (!empty) return std::unexpected(empty.error());
   }
   // The hash that was computed on arrival is valid only if the file has not been replaced since.
   const auto written = fs_.stat(names::part(hash));
@@ -268,11 +268,11 @@ Status Staging::finish(const Hash128& hash, std::uint64_t size) {
 Status Staging::verify(const std::string& at, const Hash128& hash,
                        std::optional<std::uint64_t> size) {
   auto file = fs_.open(at);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   const auto stat = (*file)->stat();
-  if (!stat) return tl::unexpected(stat.error());
+  if (!stat) return std::unexpected(stat.error());
   const auto hashed = hash_file(**file, stat->fingerprint.size, key_, SignatureFor::overwrite);
-  if (!hashed) return tl::unexpected(hashed.error());
+  if (!hashed) return std::unexpected(hashed.error());
   const bool fits = hashed->hash == hash && (!size || stat->fingerprint.size == *size);
   // A peer has sent corrupt bytes, or the source of a local copy has changed.
   if (RULE(staged_bytes_must_fit, !fits)) {
@@ -309,7 +309,7 @@ Status Staging::copy_from(const Hash128& hash, std::optional<std::uint64_t> size
       whole && (!size || whole->fingerprint.size == *size))
     return {};
   const auto source = fs_.stat(from);
-  if (!source) return tl::unexpected(source.error());
+  if (!source) return std::unexpected(source.error());
   if (source->type != FileType::file || (size && source->fingerprint.size != *size)) {
     return fail(Error::Code::invalid,
                 fmt::format("'{}' has changed and cannot be used as a source", from));
@@ -328,7 +328,7 @@ Status Staging::patch(const Hash128& hash, std::uint64_t size, std::string_view 
   if (!Folder::Impl::is_tree_path(base_path))
     return fail(Error::Code::unsupported, "not a path of the folder");
   const auto header = peek_delta_header(delta.substr(0, kDeltaHeaderBytesMax));
-  if (!header) return tl::unexpected(header.error());
+  if (!header) return std::unexpected(header.error());
   if (header->target_hash != hash || header->target_bytes != size) {
     return fail(Error::Code::invalid, "the delta is for a different file");
   }

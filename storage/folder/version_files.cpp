@@ -22,7 +22,7 @@ static Result<SharedBytes> read_own(FileSystem& fs, const std::string& name, std
   if (size > limits::message_bytes)
     return fail(Error::Code::invalid, "the requested range is larger than a message");
   auto file = fs.open(name);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   return read_part(**file, offset, size);
 }
 
@@ -43,7 +43,7 @@ bool VersionFiles::has(const Hash128& hash, bool verify) {
   if (!stat || !verify) return stat.has_value();
   const auto file = folder_.fs.open(name);
   const auto hashed = file ? hash_file(**file, stat->fingerprint.size, folder_.key)
-                           : Result<HashedFile>(tl::unexpected(file.error()));
+                           : Result<HashedFile>(std::unexpected(file.error()));
   if (hashed && hashed->hash == hash) return true;
   if (hashed) (void)folder_.fs.remove_file(name);
   return false;
@@ -57,7 +57,7 @@ Status VersionFiles::drop(const Hash128& hash) {
 
 Result<std::vector<Hash128>> VersionFiles::list() {
   const auto items = folder_.fs.list(folder_names::kVersions);
-  if (!items) return tl::unexpected(items.error());
+  if (!items) return std::unexpected(items.error());
   std::vector<Hash128> found;
   for (const DirectoryItem& item : *items) {
     if (const auto hash = folder_names::parse_hash(item.name)) found.push_back(*hash);

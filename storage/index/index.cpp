@@ -270,7 +270,7 @@ Result<std::unique_ptr<Index>> Index::open(Kv& kv) {
   index->impl_->after_power_loss = index->meta(kPowerLossName).has_value();
   // The changes above are committed together, so that none can become durable alone. Commit even if
   // there are none, because that reports any corruption that the reads above have found.
-  if (auto done = index->commit(); !done) return tl::unexpected(done.error());
+  if (auto done = index->commit(); !done) return std::unexpected(done.error());
   return index;
 }
 
@@ -558,7 +558,7 @@ Result<std::uint64_t> Index::commit() {
     if (known.changed) impl_->set(folder_key(Table::counts, folder), encode_counts(known.counts));
   }
   if (Status s = impl_->kv.apply_overlay(impl_->batch); !s)
-    return tl::unexpected(s.error());  // the batch is kept, so the caller can try again
+    return std::unexpected(s.error());  // the batch is kept, so the caller can try again
   impl_->batch_bytes = 0;
   for (auto& [folder, known] : impl_->counts) known.changed = false;
   return impl_->kv.applied();

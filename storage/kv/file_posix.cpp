@@ -16,7 +16,7 @@
 namespace syncline {
 namespace {
 
-tl::unexpected<Error> system_error(const char* what, const std::string& path) {
+std::unexpected<Error> system_error(const char* what, const std::string& path) {
   const int number = errno;
   const auto code = is_no_space(number) ? Error::Code::full : Error::Code::io;
   return fail(code, fmt::format("{} {}: {}", what, path, std::strerror(number)));
@@ -95,7 +95,7 @@ Result<std::size_t> ReadFile::read_at(std::uint64_t offset, char* into, std::siz
 }
 
 Result<std::uint64_t> ReadFile::size() const {
-  struct ::stat info {};
+  struct ::stat info{};
   if (::fstat(fd_, &info) != 0) return system_error("cannot look at", "the index");
   return static_cast<std::uint64_t>(info.st_size);
 }
@@ -103,7 +103,7 @@ Result<std::uint64_t> ReadFile::size() const {
 Status make_private_directory(const std::string& path) {
   if (::mkdir(path.c_str(), 0700) == 0) return {};
   if (errno != EEXIST) return system_error("cannot create", path);
-  struct ::stat info {};
+  struct ::stat info{};
   if (::stat(path.c_str(), &info) != 0) return system_error("cannot look at", path);
   if (!S_ISDIR(info.st_mode)) return fail(Error::Code::io, path + " is not a directory");
   return {};

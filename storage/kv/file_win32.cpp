@@ -28,7 +28,7 @@ bool is_no_space(int error_number) {
 
 Result<DirectoryLock> DirectoryLock::take(const std::string& directory) {
   auto file = win32::open_path(directory + "/lock", GENERIC_WRITE, OPEN_ALWAYS);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   if (::LockFile(file->get(), 0, 0, 1, 0)) return DirectoryLock(to_fd(*std::move(file)));
   return fail(Error::Code::refused, fmt::format("{} is in use by another process", directory));
 }
@@ -38,7 +38,7 @@ DirectoryLock::~DirectoryLock() { close_fd(fd_); }
 
 Result<LogFile> LogFile::create(const std::string& path) {
   auto file = win32::open_path(path, GENERIC_WRITE, CREATE_ALWAYS);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   return LogFile(to_fd(*std::move(file)));
 }
 
@@ -56,13 +56,13 @@ Status LogFile::write_at(std::uint64_t offset, BytesView data) {
 // NTFS leaves no holes in a file that is not marked as sparse.
 Status allocate_file(const std::string& path, std::uint64_t bytes) {
   auto file = LogFile::create(path);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   return file->write_at(bytes - 1, "x");
 }
 
 Result<ReadFile> ReadFile::open(const std::string& path) {
   auto file = win32::open_path(path, GENERIC_READ);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   return ReadFile(to_fd(*std::move(file)));
 }
 
@@ -88,7 +88,7 @@ Status make_private_directory(const std::string& path) {
 
 Status prepare_mapped_file(const std::string& path) {
   const auto file = win32::open_path(path, GENERIC_READ | GENERIC_WRITE, OPEN_ALWAYS);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   DWORD returned = 0;
   if (::DeviceIoControl(file->get(), FSCTL_SET_SPARSE, nullptr, 0, nullptr, 0, &returned, nullptr))
     return {};

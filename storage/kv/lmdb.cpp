@@ -211,7 +211,7 @@ std::size_t LmdbKv::group_limit() const {
 
 Status LmdbKv::check_capacity() {
   if (active_bytes_ < active_bytes_max_) return {};
-  if (commit_error_) return tl::unexpected(*commit_error_);
+  if (commit_error_) return std::unexpected(*commit_error_);
   flush_ = true;
   work_.notify_one();
   return fail(Error::Code::busy, "the index's disk is slow");
@@ -221,7 +221,7 @@ template <class Batch>
 Status LmdbKv::take(Batch& batch) {
   const std::size_t bytes = cost(batch);
   std::unique_lock lock(mutex_);
-  if (damage_) return tl::unexpected(*damage_);
+  if (damage_) return std::unexpected(*damage_);
   if (batch.empty()) return {};
   if (Status s = check_capacity(); !s) return s;
   if (Status s = reserve_.spend_on([&] { return wal_.append(applied_ + 1, batch); }); !s) return s;
@@ -259,7 +259,7 @@ Status LmdbKv::flush_wait() {
   const std::uint64_t target = applied_, failures = failures_;
   settled_ = true;
   while (durable_ < target) {
-    if (failures_ != failures) return tl::unexpected(*commit_error_);
+    if (failures_ != failures) return std::unexpected(*commit_error_);
     flush_ = true;
     work_.notify_one();
     progress_.wait(lock);
@@ -413,16 +413,16 @@ Bytes boot_id_for(const KvOptions& options) {
 
 Result<std::unique_ptr<Kv>> open_lmdb_kv(KvOptions options) {
   const std::string& directory = options.directory;
-  if (Status s = make_private_directory(directory); !s) return tl::unexpected(s.error());
+  if (Status s = make_private_directory(directory); !s) return std::unexpected(s.error());
   auto lock = DirectoryLock::take(directory);
-  if (!lock) return tl::unexpected(lock.error());
-  if (Status s = check_directory(directory); !s) return tl::unexpected(s.error());
+  if (!lock) return std::unexpected(lock.error());
+  if (Status s = check_directory(directory); !s) return std::unexpected(s.error());
   auto store = LmdbStore::open(directory, options.map_bytes);
-  if (!store) return tl::unexpected(store.error());
+  if (!store) return std::unexpected(store.error());
   // Syncing a file does not make its name durable. The database may be new, or its creator may have
   // been killed before this point.
   for (const std::string& of : {directory, fs::absolute(directory).parent_path().string()}) {
-    if (Status s = sync_directory(of); !s) return tl::unexpected(s.error());
+    if (Status s = sync_directory(of); !s) return std::unexpected(s.error());
   }
 
   const Bytes boot = boot_id_for(options);
@@ -431,7 +431,7 @@ Result<std::unique_ptr<Kv>> open_lmdb_kv(KvOptions options) {
   std::uint64_t last = state.batch;
   Wal::read_lost(directory, boot, last, [&](KvBatch batch) { lay_over(lost, batch); });
   auto wal = Wal::open(directory, boot, last, [&](KvBatch batch) { lay_over(replayed, batch); });
-  if (!wal) return tl::unexpected(wal.error());
+  if (!wal) return std::unexpected(wal.error());
 
   KvRecovery recovery;
   recovery.clean = state.clean && last == state.batch;
@@ -442,7 +442,7 @@ Result<std::unique_ptr<Kv>> open_lmdb_kv(KvOptions options) {
       .batch = state.batch, .clean = false, .boot = recovery.power_loss ? state.boot : boot};
   if (open_state != state) {
     const auto commit = [&] { return (*store)->commit({}, open_state); };
-    if (Status s = Reserve(directory).spend_on_start(commit); !s) return tl::unexpected(s.error());
+    if (Status s = Reserve(directory).spend_on_start(commit); !s) return std::unexpected(s.error());
   }
   return std::make_unique<LmdbKv>(std::move(options), std::move(*lock), std::move(*store),
                                   std::move(*wal), std::move(replayed), last, boot,

@@ -27,7 +27,7 @@ enum : unsigned {
   kOverflow = 4,
   kMeta = 8,
   kTypes = 0x6f
-};                                               // page flags; dirty is no type
+};  // page flags; dirty is no type
 enum : unsigned { kBigData = 1, kSubTree = 2 };  // node flags
 
 template <class T>
@@ -73,10 +73,10 @@ class Checker {
   }
 
  private:
-  static tl::unexpected<Error> bad(std::string what) {
+  static std::unexpected<Error> bad(std::string what) {
     return fail(Error::Code::invalid, std::move(what));
   }
-  static tl::unexpected<Error> bad_page(const char* what, std::uint64_t page) {
+  static std::unexpected<Error> bad_page(const char* what, std::uint64_t page) {
     return bad(fmt::format("{} (page {})", what, page));
   }
 
@@ -111,7 +111,7 @@ class Checker {
 Result<Meta> Checker::read_meta(std::uint64_t offset) {
   char raw[kMetaBytes];
   const auto got = file_.read_at(offset, raw, sizeof raw);
-  if (!got) return tl::unexpected(got.error());
+  if (!got) return std::unexpected(got.error());
   const char* body = raw + kPageHead;
   if (*got < sizeof raw || !(load16(raw + 10) & kMeta) || load<std::uint32_t>(body) != kLmdbMagic)
     return bad("this is not an LMDB database");
@@ -129,18 +129,18 @@ Result<Meta> Checker::read_meta(std::uint64_t offset) {
 
 Status Checker::read_metas() {
   const auto first = read_meta(0);
-  if (!first) return tl::unexpected(first.error());
+  if (!first) return std::unexpected(first.error());
   if (first->page_bytes < 512 || first->page_bytes > 65536 ||
       !std::has_single_bit(first->page_bytes))
     return bad("its page size is wrong");
   const auto second = read_meta(first->page_bytes);
-  if (!second) return tl::unexpected(second.error());
+  if (!second) return std::unexpected(second.error());
   if (second->page_bytes != first->page_bytes) return bad("its two page sizes differ");
   meta_ = second->txn > first->txn ? *second : *first;
   // A last page that was taken and given back in one transaction is never written. The bound keeps
   // `used_` small.
   const auto size = file_.size();
-  if (!size) return tl::unexpected(size.error());
+  if (!size) return std::unexpected(size.error());
   const std::uint64_t pages = *size / meta_.page_bytes;
   if (meta_.last_page < kMetaPages - 1 || meta_.last_page > pages + kUnwrittenMax)
     return bad("the file is truncated");
@@ -150,7 +150,7 @@ Status Checker::read_metas() {
 Status Checker::read(std::uint64_t page, std::uint64_t count, Bytes& into) {
   into.resize(count * meta_.page_bytes);
   const auto got = file_.read_at(page * meta_.page_bytes, into.data(), into.size());
-  if (!got) return tl::unexpected(got.error());
+  if (!got) return std::unexpected(got.error());
   return *got == into.size() ? Status{} : Status(bad_page("the file is truncated", page));
 }
 
@@ -291,10 +291,10 @@ Status check_lmdb_file(const std::string& path,
   const auto file = ReadFile::open(path);
   if (!file)
     return file.error().code == Error::Code::not_found ? Status{}
-                                                       : Status(tl::unexpected(file.error()));
+                                                       : Status(std::unexpected(file.error()));
   char first = 0;
   const auto got = file->read_at(0, &first, 1);
-  if (!got) return tl::unexpected(got.error());
+  if (!got) return std::unexpected(got.error());
   return *got == 0 ? Status{} : Checker(*file, value_ok).run();
 }
 

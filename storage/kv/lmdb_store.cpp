@@ -47,7 +47,7 @@ std::optional<BytesView> checked(BytesView key, BytesView stored) {
 
 }  // namespace
 
-tl::unexpected<Error> LmdbStore::error(int rc, const char* doing) const {
+std::unexpected<Error> LmdbStore::error(int rc, const char* doing) const {
   auto code = Error::Code::io;
   switch (rc) {
     case MDB_PAGE_NOTFOUND:
@@ -80,7 +80,7 @@ tl::unexpected<Error> LmdbStore::error(int rc, const char* doing) const {
   return fail(code, fmt::format("{} the index in {}: {}", doing, directory_, mdb_strerror(rc)));
 }
 
-tl::unexpected<Error> LmdbStore::damaged(const char* what) const {
+std::unexpected<Error> LmdbStore::damaged(const char* what) const {
   return fail(Error::Code::invalid,
               fmt::format("the index in {} is damaged: {}", directory_, what));
 }
@@ -94,10 +94,10 @@ bool LmdbStore::exists(const std::string& directory) {
 Result<std::unique_ptr<LmdbStore>> LmdbStore::open(const std::string& directory,
                                                    std::uint64_t map_bytes) {
   std::unique_ptr<LmdbStore> store(new LmdbStore(directory));
-  if (Status s = store->check_file(); !s) return tl::unexpected(s.error());
-  if (Status s = store->open_environment(map_bytes); !s) return tl::unexpected(s.error());
-  if (Status s = store->open_databases(); !s) return tl::unexpected(s.error());
-  if (Status s = store->open_readers(); !s) return tl::unexpected(s.error());
+  if (Status s = store->check_file(); !s) return std::unexpected(s.error());
+  if (Status s = store->open_environment(map_bytes); !s) return std::unexpected(s.error());
+  if (Status s = store->open_databases(); !s) return std::unexpected(s.error());
+  if (Status s = store->open_readers(); !s) return std::unexpected(s.error());
   return store;
 }
 

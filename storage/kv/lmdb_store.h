@@ -98,8 +98,8 @@ class LmdbStore {
   Status check_file() const;
   Status write(const KvOverlay& changes, const State& state);
   void renew(PooledRead& read) const;
-  tl::unexpected<Error> error(int rc, const char* doing) const;
-  tl::unexpected<Error> damaged(const char* what) const;
+  std::unexpected<Error> error(int rc, const char* doing) const;
+  std::unexpected<Error> damaged(const char* what) const;
   int put(MDB_txn* txn, BytesView key, BytesView value);
   int put_state(MDB_txn* txn, const State& state);
 

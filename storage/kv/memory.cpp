@@ -27,7 +27,7 @@ class MapKv final : public MemoryKv {
 
   Status apply(KvBatch batch) override {
     const std::lock_guard lock(mutex_);
-    if (damage_) return tl::unexpected(*damage_);
+    if (damage_) return std::unexpected(*damage_);
     if (batch.empty()) return {};
     std::size_t size = 0;
     for (const auto& [key, value] : batch) {

@@ -149,7 +149,7 @@ struct Frame {
       const std::uint64_t begin = std::exchange(at, at + part.size());
       return file.write_at(begin, part);
     });
-    return done.map([&] { return at; });
+    return done.transform([&] { return at; });
   }
 };
 
@@ -212,7 +212,7 @@ Result<Wal> Wal::open(std::string directory, Bytes boot, std::uint64_t& last,
     SegmentReader reader(path);
     Bytes written_in;
     const auto known = reader.read_header(written_in);
-    if (!known) return tl::unexpected(known.error());
+    if (!known) return std::unexpected(known.error());
     const std::uint64_t before = last;
     while (!gap && *known && written_in == wal.boot_) {
       const auto payload = reader.next_payload();
@@ -240,7 +240,7 @@ Result<Wal> Wal::open(std::string directory, Bytes boot, std::uint64_t& last,
   }
   // The numbers of lost batches are reused, so the removal of their files must be durable.
   if (removed) {
-    if (Status s = sync_directory(wal.directory_); !s) return tl::unexpected(s.error());
+    if (Status s = sync_directory(wal.directory_); !s) return std::unexpected(s.error());
   }
   return wal;
 }
@@ -248,15 +248,15 @@ Result<Wal> Wal::open(std::string directory, Bytes boot, std::uint64_t& last,
 template <class Batch>
 Status Wal::append_frame(std::uint64_t number, const Batch& batch) {
   const auto frame = frame_of(number, batch);
-  if (!frame) return tl::unexpected(frame.error());
+  if (!frame) return std::unexpected(frame.error());
   if (!file_) {
     std::string path = fmt::format("{}/{}{:016x}", directory_, kPrefix, number);
     auto file = LogFile::create(path);
-    if (!file) return tl::unexpected(file.error());
+    if (!file) return std::unexpected(file.error());
     const Bytes head = header(boot_);
     const auto end =
         file->write_at(0, head).and_then([&] { return frame->write(*file, head.size()); });
-    if (!end) return tl::unexpected(end.error());
+    if (!end) return std::unexpected(end.error());
     file_ = std::move(*file);
     size_ = *end;
     segments_.push_back({std::move(path), number});
@@ -264,7 +264,7 @@ Status Wal::append_frame(std::uint64_t number, const Batch& batch) {
   }
   // After a failure the garbage it left has a wrong checksum or is overwritten here.
   const auto end = frame->write(*file_, size_);
-  if (!end) return tl::unexpected(end.error());
+  if (!end) return std::unexpected(end.error());
   size_ = *end;
   segments_.back().last = number;
   return {};

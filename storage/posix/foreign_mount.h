@@ -16,7 +16,7 @@ namespace syncline::posix {
 // after any error, which the caller's next call then reports.
 inline bool is_foreign_directory(int directory, const char* name, dev_t own) {
   constexpr int kFlags = AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT | AT_STATX_DONT_SYNC;
-  struct statx found {};
+  struct statx found{};
   if (::statx(directory, name, kFlags, STATX_TYPE, &found) != 0 || !S_ISDIR(found.stx_mode))
     return false;
   return makedev(found.stx_dev_major, found.stx_dev_minor) != own ||
@@ -32,7 +32,7 @@ inline bool are_on_different_mounts(int a, int b) {
 // True if the open file or directory, which was found in `parent`, is mounted there. Linux before
 // 5.8 tells that only of a directory.
 inline bool is_mounted_in(int parent, int entry) {
-  struct statx found {};
+  struct statx found{};
   if (::statx(entry, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_TYPE, &found) != 0 ||
       S_ISDIR(found.stx_mode))
     return are_on_different_mounts(parent, entry);

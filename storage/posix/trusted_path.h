@@ -52,7 +52,7 @@ inline Fd open_without_following(int directory, const std::string& name) {
 // An entry that the walk has reached, opened with O_PATH.
 struct PathStep {
   Fd place;
-  struct stat status {};
+  struct stat status{};
   // The absolute path without symlinks. It is made of the names that the walk has taken, so a
   // rename during or after the walk does not change it.
   std::filesystem::path location{};
@@ -67,13 +67,13 @@ struct PathEnd {
 };
 
 // Opens the entry `name` of `directory`, without following it.
-inline tl::expected<PathStep, int> take_step(const PathStep& directory, const std::string& name) {
+inline std::expected<PathStep, int> take_step(const PathStep& directory, const std::string& name) {
   PathStep next{open_without_following(directory.place.get(), name)};
   if (!next.place.valid() || ::fstat(next.place.get(), &next.status) != 0)
-    return tl::unexpected(errno);
+    return std::unexpected(errno);
   if (next.status.st_dev != directory.status.st_dev &&
       is_on_foreign_fuse_mount(next.place.get(), next.status.st_dev))
-    return tl::unexpected(kForeignMount);
+    return std::unexpected(kForeignMount);
   next.location = directory.location;
   if (name != ".")
     next.location = name == ".." ? next.location.parent_path() : next.location / name;
@@ -84,9 +84,9 @@ inline tl::expected<PathStep, int> take_step(const PathStep& directory, const st
 // symlink, whoever owns it, and no "..". So it ends below the directory that holds that name.
 // Earlier symlinks must belong to root or to this process's user, because their directory may have
 // been the site's until a chown. Fails with errno, kForeignSymlink or kForeignMount.
-inline tl::expected<PathEnd, int> walk_trusted_path(const std::string& path) {
+inline std::expected<PathEnd, int> walk_trusted_path(const std::string& path) {
   constexpr int kMaxSymlinks = 40;  // as in the kernel
-  if (path.empty()) return tl::unexpected(ENOENT);
+  if (path.empty()) return std::unexpected(ENOENT);
   std::deque<std::filesystem::path> names;
   const auto prepend = [&](const std::filesystem::path& more) {
     names.insert(names.begin(), more.begin(), more.end());
@@ -102,11 +102,11 @@ inline tl::expected<PathEnd, int> walk_trusted_path(const std::string& path) {
     names.pop_front();
     if (name.empty()) continue;
     auto next = take_step(walk.end, name);
-    if (!next) return tl::unexpected(next.error());
+    if (!next) return std::unexpected(next.error());
     const bool goes_down = name != "/" && name != "." && name != "..";
     const bool is_replaceable = walk.replaceable_names > 0 ||
                                 (goes_down && !is_irreplaceable(walk.end.status, next->status));
-    if (is_replaceable && name == "..") return tl::unexpected(kForeignSymlink);
+    if (is_replaceable && name == "..") return std::unexpected(kForeignSymlink);
     if (!S_ISLNK(next->status.st_mode)) {
       if (name == "/") walk.above.clear();
       if (name == ".." && !walk.above.empty()) walk.above.pop_back();
@@ -116,25 +116,25 @@ inline tl::expected<PathEnd, int> walk_trusted_path(const std::string& path) {
       continue;
     }
     if (is_replaceable || !is_roots_or_ours(next->status.st_uid))
-      return tl::unexpected(kForeignSymlink);
-    if (++symlinks > kMaxSymlinks) return tl::unexpected(ELOOP);
+      return std::unexpected(kForeignSymlink);
+    if (++symlinks > kMaxSymlinks) return std::unexpected(ELOOP);
     std::string target(PATH_MAX, '\0');
     const ssize_t length = ::readlinkat(next->place.get(), "", target.data(), target.size());
-    if (length < 0) return tl::unexpected(errno);
+    if (length < 0) return std::unexpected(errno);
     prepend(target.substr(0, static_cast<std::size_t>(length)));
   }
   return walk;
 }
 
 // Opens the directory at the end of a walk for reading. Fails with errno.
-inline tl::expected<Fd, int> open_walked_directory(const PathEnd& walk) {
+inline std::expected<Fd, int> open_walked_directory(const PathEnd& walk) {
   Fd directory(::openat(walk.end.place.get(), ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (!directory.valid()) return tl::unexpected(errno);
+  if (!directory.valid()) return std::unexpected(errno);
   return directory;
 }
 
 // Opens a directory for reading, and fails like walk_trusted_path().
-inline tl::expected<Fd, int> open_trusted_directory(const std::string& path) {
+inline std::expected<Fd, int> open_trusted_directory(const std::string& path) {
   return walk_trusted_path(path).and_then(open_walked_directory);
 }
 

@@ -10,7 +10,7 @@ Result<std::unique_ptr<DirectoryChanges>> DirectoryChanges::start(const std::str
       own(::CreateFileW(name.c_str(), FILE_LIST_DIRECTORY, kShareAll, nullptr, OPEN_EXISTING,
                         FILE_FLAG_BACKUP_SEMANTICS | FILE_FLAG_OVERLAPPED, nullptr));
   if (!out->directory_ || !out->event_) return os_error(::GetLastError(), "watch", directory);
-  if (const Status asked = out->request(); !asked) return tl::unexpected(asked.error());
+  if (const Status asked = out->request(); !asked) return std::unexpected(asked.error());
   return out;
 }
 
@@ -43,7 +43,7 @@ Result<std::vector<DirectoryChanges::Change>> DirectoryChanges::take() {
         {entry->Action, narrow_path({entry->FileName, entry->FileNameLength / sizeof(wchar_t)})});
     step = entry->NextEntryOffset;
   }
-  if (const Status asked = request(); !asked) return tl::unexpected(asked.error());
+  if (const Status asked = request(); !asked) return std::unexpected(asked.error());
   if (bytes == 0) return fail(Error::Code::full, "too many changes at once");
   return changes;
 }

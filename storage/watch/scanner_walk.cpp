@@ -39,7 +39,7 @@ Status TreeWalk::open() {
 
 Status TreeWalk::enter(std::string directory) {
   auto items = fs_.list(directory);
-  if (!items) return tl::unexpected(items.error());
+  if (!items) return std::unexpected(items.error());
   std::erase_if(*items, [](const DirectoryItem& item) { return is_own_name(item.name); });
   std::sort(items->begin(), items->end(),
             [](const DirectoryItem& a, const DirectoryItem& b) { return a.name < b.name; });

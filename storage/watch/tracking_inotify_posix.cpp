@@ -37,7 +37,7 @@ Status TrackingInotify::open() {
 int TrackingInotify::add(int directory_fd, bool is_root) {
   const std::lock_guard lock(mutex_);  // No event may be read before its watch is in the maps.
   const int watch = kernel_->add(directory_fd, is_root);
-  struct stat directory {};
+  struct stat directory{};
   if (watch >= 0 && !inode_of_watch_.contains(watch) && ::fstat(directory_fd, &directory) == 0) {
     inode_of_watch_[watch] = directory.st_ino;
     watch_of_inode_[directory.st_ino] = watch;

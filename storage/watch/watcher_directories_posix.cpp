@@ -69,8 +69,8 @@ Fd open_path(int root, const std::string& path) {
 // Returns the device of `root` if a directory's link count there is 2 plus its subdirectories. That
 // holds on ext2 to ext4, XFS and tmpfs.
 std::optional<dev_t> device_that_counts(int root) {
-  struct statfs system {};
-  struct stat found {};
+  struct statfs system{};
+  struct stat found{};
   if (fstatfs(root, &system) != 0 || fstat(root, &found) != 0) return std::nullopt;
   const auto magic = static_cast<std::uint32_t>(system.f_type);
   const bool counts = magic == 0xEF53 || magic == 0x58465342 || magic == 0x01021994;  // statfs(2)
@@ -80,7 +80,7 @@ std::optional<dev_t> device_that_counts(int root) {
 // Also false where the kernel does not tell (Linux < 5.8).
 bool is_same_mount(const Fd& a, const Fd& b) {
   const auto mount_of = [](const Fd& fd) {
-    struct statx found {};
+    struct statx found{};
     const bool told = statx(fd.get(), "", AT_EMPTY_PATH, STATX_MNT_ID, &found) == 0 &&
                       (found.stx_mask & STATX_MNT_ID) != 0;
     return told ? std::optional(found.stx_mnt_id) : std::nullopt;
@@ -105,7 +105,7 @@ WatchEvent vanished_subtree(std::string path) {
 // long after the files that they protect have been reported.
 void report_access_rules(const Fd& directory, const std::string& path, const Watcher::Sink& sink) {
   for (const std::string_view name : kAccessRuleNames) {
-    struct stat found {};
+    struct stat found{};
     if (fstatat(directory.get(), std::string(name).c_str(), &found, AT_SYMLINK_NOFOLLOW) != 0 ||
         S_ISDIR(found.st_mode))
       continue;
@@ -204,14 +204,14 @@ void DirectoryWatches::recheck_in(const Name& at, Walk walk, const Sink& sink) {
 
 // Returns true if there is certainly no subdirectory. The first walk then skips the listing.
 bool DirectoryWatches::has_no_directory(const Fd& directory) const {
-  struct stat found {};
+  struct stat found{};
   return counted_ && fstat(directory.get(), &found) == 0 && found.st_dev == *counted_ &&
          found.st_nlink == 2;
 }
 
 // An empty name means `directory` itself. Goes by the ctime, which an application cannot set.
 bool DirectoryWatches::has_changed_since_start(int directory, const char* name) const {
-  struct stat found {};
+  struct stat found{};
   return fstatat(directory, name, &found, AT_SYMLINK_NOFOLLOW | AT_EMPTY_PATH) == 0 &&
          std::tie(found.st_ctim.tv_sec, found.st_ctim.tv_nsec) >
              std::tie(start_time_.tv_sec, start_time_.tv_nsec);

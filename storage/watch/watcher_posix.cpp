@@ -73,7 +73,7 @@ const char* foreign_writers(int root) {
       {0x6969, "NFS"},        {0xFF534D42, "CIFS"}, {0xFE534D42, "SMB"},
       {0x65735546, "FUSE"},   {0x01021997, "9p"},   {0x00C36400, "Ceph"},
       {0x0BD00BD0, "Lustre"}, {0x01161970, "GFS2"}, {0x7461636F, "OCFS2"}};
-  struct statfs found {};
+  struct statfs found{};
   if (fstatfs(root, &found) != 0) return nullptr;
   for (const Name& name : known) {
     if (static_cast<std::uint32_t>(found.f_type) == name.magic) return name.name;
@@ -371,15 +371,15 @@ Result<std::unique_ptr<Watcher>> open_watcher_with(const std::string& root,
     return fail(code, "cannot watch '" + root + "': " + system_message(errno));
   }
   auto tracking = std::make_shared<TrackingInotify>(std::move(calls));
-  if (Status opened = tracking->open(); !opened) return tl::unexpected(opened.error());
+  if (Status opened = tracking->open(); !opened) return std::unexpected(opened.error());
   auto watcher = std::make_unique<InotifyWatcher>(std::move(directory), std::move(tracking));
-  if (Status started = watcher->start(); !started) return tl::unexpected(started.error());
+  if (Status started = watcher->start(); !started) return std::unexpected(started.error());
   return watcher;
 }
 
 Result<std::unique_ptr<Watcher>> open_watcher(const std::string& root) {
   auto calls = make_inotify();
-  if (!calls) return tl::unexpected(calls.error());
+  if (!calls) return std::unexpected(calls.error());
   return open_watcher_with(root, std::move(*calls));
 }
 

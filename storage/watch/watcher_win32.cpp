@@ -77,11 +77,11 @@ void WindowsWatcher::run() {
 Status WindowsWatcher::watch() {
   // Two requests, because a change does not say whether a name that is gone was a directory.
   const auto directories = DirectoryChanges::start(root_, FILE_NOTIFY_CHANGE_DIR_NAME);
-  if (!directories) return tl::unexpected(directories.error());
+  if (!directories) return std::unexpected(directories.error());
   const auto files =
       DirectoryChanges::start(root_, FILE_NOTIFY_CHANGE_FILE_NAME | FILE_NOTIFY_CHANGE_SIZE |
                                          FILE_NOTIFY_CHANGE_LAST_WRITE);
-  if (!files) return tl::unexpected(files.error());
+  if (!files) return std::unexpected(files.error());
 
   std::vector<WatchEvent> events{whole_folder(WatchEvent::Kind::rescan, "start")};
   ChangeTranslator translator(*paths_, [&](WatchEvent&& e) { events.push_back(std::move(e)); });
@@ -106,7 +106,7 @@ Status WindowsWatcher::watch() {
       else if (changes.error().code == Error::Code::full)
         events.push_back(whole_folder(WatchEvent::Kind::rescan, changes.error().message));
       else
-        return tl::unexpected(changes.error());
+        return std::unexpected(changes.error());
     }
   }
 }
@@ -164,9 +164,9 @@ namespace syncline {
 
 Result<std::unique_ptr<Watcher>> open_watcher(const std::string& root) {
   auto paths = win32::Resolver::open_root(root);
-  if (!paths) return tl::unexpected(paths.error());
+  if (!paths) return std::unexpected(paths.error());
   auto ready = win32::UdpSocket::bind_loopback();
-  if (!ready) return tl::unexpected(ready.error());
+  if (!ready) return std::unexpected(ready.error());
   return std::make_unique<win32::WindowsWatcher>(root, *std::move(paths), *std::move(ready));
 }
 

@@ -17,7 +17,7 @@ struct ServiceCloser {
 };
 using ServiceHandle = std::unique_ptr<std::remove_pointer_t<SC_HANDLE>, ServiceCloser>;
 
-tl::unexpected<Error> service_error(std::string_view verb) {
+std::unexpected<Error> service_error(std::string_view verb) {
   const DWORD error = ::GetLastError();
   const char* advice = error == ERROR_ACCESS_DENIED            ? "; run as administrator"
                        : error == ERROR_SERVICE_DOES_NOT_EXIST ? "; run: synclined service install"
@@ -99,7 +99,7 @@ Status install_service() {
 
 Status start_service() {
   const auto service = open_service(SERVICE_CHANGE_CONFIG | SERVICE_START | SERVICE_QUERY_STATUS);
-  if (!service) return tl::unexpected(service.error());
+  if (!service) return std::unexpected(service.error());
   if (!reconfigure(service->get(), SERVICE_AUTO_START, nullptr)) return service_error("enable");
   if (!::StartServiceW(service->get(), 0, nullptr) &&
       ::GetLastError() != ERROR_SERVICE_ALREADY_RUNNING)
@@ -112,7 +112,7 @@ Status start_service() {
 Status stop_service() {
   const auto service = open_service(SERVICE_STOP | SERVICE_QUERY_STATUS);
   if (!service && service.error().code == Error::Code::not_found) return {};
-  if (!service) return tl::unexpected(service.error());
+  if (!service) return std::unexpected(service.error());
   const SERVICE_STATUS_PROCESS before = settled_status(service->get());
   if (before.dwCurrentState == SERVICE_STOPPED) return {};
   const Handle process(::OpenProcess(SYNCHRONIZE, FALSE, before.dwProcessId));
@@ -127,7 +127,7 @@ Status stop_service() {
 Status remove_service() {
   if (const Status stopped = stop_service(); !stopped || !is_service_installed()) return stopped;
   const auto service = open_service(DELETE);
-  if (!service) return tl::unexpected(service.error());
+  if (!service) return std::unexpected(service.error());
   if (!::DeleteService(service->get())) return service_error("remove");
   ::RegDeleteKeyW(HKEY_LOCAL_MACHINE, kEventSourceKey);
   return {};

@@ -97,7 +97,7 @@ std::string error_text(DWORD error) {
   return text.empty() ? fmt::format("error {}", error) : text;
 }
 
-tl::unexpected<Error> os_error(DWORD error, std::string_view verb, std::string_view path) {
+std::unexpected<Error> os_error(DWORD error, std::string_view verb, std::string_view path) {
   const auto* found = std::ranges::find(kMeanings, error, &Meaning::error);
   const Meaning meaning =
       found != std::end(kMeanings) ? *found : Meaning{error, Error::Code::io, ""};

@@ -37,7 +37,7 @@ std::string narrow_path(std::wstring_view path);
 // Returns the system's text for a Win32 or Winsock error, on one line.
 std::string error_text(DWORD error);
 // Returns "cannot VERB 'PATH': TEXT" with the Error::Code that fits `error`.
-tl::unexpected<Error> os_error(DWORD error, std::string_view verb, std::string_view path);
+std::unexpected<Error> os_error(DWORD error, std::string_view verb, std::string_view path);
 
 // Opens a file or directory, shares it with everybody, and follows links. `disposition` is that of
 // CreateFileW().

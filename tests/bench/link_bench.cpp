@@ -79,8 +79,7 @@ class Node final : public TransportHandler {
   void join_closed(JoinLinkId, const std::string&) override {}
 
   // Serves until `done`; `work` runs before each round.
-  void run(
-      const std::function<bool()>& done, const std::function<void()>& work = [] {}) {
+  void run(const std::function<bool()>& done, const std::function<void()>& work = [] {}) {
     while (!done()) {
       work();
       const auto next = transport->service(Clock::now());

@@ -52,10 +52,10 @@ class Recovery {
 
   Status restart() {
     auto index = Index::open(*kv_);
-    if (!index) return tl::unexpected(index.error());
+    if (!index) return std::unexpected(index.error());
     index_ = std::move(*index);
     auto folder = Folder::open(*disk_, m_.key_, m_.identity_);
-    if (!folder) return tl::unexpected(folder.error());
+    if (!folder) return std::unexpected(folder.error());
     folder_ = std::move(*folder);
     for (const std::string& path : index_->pending(kFolder, "", SIZE_MAX))
       wanted_.insert(index_->get(kFolder, path)->live->content.hash);

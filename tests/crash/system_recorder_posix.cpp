@@ -275,9 +275,8 @@ ssize_t writev(int fd, const iovec* parts, int count) {
   auto at = static_cast<std::uint64_t>(before);
   for (int i = 0; i < count && left > 0; ++i) {
     const std::size_t size = std::min(parts[i].iov_len, left);
-    syncline::crash::with_recording([&](State& s) {
-      s.wrote(fd, at, {static_cast<const char*>(parts[i].iov_base), size});
-    });
+    syncline::crash::with_recording(
+        [&](State& s) { s.wrote(fd, at, {static_cast<const char*>(parts[i].iov_base), size}); });
     left -= size;
     at += size;
   }

@@ -14,18 +14,18 @@ MemoryFileSystem::~MemoryFileSystem() = default;
 
 Result<FileStat> MemoryFileSystem::stat(std::string_view path) {
   auto entered = state_->enter("stat", path);
-  if (!entered) return tl::unexpected(entered.error());
+  if (!entered) return std::unexpected(entered.error());
   const std::lock_guard lock(state_->mutex);
-  return state_->occupied(path).map(
+  return state_->occupied(path).transform(
       [this](const State::Spot& at) { return state_->live.find(*at.id)->stat; });
 }
 
 Result<std::vector<DirectoryItem>> MemoryFileSystem::list(std::string_view directory) {
   auto entered = state_->enter("list", directory);
-  if (!entered) return tl::unexpected(entered.error());
+  if (!entered) return std::unexpected(entered.error());
   const std::lock_guard lock(state_->mutex);
   auto at = state_->occupied(directory);
-  if (!at) return tl::unexpected(at.error());
+  if (!at) return std::unexpected(at.error());
   const auto* inode = state_->live.find(*at->id);
   if (inode->stat.type != FileType::directory) {
     return fail(Error::Code::not_found,
@@ -39,10 +39,10 @@ Result<std::vector<DirectoryItem>> MemoryFileSystem::list(std::string_view direc
 
 Result<std::string> MemoryFileSystem::read_link(std::string_view path) {
   auto entered = state_->enter("read_link", path);
-  if (!entered) return tl::unexpected(entered.error());
+  if (!entered) return std::unexpected(entered.error());
   const std::lock_guard lock(state_->mutex);
   auto at = state_->occupied(path);
-  if (!at) return tl::unexpected(at.error());
+  if (!at) return std::unexpected(at.error());
   const auto* inode = state_->live.find(*at->id);
   if (inode->stat.type == FileType::symlink) return inode->target;
   return fail(Error::Code::unsupported,
@@ -51,10 +51,10 @@ Result<std::string> MemoryFileSystem::read_link(std::string_view path) {
 
 Result<std::unique_ptr<File>> MemoryFileSystem::open(std::string_view path) {
   auto entered = state_->enter("open", path);
-  if (!entered) return tl::unexpected(entered.error());
+  if (!entered) return std::unexpected(entered.error());
   const std::lock_guard lock(state_->mutex);
   auto at = state_->occupied(path);
-  if (!at) return tl::unexpected(at.error());
+  if (!at) return std::unexpected(at.error());
   if (state_->live.find(*at->id)->stat.type == FileType::symlink) {
     return fail(Error::Code::not_found,
                 fmt::format("cannot open '{}': Too many levels of symbolic links", path));
@@ -65,10 +65,10 @@ Result<std::unique_ptr<File>> MemoryFileSystem::open(std::string_view path) {
 Result<std::unique_ptr<File>> MemoryFileSystem::open_write(std::string_view path,
                                                            std::uint32_t mode) {
   auto entered = state_->enter("open_write", path);
-  if (!entered) return tl::unexpected(entered.error());
+  if (!entered) return std::unexpected(entered.error());
   const std::lock_guard lock(state_->mutex);
   auto at = state_->spot(path);
-  if (!at) return tl::unexpected(at.error());
+  if (!at) return std::unexpected(at.error());
   if (!at->id) at->id = state_->make(*at, FileType::file, mode & ~022u, "");  // the usual umask
   const FileType type = state_->live.find(*at->id)->stat.type;
   if (type != FileType::file) {
@@ -81,10 +81,10 @@ Result<std::unique_ptr<File>> MemoryFileSystem::open_write(std::string_view path
 Result<std::unique_ptr<File>> MemoryFileSystem::open_new(std::string_view path,
                                                          std::uint32_t mode) {
   auto entered = state_->enter("open_new", path);
-  if (!entered) return tl::unexpected(entered.error());
+  if (!entered) return std::unexpected(entered.error());
   const std::lock_guard lock(state_->mutex);
   auto at = state_->vacant(path);
-  if (!at) return tl::unexpected(at.error());
+  if (!at) return std::unexpected(at.error());
   const auto id = state_->make(*at, FileType::file, mode & ~022u, "");  // the usual umask
   return std::make_unique<MemoryFile>(state_, id, std::string(path), true);
 }
@@ -94,7 +94,7 @@ Status MemoryFileSystem::make_directory(std::string_view path, std::uint32_t mod
   if (!entered) return entered;
   const std::lock_guard lock(state_->mutex);
   auto at = state_->vacant(path);
-  if (!at) return tl::unexpected(at.error());
+  if (!at) return std::unexpected(at.error());
   state_->make(*at, FileType::directory, mode & ~022u, "");  // the usual umask
   return {};
 }
@@ -104,7 +104,7 @@ Status MemoryFileSystem::make_symlink(std::string_view path, std::string_view ta
   if (!entered) return entered;
   const std::lock_guard lock(state_->mutex);
   auto at = state_->vacant(path);
-  if (!at) return tl::unexpected(at.error());
+  if (!at) return std::unexpected(at.error());
   if (state_->windows) return fail(Error::Code::unsupported, "this file system has no symlinks");
   state_->make(*at, FileType::symlink, 0777, std::string(target));
   return {};
@@ -115,9 +115,9 @@ Status MemoryFileSystem::rename_new(std::string_view from, std::string_view to) 
   if (!entered) return entered;
   const std::lock_guard lock(state_->mutex);
   auto source = state_->occupied(from);
-  if (!source) return tl::unexpected(source.error());
+  if (!source) return std::unexpected(source.error());
   auto target = state_->vacant(to);
-  if (!target) return tl::unexpected(target.error());
+  if (!target) return std::unexpected(target.error());
   if (Status allowed = state_->may_unname(*source, from); !allowed) return allowed;
   state_->move(*source, *target);
   return {};
@@ -128,9 +128,9 @@ Status MemoryFileSystem::replace(std::string_view from, std::string_view to) {
   if (!entered) return entered;
   const std::lock_guard lock(state_->mutex);
   auto source = state_->occupied(from);
-  if (!source) return tl::unexpected(source.error());
+  if (!source) return std::unexpected(source.error());
   auto target = state_->spot(to);
-  if (!target) return tl::unexpected(target.error());
+  if (!target) return std::unexpected(target.error());
   if (target->id == source->id)
     return {};  // two names of one file: POSIX says that nothing happens
   if (Status allowed = state_->may_unname(*source, from); !allowed) return allowed;
@@ -158,9 +158,9 @@ Status MemoryFileSystem::exchange(std::string_view a, std::string_view b) {
   if (!state_->can_exchange || state_->windows)
     return fail(Error::Code::unsupported, "this file system cannot exchange two names");
   auto first = state_->occupied(a);
-  if (!first) return tl::unexpected(first.error());
+  if (!first) return std::unexpected(first.error());
   auto second = state_->occupied(b);
-  if (!second) return tl::unexpected(second.error());
+  if (!second) return std::unexpected(second.error());
   state_->commit(0,
                  [first = *first, second = *second, now = state_->timestamp()](MemoryTree& tree) {
                    tree.exchange(first.directory, first.name, second.directory, second.name, now);
@@ -173,7 +173,7 @@ Status MemoryFileSystem::remove_file(std::string_view path) {
   if (!entered) return entered;
   const std::lock_guard lock(state_->mutex);
   auto at = state_->occupied(path);
-  if (!at) return tl::unexpected(at.error());
+  if (!at) return std::unexpected(at.error());
   if (state_->live.find(*at->id)->stat.type == FileType::directory) {
     return fail(Error::Code::exists, fmt::format("cannot remove '{}': Is a directory", path));
   }
@@ -189,7 +189,7 @@ Status MemoryFileSystem::remove_directory(std::string_view path) {
   if (!entered) return entered;
   const std::lock_guard lock(state_->mutex);
   auto at = state_->occupied(path);
-  if (!at) return tl::unexpected(at.error());
+  if (!at) return std::unexpected(at.error());
   const auto* inode = state_->live.find(*at->id);
   if (inode->stat.type != FileType::directory) {
     return fail(Error::Code::not_found,
@@ -211,7 +211,7 @@ Status MemoryFileSystem::set_attributes(std::string_view path, std::optional<std
   if (!entered) return entered;
   const std::lock_guard lock(state_->mutex);
   auto at = state_->occupied(path);
-  if (!at) return tl::unexpected(at.error());
+  if (!at) return std::unexpected(at.error());
   state_->set_attributes(*at->id, mode, mtime_ns);
   return {};
 }
@@ -221,7 +221,7 @@ Status MemoryFileSystem::set_owner(std::string_view path, std::uint32_t uid, std
   if (!entered) return entered;
   const std::lock_guard lock(state_->mutex);
   auto at = state_->occupied(path);
-  if (!at) return tl::unexpected(at.error());
+  if (!at) return std::unexpected(at.error());
   state_->commit(0, [id = *at->id, uid, gid, now = state_->timestamp()](MemoryTree& tree) {
     tree.set_owner(id, uid, gid, now);
   });
@@ -233,9 +233,9 @@ Status MemoryFileSystem::clone(std::string_view from, std::string_view to) {
   if (!entered) return entered;
   const std::lock_guard lock(state_->mutex);
   auto source = state_->occupied(from);
-  if (!source) return tl::unexpected(source.error());
+  if (!source) return std::unexpected(source.error());
   auto target = state_->vacant(to);
-  if (!target) return tl::unexpected(target.error());
+  if (!target) return std::unexpected(target.error());
   if (state_->live.find(*source->id)->stat.type != FileType::file) {
     return fail(Error::Code::unsupported, fmt::format("cannot copy '{}': not a file", from));
   }
@@ -263,7 +263,7 @@ Status MemoryFileSystem::sync_all() {
 
 Result<std::uint64_t> MemoryFileSystem::free_bytes() {
   auto entered = state_->enter("free_bytes", "");
-  if (!entered) return tl::unexpected(entered.error());
+  if (!entered) return std::unexpected(entered.error());
   const std::lock_guard lock(state_->mutex);
   if (!state_->capacity) return kEndlessBytes;
   return *state_->capacity > state_->live.bytes() ? *state_->capacity - state_->live.bytes() : 0;
@@ -271,7 +271,7 @@ Result<std::uint64_t> MemoryFileSystem::free_bytes() {
 
 // With space_left(), the files of others have taken the rest of the disk.
 Result<DiskUsage> MemoryFileSystem::usage() {
-  return free_bytes().map([&](std::uint64_t free) {
+  return free_bytes().transform([&](std::uint64_t free) {
     const std::lock_guard lock(state_->mutex);
     const Footprint size = state_->size.value_or(Footprint{kEndlessBytes, Footprint::kEndless});
     return DiskUsage{size, {free, (size - Footprint{0, state_->live.inodes()}).inodes}};

@@ -28,7 +28,7 @@ Status MemoryFile::enter(std::string_view operation) {
 
 Result<std::size_t> MemoryFile::read_at(std::uint64_t offset, std::span<char> into) {
   auto entered = enter("read_at");
-  if (!entered) return tl::unexpected(entered.error());
+  if (!entered) return std::unexpected(entered.error());
   const std::lock_guard lock(state_->mutex);
   const std::string& bytes = *state_->live.find(id_)->bytes;
   if (offset >= bytes.size()) return std::size_t{0};
@@ -63,7 +63,7 @@ Status MemoryFile::truncate(std::uint64_t size) {
 
 Result<FileStat> MemoryFile::stat() {
   auto entered = enter("fstat");
-  if (!entered) return tl::unexpected(entered.error());
+  if (!entered) return std::unexpected(entered.error());
   const std::lock_guard lock(state_->mutex);
   return state_->live.find(id_)->stat;
 }

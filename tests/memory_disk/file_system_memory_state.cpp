@@ -87,7 +87,7 @@ Result<MemoryFileSystem::State::Spot> MemoryFileSystem::State::vacant(std::strin
   auto at = spot(path);
   if (at && at->id) return fail(Error::Code::exists, fmt::format("'{}': File exists", path));
   if (Status allowed = at ? may_name(*at, path) : Status{}; !allowed)
-    return tl::unexpected(allowed.error());
+    return std::unexpected(allowed.error());
   return at;
 }
 

@@ -185,8 +185,7 @@ void Cluster::change(std::size_t node, Observation seen) {
   Machine& m = machines_[node];
   const std::string path = seen.path;
   m.changes[path] = std::move(seen);
-  m.replica->read_path(
-      kFirstFolder, path, [](bool) {}, now());
+  m.replica->read_path(kFirstFolder, path, [](bool) {}, now());
   feed(node, Tick{});
 }
 

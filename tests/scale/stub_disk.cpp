@@ -30,7 +30,7 @@ struct Answer {
   FileOutcome operator()(const SpaceProbeJob&) const { return Result<std::uint64_t>(UINT64_MAX); }
   FileOutcome operator()(const HasVersionJob&) const { return true; }
   FileOutcome operator()(const MakeDeltaJob&) const {
-    return Result<SharedBytes>(tl::unexpected(Error{Error::Code::full, "no deltas here"}));
+    return Result<SharedBytes>(std::unexpected(Error{Error::Code::full, "no deltas here"}));
   }
   template <class Staging>
   FileOutcome operator()(const Staging&) const {

@@ -169,7 +169,7 @@ Status ElasticServer::request_join_at(ElasticServer& inviter, bool heeds_refusal
       (heeds_refusal || admission.reply.refusal.empty()))
     tell(Heard{inviter.proof()});
   const auto met = accept_join_reply(admission.reply, attempt, context(*this));
-  if (!met) return tl::unexpected(met.error());
+  if (!met) return std::unexpected(met.error());
   if (!members().find(met->node)) tell(Introduced{*met});
   return {};
 }
@@ -299,8 +299,7 @@ void ElasticServer::carry_out(Effect& effect) {
 }
 
 void ElasticServer::read_path(const std::string& path) {
-  process_->replica->read_path(
-      kFirstFolder, path, [](bool) {}, shared_.now());
+  process_->replica->read_path(kFirstFolder, path, [](bool) {}, shared_.now());
   feed(Tick{});
   do_reads();
 }

@@ -39,7 +39,7 @@ Status Membership::join(Node& inviter, Node& newcomer) {
   const Admission admission = admit(encode_join_request({kProtocolVersion, self}), self.link_key,
                                     key.id(), self.addresses.front(), context());
   if (admission.admitted) inviter.feed_members(Admitted{*admission.admitted});
-  return accept_admission(admission.reply, token, self).map([&](std::vector<Member> trusted) {
+  return accept_admission(admission.reply, token, self).transform([&](std::vector<Member> trusted) {
     newcomer.set_home(std::move(trusted));
   });
 }

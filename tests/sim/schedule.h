@@ -161,7 +161,7 @@ struct Conditions {
 // A field of QueueLimits, its name in a saved schedule, and its largest value when it is shrunk.
 struct QueueKnob {
   const char* name;
-  std::size_t QueueLimits::*field;
+  std::size_t QueueLimits::* field;
   std::size_t small;
 };
 inline constexpr QueueKnob kQueueKnobs[] = {

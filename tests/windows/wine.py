@@ -100,6 +100,7 @@ class Node(cluster.Node):
         farm.nodes.append(self)
 
     def cli(self, *words, **options):
+        words = cluster.with_long_wait(words)
         return self.machine.run(BINARIES / "syncline.exe", *words, "--home", self.home, **options)
 
     def start(self):

@@ -66,11 +66,11 @@ Result<std::vector<ClientLine>> client_lines(const std::vector<std::string>& val
       all.push_back({value, kOnWindows ? Shell::cmd : Shell::sh});
       continue;
     }
-    const auto text = read_import_file(value).map(decode_text);
-    if (!text) return tl::unexpected(text.error());
+    const auto text = read_import_file(value).transform(decode_text);
+    if (!text) return std::unexpected(text.error());
     const auto lines = has_batch_extension(value) ? rsync_lines_of_batch(*text, value)
                                                   : rsync_lines_of_crontab(*text, value);
-    if (!lines) return tl::unexpected(lines.error());
+    if (!lines) return std::unexpected(lines.error());
     if (std::ranges::all_of(*lines, &ClientLine::is_other_job))
       return fail(Error::Code::invalid,
                   printable(value) + " has no rsync command; give the command itself to --client");

@@ -35,7 +35,7 @@ struct Job {
   Rules rules;
 };
 
-tl::unexpected<Error> not_understood(const std::string& why) {
+std::unexpected<Error> not_understood(const std::string& why) {
   return fail(Error::Code::unsupported, why);
 }
 
@@ -60,7 +60,7 @@ Result<Side> side_at(const std::string& path) {
   if (!path.starts_with('/') && !has_drive(path))
     return not_understood("\"" + path + "\" is not an absolute path; write it as one");
   Side side{path.substr(0, path.find('/'))};
-  return descend(side, path.substr(side.path.size())).map([&] { return side; });
+  return descend(side, path.substr(side.path.size())).transform([&] { return side; });
 }
 
 Result<Side> side_of(const ImportPlace& place, const std::vector<ImportModule>& modules) {
@@ -75,7 +75,7 @@ Result<Side> side_of(const ImportPlace& place, const std::vector<ImportModule>& 
   if (!side) return side;
   side->rules = module->rules;
   side->allow = module->allow;
-  return descend(*side, place.path).map([&] { return *side; });
+  return descend(*side, place.path).transform([&] { return *side; });
 }
 
 // A file must pass the daemon's rules and the client's. One list can say that only if the first
@@ -97,11 +97,11 @@ Result<Job> job_of(const ImportClient& client, const std::string& where,
         "exactly one side must be on another server, as HOST:/PATH or HOST::MODULE");
   const auto source = side_of(from, modules);
   auto copy = side_of(to, modules);
-  if (!source || !copy) return tl::unexpected(source ? copy.error() : source.error());
+  if (!source || !copy) return std::unexpected(source ? copy.error() : source.error());
   Result<Rules> rules = client.rules;
   if (!from.means_contents) {  // the directory itself is copied, and the rules count from above it
     const std::string name = last_part(source->path);
-    if (const Status inside = descend(*copy, name); !inside) return tl::unexpected(inside.error());
+    if (const Status inside = descend(*copy, name); !inside) return std::unexpected(inside.error());
     rules = rules_below(client.rules, name);
     if (!rules)
       return not_understood(rules.error().message + "; end the source with /, and adapt the rules");
@@ -109,7 +109,7 @@ Result<Job> job_of(const ImportClient& client, const std::string& where,
   for (const Side& side : {*source, *copy})
     if (side.path.find('/') == std::string::npos)
       return not_understood("a whole disk cannot be a folder");
-  return both(from.module ? source->rules : copy->rules, *rules).map([&](const Rules& all) {
+  return both(from.module ? source->rules : copy->rules, *rules).transform([&](const Rules& all) {
     return Job{where, from.host, *source, *copy, all};
   });
 }
@@ -246,10 +246,8 @@ ImportResult import_rsync(std::string_view text, const std::string& file,
     for (const ImportModule& module : conf.modules) {
       const std::string where = '[' + module.name + ']';
       const auto side = side_of({.module = module.name}, conf.modules);
-      take_job(side.map([&](const Side& s) {
-        return Job{where, "", s, s, s.rules};
-      }),
-               where, jobs, result);
+      take_job(side.transform([&](const Side& s) { return Job{where, "", s, s, s.rules}; }), where,
+               jobs, result);
     }
   }
   if (std::max(clients.size(), jobs.size()) > limits::import_clients)

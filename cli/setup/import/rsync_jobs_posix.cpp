@@ -30,7 +30,7 @@ std::vector<fs::path> entries_of(const fs::path& directory) {
 
 // For a file that a process or a user may have named.
 std::string text_of(const fs::path& file) {
-  struct stat about {};
+  struct stat about{};
   return read_regular_file(file, limits::import_file_bytes, about);
 }
 
@@ -94,14 +94,14 @@ std::string rsync_daemon_config(const std::vector<std::string>& arguments) {
 // Spares the files that other users' processes name. This is no proof, because anybody can start a
 // set-user-ID program under any name.
 bool is_trusted_process(const fs::path& process) {
-  struct stat owner {};
+  struct stat owner{};
   return ::stat(process.c_str(), &owner) == 0 && (owner.st_uid == 0 || owner.st_uid == ::geteuid());
 }
 
 // A configuration in Lua can compute its paths, but the kernel knows what the process watches.
 bool has_inotify_watch(const fs::path& process, const std::string& folder) {
   constexpr unsigned kKernelMinorBits = 20;
-  struct stat root {};
+  struct stat root{};
   if (::stat(folder.c_str(), &root) != 0) return false;
   const std::string watch =
       fmt::format(" ino:{:x} sdev:{:x} ", root.st_ino,

@@ -50,7 +50,7 @@ Status add_file(std::string_view sign, const std::string& name, const ImportFile
   if (!path.starts_with('/') && !has_drive(path))
     return fail(Error::Code::invalid, "write the list's absolute path");
   const auto text = files(path);
-  if (!text && text.error().code == Error::Code::refused) return tl::unexpected(text.error());
+  if (!text && text.error().code == Error::Code::refused) return std::unexpected(text.error());
   if (!text) return fail(Error::Code::io, text.error().message + "; copy that list to this server");
   std::string list = decode_text(*text);
   std::ranges::replace(list, '\r', '\n');  // rsync ends a rule at either

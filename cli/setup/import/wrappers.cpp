@@ -96,7 +96,7 @@ Status find_in_command(const ShellCommand& words, int depth, std::vector<ShellCo
 Status find_in_line(std::string_view line, Shell shell, int depth,
                     std::vector<ShellCommand>& found) {
   const auto commands = split_commands(line, shell);
-  if (!commands) return tl::unexpected(commands.error());
+  if (!commands) return std::unexpected(commands.error());
   for (const ShellCommand& words : *commands)
     if (const Status good = find_in_command(words, depth, found); !good) return good;
   return {};
@@ -128,7 +128,7 @@ Result<std::vector<ShellCommand>> rsync_commands(std::string_view line, Shell sh
   }
   std::vector<ShellCommand> found;
   if (const Status good = find_in_line(line, shell, 0, found); !good)
-    return tl::unexpected(good.error());
+    return std::unexpected(good.error());
   if (found.empty())
     return fail(Error::Code::invalid,
                 "it does not run rsync; if it calls a script, give the script's rsync command");

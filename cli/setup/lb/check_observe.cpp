@@ -380,20 +380,20 @@ class SiteProber {
 
 Result<LbObservation> observe(const LbCheckOptions& options, const LbProgress& progress) {
   auto balancer = lb_site_of(options.url, options.headers);
-  if (!balancer) return tl::unexpected(balancer.error());
+  if (!balancer) return std::unexpected(balancer.error());
   if (options.servers.size() > limits::lb_check_servers)
     return fail(Error::Code::invalid, fmt::format("at most {} --server", limits::lb_check_servers));
   std::vector<LbSite> servers;
   for (const std::string& url : options.servers) {
     auto server = lb_site_of(url, options.headers);
-    if (!server) return tl::unexpected(server.error());
+    if (!server) return std::unexpected(server.error());
     // A server with several sites must get the name that the balancer passes on.
     if (!server->headers.contains("Host"))
       server->headers.emplace("Host", balancer->origin.substr(balancer->origin.rfind('/') + 1));
     servers.push_back(*std::move(server));
   }
   auto rotation = observe_rotation(options, *balancer, progress);
-  if (!rotation) return tl::unexpected(rotation.error());
+  if (!rotation) return std::unexpected(rotation.error());
   balancer->cookies = rotation->cookies;
   auto seen = SiteProber(options, *std::move(balancer), std::move(servers))
                   .run(*std::move(rotation), progress);

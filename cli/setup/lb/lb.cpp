@@ -68,14 +68,14 @@ Result<std::optional<std::string>> read_output(const std::string& path) {
   auto text = read_trusted_file(path, kMaxOutputBytes);
   if (text) return std::optional(*std::move(text));
   if (text.error().code == Error::Code::not_found) return std::optional<std::string>();
-  return tl::unexpected(text.error());
+  return std::unexpected(text.error());
 }
 
 // Returns those of `files` that have to be written, after the new checksums if there are any.
 Result<std::vector<OutputFile>> changed_files(const std::vector<OutputFile>& files,
                                               const std::string& directory) {
   const auto stored = read_output(output_path(directory, kChecksumsFile));
-  if (!stored) return tl::unexpected(stored.error());
+  if (!stored) return std::unexpected(stored.error());
   const std::string known = stored->value_or("");
   std::string checksums = known;
   std::vector<OutputFile> changed;
@@ -83,7 +83,7 @@ Result<std::vector<OutputFile>> changed_files(const std::vector<OutputFile>& fil
     const std::string path = output_path(directory, file.path), line = checksum_line(file.text);
     if (checksums.find(line) == checksums.npos) checksums += line;
     const auto found = read_output(path);
-    if (!found) return tl::unexpected(found.error());
+    if (!found) return std::unexpected(found.error());
     if (*found == file.text) continue;
     if (*found && known.find(checksum_line(**found)) == known.npos)
       return fail(Error::Code::exists, path + " exists, and may have changes of yours");
@@ -93,8 +93,8 @@ Result<std::vector<OutputFile>> changed_files(const std::vector<OutputFile>& fil
   return changed;
 }
 
-tl::unexpected<Error> unusable_output(const Error& error) {
-  if (error.code == Error::Code::refused) return tl::unexpected(error);  // has its own advice
+std::unexpected<Error> unusable_output(const Error& error) {
+  if (error.code == Error::Code::refused) return std::unexpected(error);  // has its own advice
   return fail(error.code, error.message + "; choose another --output-dir");
 }
 

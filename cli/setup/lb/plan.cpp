@@ -19,7 +19,7 @@ constexpr std::uint16_t kNodePort = 7440;
 constexpr std::uint16_t kHttpPort = 7441;
 constexpr std::uint16_t kWebPort = 80;
 
-tl::unexpected<Error> invalid(std::string text) {
+std::unexpected<Error> invalid(std::string text) {
   return fail(Error::Code::invalid, std::move(text));
 }
 
@@ -196,11 +196,11 @@ Status choose_folders(LbPlan& plan, const StatusReply& status) {
     return invalid("this server has no folder; add one with: syncline folder add PATH");
   LbOptions& o = plan.options;
   const auto site = take_site_folders(o.paths, status);
-  if (!site) return tl::unexpected(site.error());
+  if (!site) return std::unexpected(site.error());
   const std::string& first = first_upload_folder(site->empty() ? status.folders : *site)->name;
   auto uris = named(o.uris, "--uri", first), paths = named(o.paths, "--folder", first);
-  if (!uris) return tl::unexpected(uris.error());
-  if (!paths) return tl::unexpected(paths.error());
+  if (!uris) return std::unexpected(uris.error());
+  if (!paths) return std::unexpected(paths.error());
   o.folders.clear();
   for (const auto& folder : status.folders) {
     const bool is_named =
@@ -283,7 +283,7 @@ void place_node(LbServer& server, const MemberStatus& member, const LbOptions& o
 Status choose_servers(LbPlan& plan, const MembersReply& members) {
   const LbOptions& o = plan.options;
   auto told = places(o.servers);
-  if (!told) return tl::unexpected(told.error());
+  if (!told) return std::unexpected(told.error());
   std::vector<LbServer> out;
   for (const MemberStatus& m : members.members) {
     if (m.state != "joined") continue;
@@ -427,14 +427,15 @@ Result<LbPlan> make_lb_plan(const LbOptions& options, const MembersReply& member
   if (*o.app_server == LbProgram::haproxy || *o.app_server == LbProgram::traefik)
     return invalid(
         "--app-server: haproxy and traefik serve no files; choose nginx, apache, caddy or iis");
-  if (const Status good = choose_folders(plan, status); !good) return tl::unexpected(good.error());
-  if (const Status good = check_words(o); !good) return tl::unexpected(good.error());
+  if (const Status good = choose_folders(plan, status); !good) return std::unexpected(good.error());
+  if (const Status good = check_words(o); !good) return std::unexpected(good.error());
   if (o.is_whole() && o.balancer == LbProgram::iis)
     return invalid(
         "--listen: a complete file cannot be generated for IIS; set the port in its site's "
         "bindings");
-  if (const Status good = choose_servers(plan, members); !good) return tl::unexpected(good.error());
-  if (const Status good = choose_checks(plan); !good) return tl::unexpected(good.error());
+  if (const Status good = choose_servers(plan, members); !good)
+    return std::unexpected(good.error());
+  if (const Status good = choose_checks(plan); !good) return std::unexpected(good.error());
   return plan;
 }
 

@@ -55,7 +55,7 @@ Diagnostics check_free_space(const std::string& directory) {
 
 Result<Diagnostics> try_disk(const std::string& folder) {
   const auto tried = run_process({synclined_program(), "try-disk", "--", folder});
-  if (!tried) return tl::unexpected(tried.error());
+  if (!tried) return std::unexpected(tried.error());
   const auto list = nlohmann::json::parse(tried->output, nullptr, /*allow_exceptions=*/false);
   if (tried->status != 0 || !list.is_array())
     return fail(Error::Code::io, "cannot test the disk of " + folder + ": " + tried->output);

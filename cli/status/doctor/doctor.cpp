@@ -153,7 +153,7 @@ Result<Diagnostics> examine(const Context& context, const RunDoctor& options) {
   if (status) return examine_running(home, options, *status, progress);
   std::error_code unreadable;
   if (!std::filesystem::exists(home + "/cluster", unreadable))
-    return tl::unexpected(status.error());
+    return std::unexpected(status.error());
   return examine_stopped(home, options, status.error());
 }
 

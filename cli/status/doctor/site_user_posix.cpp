@@ -178,8 +178,7 @@ std::optional<Diagnostic> check_symlinks(const std::string& folder) {
 }
 
 Diagnostics check_parents(const std::string& folder) {
-  struct stat root {
-  }, parent{};
+  struct stat root{}, parent{};
   if (::stat(folder.c_str(), &root) != 0) return {};
   for (std::filesystem::path above = folder; above.has_relative_path();) {
     above = above.parent_path();
@@ -204,7 +203,7 @@ Diagnostic check_site_user(const std::string& path, const std::string& user) {
     const passwd* known = ::getpwnam(user.c_str());
     return known ? check_user(folder, known->pw_uid) : ask_for_the_user("there is no user " + user);
   }
-  struct stat root {};
+  struct stat root{};
   if (::stat(folder.c_str(), &root) != 0) return ask_for_the_user("cannot see " + folder);
   const std::set<uid_t> users = users_of_the_site();
   if (users.empty() && root.st_uid != 0) return check_user(folder, root.st_uid);

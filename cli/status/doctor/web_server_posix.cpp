@@ -50,8 +50,7 @@ std::string read_config(const std::string& path, struct stat& about) {
 
 // Returns the words outside comments, without quotes and semicolons.
 std::vector<std::string> config_words(std::string text) {
-  std::ranges::replace_if(
-      text, [](char c) { return c == ';' || c == '"' || c == '\''; }, ' ');
+  std::ranges::replace_if(text, [](char c) { return c == ';' || c == '"' || c == '\''; }, ' ');
   std::vector<std::string> words;
   std::istringstream lines(text);
   for (std::string line; std::getline(lines, line);) {
@@ -110,7 +109,7 @@ OurLines find_our_lines(const WebServer& server, const std::string& port) {
   };
   OurLines lines;
   for (std::size_t next = 0; next < files.size(); ++next) {
-    struct stat about {};
+    struct stat about{};
     const auto words = config_words(read_config(files[next], about));
     const bool is_script = is_our_lua_script(files[next]);  // Apache needs no reload for these
     bool asks = is_script;
@@ -133,11 +132,11 @@ OurLines find_our_lines(const WebServer& server, const std::string& port) {
 std::optional<Diagnostic> check_locations(const WebServer& nginx) {
   const std::filesystem::path root = nginx.root;
   const auto read = [](const std::string& path) {
-    struct stat about {};
+    struct stat about{};
     return NginxFile{path, read_config(path, about)};
   };
   const auto includes = [&](const std::string& pattern, const std::string& from) {
-    struct stat about {};
+    struct stat about{};
     if (::stat(from.c_str(), &about) != 0) about.st_mode = S_IWOTH;
     std::vector<NginxFile> files;
     for (const std::string& path : files_included(root / pattern, about))
@@ -194,11 +193,10 @@ void read_prepends(const std::string& file, PhpPrepend::Level level,
                    std::vector<PhpPrepend>& found) {
   using enum PhpPrepend::Level;
   const std::size_t limit = found.size() + kMaxPrependsInFile;
-  struct stat about {};
+  struct stat about{};
   std::istringstream lines(read_config(file, about));
   for (std::string line; found.size() < limit && std::getline(lines, line);) {
-    std::ranges::replace_if(
-        line, [](char c) { return c == '=' || c == '[' || c == ']'; }, ' ');
+    std::ranges::replace_if(line, [](char c) { return c == '=' || c == '[' || c == ']'; }, ' ');
     const auto words = config_words(line.substr(0, line.find(';')));
     const auto key = std::ranges::find(words, "auto_prepend_file");
     if (key == words.end()) continue;
@@ -265,7 +263,7 @@ std::optional<Diagnostic> check_php_hook(std::optional<std::uint16_t> port,
     return Diagnostic{
         bad, kWebServer, fmt::format("PHP loads {}, which {}", kPhpHook, how), {kGenerateAgain}};
   };
-  struct stat about {};
+  struct stat about{};
   const std::string hook = read_config(kPhpHook, about);
   if (hook.empty()) {
     if (std::ranges::none_of(prepends, &PhpPrepend::is_hook)) return std::nullopt;

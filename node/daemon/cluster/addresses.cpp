@@ -78,9 +78,9 @@ static Result<Address> address_for(const Member& member, const std::string& text
 Result<ControlReply> Addresses::tell(const AddressRequest& request) {
   const auto member =
       members_.find_peer(request.node, "give its address on one of the other servers");
-  if (!member) return tl::unexpected(member.error());
+  if (!member) return std::unexpected(member.error());
   const auto address = address_for(**member, request.address);
-  if (!address) return tl::unexpected(address.error());
+  if (!address) return std::unexpected(address.error());
   const std::string linked_at = links_.transport().stats((*member)->node).address;
   if (!linked_at.empty()) return AddressReply{(*member)->name, linked_at, true};
   links_.remember_address((*member)->node, address->text());

@@ -168,7 +168,7 @@ void Discovery::request_join(const std::string& address) {
 Status Discovery::meet(const std::string& address, const JoinAttempt& attempt, BytesView reply) {
   const auto member = decode_join_reply(reply).and_then(
       [&](const JoinReply& r) { return accept_join_reply(r, attempt, admissions_.context()); });
-  if (!member) return tl::unexpected(member.error());
+  if (!member) return std::unexpected(member.error());
   if (member->node == home_.identity.node) {
     echoes_.insert(address);
     return {};

@@ -34,7 +34,7 @@ Status Links::listen() {
   auto transport = Transport::create({home_.config.listen, home_.cluster.cluster, home_.cluster.psk,
                                       home_.identity.link, join_keys_},
                                      *this);
-  if (!transport) return tl::unexpected(transport.error());
+  if (!transport) return std::unexpected(transport.error());
   transport_ = std::move(*transport);
   apply_rate();
   return {};

@@ -65,7 +65,7 @@ void preview_batch(const std::shared_ptr<PreviewRun>& run) {
   run->scheduler.run(
       "", Priority::bulk, [run] { return run->preview.next_paths(); },
       [run](const Result<std::vector<std::string>>& paths) {
-        if (!paths) return run->answer(tl::unexpected(paths.error()));
+        if (!paths) return run->answer(std::unexpected(paths.error()));
         const bool needs_index = !run->adopts_times || !run->preview.has_only_directories();
         if (needs_index && !run->awaited_peer.empty())
           return run->answer(fail(Error::Code::busy, unfinished_index_refusal(run->awaited_peer)));
@@ -81,7 +81,7 @@ void preview_folder(const HomeFolder& folder, bool adopts_times, const std::stri
                     ReplicaDriver& driver, const Key32& hash_key, WorkScheduler& scheduler,
                     ControlAnswer answer) {
   auto preview = FolderPreview::open(folder.settings);
-  if (!preview) return answer(tl::unexpected(preview.error()));
+  if (!preview) return answer(std::unexpected(preview.error()));
   const auto run = std::make_shared<PreviewRun>(PreviewRun{*std::move(preview), folder.id,
                                                            adopts_times, awaited_peer, driver,
                                                            hash_key, scheduler, std::move(answer)});

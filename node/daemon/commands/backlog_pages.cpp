@@ -16,7 +16,7 @@ static bool count_in_backlog(BacklogReply& reply, const Record& version, std::ui
 
 Result<BacklogReply> BacklogPages::page(const BacklogRequest& request) const {
   auto folders = chosen_folders(folders_, request.folder);
-  if (!folders) return tl::unexpected(folders.error());
+  if (!folders) return std::unexpected(folders.error());
   std::ranges::sort(*folders);
   return request.server == home_.identity.node ? own_page(request, *folders)
                                                : member_page(request, *folders);

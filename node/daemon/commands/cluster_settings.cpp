@@ -183,7 +183,7 @@ Result<std::vector<const LocalFolder*>> ClusterSettings::folders_of(
     const ConfigRequest& request) const {
   using List = std::vector<const LocalFolder*>;
   if (!request.folder.empty())
-    return folders_.named(request.folder).map([](const LocalFolder* f) { return List{f}; });
+    return folders_.named(request.folder).transform([](const LocalFolder* f) { return List{f}; });
   List all;
   for (const auto& folder : folders_.all())
     if (!folder->home.removing) all.push_back(folder.get());
@@ -229,7 +229,7 @@ Status ClusterSettings::change(const ConfigRequest& request, const SettingKey& k
   std::optional<Bytes> value;
   if (request.action == ConfigRequest::Action::set) {
     const auto values = with_setting({}, key, request.value);
-    if (!values) return tl::unexpected(values.error());
+    if (!values) return std::unexpected(values.error());
     if (values->history.disposable && scope == kClusterFolder)
       return fail(Error::Code::invalid,
                   "a disposable folder keeps no conflicts and is not protected against mass "
@@ -253,11 +253,11 @@ Status ClusterSettings::change(const ConfigRequest& request, const SettingKey& k
 Result<ConfigReply> ClusterSettings::carry_out(const ConfigRequest& request) {
   using Action = ConfigRequest::Action;
   const auto folders = folders_of(request);
-  if (!folders) return tl::unexpected(folders.error());
+  if (!folders) return std::unexpected(folders.error());
   std::vector<SettingKey> keys = setting_keys();
   if (request.action != Action::list) {
     const auto key = find_setting_key(request.key);
-    if (!key) return tl::unexpected(key.error());
+    if (!key) return std::unexpected(key.error());
     if (!key->is_per_folder && !request.folder.empty())
       return fail(Error::Code::invalid, key->name + " applies to all folders; leave out --folder");
     keys = {*key};
@@ -265,7 +265,7 @@ Result<ConfigReply> ClusterSettings::carry_out(const ConfigRequest& request) {
   ConfigReply reply;
   if (request.action == Action::set || request.action == Action::unset) {
     if (const Status done = change(request, keys.front()); !done)
-      return tl::unexpected(done.error());
+      return std::unexpected(done.error());
     std::vector<NodeId> absent = members_.peers();
     for (const PeerView& peer : driver_.replica().peers())
       if (peer.linked) std::erase(absent, peer.node);
@@ -290,7 +290,7 @@ Result<ConfigReply> ClusterSettings::carry_out(const ConfigRequest& request) {
 void ClusterSettings::handle(const ConfigRequest& request, ControlAnswer answer) {
   poll();
   const auto reply = carry_out(request);
-  if (!reply) return answer(tl::unexpected(reply.error()));
+  if (!reply) return answer(std::unexpected(reply.error()));
   const bool is_change = request.action >= ConfigRequest::Action::set;
   driver_.defer([this, answer, is_change, reply = *reply] {
     if (const std::string& why = driver_.problem(); is_change && !why.empty())

@@ -119,7 +119,7 @@ void ConflictCommands::list(const ConflictsRequest& request, ControlAnswer answe
              last = ConflictKey{}]() mutable -> std::optional<Clock::duration> {
     const auto found = selection->next();
     if (!found) {
-      answer(tl::unexpected(found.error()));
+      answer(std::unexpected(found.error()));
       return std::nullopt;
     }
     for (const Conflict& conflict : *found) {
@@ -151,7 +151,7 @@ void ConflictCommands::find_one(ConflictChoice choice, ControlAnswer answer,
     auto found = selection->next();
     if (found && !selection->is_done()) return SlicedWork::kSoon;
     if (!found) {
-      answer(tl::unexpected(found.error()));
+      answer(std::unexpected(found.error()));
     } else if (found->empty()) {
       answer(fail(Error::Code::not_found, "that conflict is closed; see: syncline conflicts"));
     } else {

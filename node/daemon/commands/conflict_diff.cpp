@@ -26,13 +26,13 @@ Result<Bytes> read_current_version(FileSystem& fs, const ConflictEntry& conflict
 // Runs on a worker.
 Result<Difference> compare_sides(OpenFolder& folder, const ConflictEntry& conflict, bool brief) {
   const auto current = read_current_version(*folder.fs, conflict);
-  if (!current) return tl::unexpected(current.error());
+  if (!current) return std::unexpected(current.error());
   const ConflictSide& side = conflict.loser;
   Bytes loser;
   for (std::size_t at = 0; at < side.size; at += limits::range_bytes) {
     const auto piece = folder.folder->versions().read(
         side.hash, at, std::min<std::size_t>(side.size - at, limits::range_bytes));
-    if (!piece) return tl::unexpected(piece.error());
+    if (!piece) return std::unexpected(piece.error());
     loser += BytesView(*piece);
   }
   return compare_versions(*current, loser, brief);
@@ -69,7 +69,7 @@ void ConflictCommands::diff(const ConflictDiffRequest& request, ControlAnswer an
         "conflicts diff", Priority::ordinary,
         [open, entry, brief] { return compare_sides(*open, entry, brief); },
         [answer, entry](Result<Difference> difference) {
-          if (!difference) return answer(tl::unexpected(difference.error()));
+          if (!difference) return answer(std::unexpected(difference.error()));
           answer(DiffReply{entry, *std::move(difference)});
         });
   };

@@ -55,7 +55,7 @@ class ConflictCommands::Drop {
 
 ConflictCommands::Drop::Pause ConflictCommands::Drop::select() {
   const auto found = selection_.next();
-  if (!found) return end(tl::unexpected(found.error()));
+  if (!found) return end(std::unexpected(found.error()));
   const std::uint64_t now_ms = current_time().wall_ms;
   for (const Conflict& conflict : *found) {
     // Conflicts that have come since the plan stay open, so they cannot block its confirmation. A

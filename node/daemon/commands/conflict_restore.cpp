@@ -57,7 +57,7 @@ Result<std::string> ConflictCommands::Restore::choose_path() const {
   if (asked.empty()) return loser.path;
   return CommandPaths(commands_.driver_, commands_.folders_)
       .locate_copy(commands_.folders_.name_of(folder()), loser.path, asked)
-      .map([](const Folders::Location& place) { return place.path; });
+      .transform([](const Folders::Location& place) { return place.path; });
 }
 
 Status ConflictCommands::Restore::check_possible() const {
@@ -92,8 +92,8 @@ void ConflictCommands::Restore::plan() {
 
 void ConflictCommands::Restore::start() {
   const auto path = choose_path();
-  if (!path) return answer_(tl::unexpected(path.error()));
-  if (const Status can = check_possible(); !can) return answer_(tl::unexpected(can.error()));
+  if (!path) return answer_(std::unexpected(path.error()));
+  if (const Status can = check_possible(); !can) return answer_(std::unexpected(can.error()));
   reply_.path = *path;
   plan();
   if (*path != conflict_.loser.path || reply_.conflict.winner.kind == Kind::directory)
@@ -133,7 +133,7 @@ void ConflictCommands::Restore::write_loser() {
     return commands_.driver_.replica().restore_conflict(folder(), loser.path, loser.dot,
                                                         reply_.path, current_time());
   });
-  if (!written) return answer_(tl::unexpected(written.error()));
+  if (!written) return answer_(std::unexpected(written.error()));
   commands_.arrivals_.await(folder(), {reply_.path},
                             [self = shared_from_this()](const auto& missing) {
                               self->judge(servers_of(missing), /*is_checked=*/true);

@@ -21,7 +21,7 @@ class ConflictCommands::Search {
   std::optional<Clock::duration> step() {
     const auto found = selection_.next();
     if (!found) {
-      answer_(tl::unexpected(found.error()));
+      answer_(std::unexpected(found.error()));
       return std::nullopt;
     }
     for (const Conflict& conflict : *found) {

@@ -23,26 +23,26 @@ ConflictSelection::ConflictSelection(ReplicaDriver& driver, const Folders& folde
       last_(std::move(after)) {}
 
 Result<std::vector<Conflict>> ConflictSelection::next() {
-  if (const Status chosen = choose_folders(); !chosen) return tl::unexpected(chosen.error());
+  if (const Status chosen = choose_folders(); !chosen) return std::unexpected(chosen.error());
   if (!ids_.load()) return {};
   const std::size_t end = std::min(choice_.names.size(), matches_.size() + kConflictNamesOfAStep);
   while (matches_.size() < end) {
     matches_.emplace_back();
     if (const Status good = resolve(matches_.size() - 1); !good)
-      return tl::unexpected(good.error());
+      return std::unexpected(good.error());
   }
   if (end < choice_.names.size()) return {};
   const bool has_groups = choice_.all || !directories_.empty() || !patterns_.empty();
   auto found = has_groups ? read_all() : read_named();
   const Status fit = is_done_ && use_ != Use::list ? check_names() : Status{};
-  return fit.map([&] { return std::move(found); });
+  return fit.transform([&] { return std::move(found); });
 }
 
 Status ConflictSelection::choose_folders() {
   if (!searched_.empty()) return {};
   if (use_ == Use::one && (choice_.all || choice_.names.size() != 1))
     return fail(Error::Code::invalid, "name one conflict");
-  return folders_.named(choice_.folder).map([this](const LocalFolder*) {
+  return folders_.named(choice_.folder).transform([this](const LocalFolder*) {
     for (const auto& folder : folders_.all()) {
       if (choice_.folder.empty() || folder->home.name == choice_.folder)
         searched_.push_back(folder->id());
@@ -62,7 +62,7 @@ Result<std::vector<Target>> ConflictSelection::targets_of(const std::string& pat
     auto target =
         paths.pin(folder, path, use_ == Use::one ? Takes::path : Takes::path_or_wildcards);
     if (!target && target.error().code == Error::Code::invalid)
-      return tl::unexpected(target.error());
+      return std::unexpected(target.error());
     if (!target) continue;
     if (!target->pattern.empty() && first != folder && folders_.id_of(first) && !first.empty())
       continue;  // "media/*.jpg" is about the folder of that name
@@ -77,7 +77,7 @@ Status ConflictSelection::resolve(std::size_t name) {
   const auto by_id = id.empty() ? std::vector<ConflictKey>{} : ids_.find(id, searched_);
   if (!path.empty() && (by_id.empty() || id.size() < kConflictIdDigits)) {
     const auto targets = targets_of(path);
-    if (!targets) return tl::unexpected(targets.error());
+    if (!targets) return std::unexpected(targets.error());
     for (const Target& target : *targets) {
       if (!target.pattern.empty() || path.ends_with('/')) continue;
       for (const Conflict& each :
@@ -87,7 +87,7 @@ Status ConflictSelection::resolve(std::size_t name) {
     if (!matches_[name].folders.empty()) return {};
     for (const Target& target : *targets) {
       const auto added = add_group(target, name);
-      if (!added) return tl::unexpected(added.error());
+      if (!added) return std::unexpected(added.error());
       matches_[name].is_path |= *added;
     }
     // A name such as "d" or "2026" must not select the conflict of another file by chance.

@@ -72,7 +72,7 @@ void HistoryCommands::list(const DeletedRequest& request, ControlAnswer answer) 
       CommandPaths(driver_, folders_, CommandPaths::Aliases::any)
           .pin_everywhere(request.folder, request.pattern.empty() ? "." : request.pattern,
                           CommandPaths::Takes::pattern);
-  if (!targets) return answer(tl::unexpected(targets.error()));
+  if (!targets) return answer(std::unexpected(targets.error()));
   if (request.since.ms > current_time().wall_ms)
     return answer(fail(Error::Code::invalid, "--since is in the future; give the date too"));
   if (request.after.size() > limits::history_position_bytes)

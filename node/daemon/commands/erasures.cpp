@@ -169,7 +169,7 @@ Status check_way_to_root(const CommandPaths& paths, const PurgeRequest& request,
   const std::string way = is_at_top ? request.path.substr(0, stars) : request.path;
   const auto reached = is_at_top && is_absolute_path(way) ? paths.pin(request.folder, way) : target;
   if (reached && is_trusted(*reached)) return {};
-  return tl::unexpected(whole_folder_refusal(way, *target.folder));
+  return std::unexpected(whole_folder_refusal(way, *target.folder));
 }
 
 }  // namespace
@@ -190,11 +190,11 @@ Result<PurgeTarget> Erasures::target_of(const PurgeRequest& request) const {
   const bool has_stars = request.path.find('*') != std::string::npos;
   const auto all = paths_.pin_everywhere(request.folder, request.path,
                                          has_stars ? Takes::path_or_wildcards : Takes::path);
-  if (!all) return tl::unexpected(all.error());
+  if (!all) return std::unexpected(all.error());
   const Target& target = all->front();
   const LocalFolder& folder = *target.folder;
   if (const Status trusted = check_way_to_root(paths_, request, target); !trusted)
-    return tl::unexpected(trusted.error());
+    return std::unexpected(trusted.error());
   if (!target.pattern.empty() && all->size() > 1)
     return fail(
         Error::Code::invalid,
@@ -218,7 +218,7 @@ Result<PurgeTarget> Erasures::target_of(const PurgeRequest& request) const {
 
 Result<std::uint64_t> Erasures::start(const PurgeRequest& request) {
   const auto target = target_of(request);
-  if (!target) return tl::unexpected(target.error());
+  if (!target) return std::unexpected(target.error());
   if (!driver_.problem().empty()) return fail(Error::Code::refused, driver_.problem());
   if (jobs_.size() >= kMaxPurgeJobs) {
     const auto idle = std::ranges::find_if(jobs_, [](const auto& each) {
@@ -253,7 +253,7 @@ Result<std::uint64_t> Erasures::start(const PurgeRequest& request) {
 
 void Erasures::purge(const PurgeRequest& request, ControlAnswer answer) {
   const auto id = request.run == 0 ? start(request) : request.run;
-  if (!id) return answer(tl::unexpected(id.error()));
+  if (!id) return answer(std::unexpected(id.error()));
   const auto found = jobs_.find(*id);
   if (found == jobs_.end() || found->second.answer)
     return answer(
@@ -362,9 +362,9 @@ Result<ControlReply> Erasures::reply_of(std::uint64_t id, const Job& job) const 
         fmt::format("this server knows no {} in the folder {}, and no connected "
                     "server has old versions of it",
                     target.pattern.empty() ? target.path : target.pattern, reply.folder)};
-    return tl::unexpected(paths_.with_hint(miss, job.request.folder, job.request.path));
+    return std::unexpected(paths_.with_hint(miss, job.request.folder, job.request.path));
   }
-  if (run.error()) return tl::unexpected(*run.error());
+  if (run.error()) return std::unexpected(*run.error());
   std::tie(reply.count, reply.total) = run.progress();
   if (reply.phase == PurgePhase::planned || reply.phase == PurgePhase::over)
     add_purge_plan(run.selection(), reply);

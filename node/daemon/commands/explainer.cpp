@@ -26,7 +26,7 @@ Explainer::Explainer(const Home& home, ReplicaDriver& driver, const Members& mem
 void Explainer::handle(const ExplainRequest& request, ControlAnswer answer) {
   const CommandPaths paths(driver_, folders_);
   const auto place = paths.locate_entry(request.folder, request.path);
-  if (!place) return answer(tl::unexpected(place.error()));
+  if (!place) return answer(std::unexpected(place.error()));
   const std::string hint = paths.is_known(*place) ? "" : paths.suggestion_for(request.path);
   explain(place->folder->id(), place->path, kExplainTimeout, [answer, hint](ExplainReply reply) {
     if (!hint.empty()) reply.notes.push_back(hint);

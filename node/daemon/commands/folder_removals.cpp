@@ -8,7 +8,7 @@ namespace syncline {
 
 constexpr std::chrono::seconds kRemovalConfirmationTimeout{10};
 
-static tl::unexpected<Error> removal_refusal(const std::string& name, const std::string& why) {
+static std::unexpected<Error> removal_refusal(const std::string& name, const std::string& why) {
   return fail(Error::Code::refused,
               fmt::format("{} was not removed, because some of its files may exist only on this "
                           "server: {}; see `syncline status` and try again, or add --force",
@@ -18,7 +18,7 @@ static tl::unexpected<Error> removal_refusal(const std::string& name, const std:
 // The index remembers every folder that was removed, so removing one that was never here is enough.
 Result<ControlReply> FolderRemovals::decline(const std::string& name, const Error& unknown) {
   const FolderId id = folders_.latest_generation(name).id;
-  if (!folders_.has_record(id) || folders_.find(id)) return tl::unexpected(unknown);
+  if (!folders_.has_record(id) || folders_.find(id)) return std::unexpected(unknown);
   folders_.decline(id);
   return FolderReply{name, "", false};
 }
@@ -55,7 +55,7 @@ void FolderRemovals::poll() {
   Waiting ended = *std::exchange(waiting_, std::nullopt);
   driver_.replica().end_wait(ended.wait);
   const auto folder = folders_.named(ended.name);
-  if (!folder) return ended.answer(tl::unexpected(folder.error()));
+  if (!folder) return ended.answer(std::unexpected(folder.error()));
   if (const Status copied = check_copy(**folder, view); !copied)
     return ended.answer(removal_refusal(ended.name, copied.error().message));
   folders_.remove({ended.name}, std::move(ended.answer));

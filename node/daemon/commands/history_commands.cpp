@@ -6,7 +6,7 @@ namespace syncline {
 
 void HistoryCommands::list(const HistoryRequest& request, ControlAnswer answer) {
   const auto place = CommandPaths(driver_, folders_).locate(request.folder, request.path);
-  if (!place) return answer(tl::unexpected(place.error()));
+  if (!place) return answer(std::unexpected(place.error()));
   if (place->path.empty())
     return answer(fail(Error::Code::invalid,
                        "name a path in the folder; for the whole folder, see: syncline deleted " +
@@ -17,7 +17,7 @@ void HistoryCommands::list(const HistoryRequest& request, ControlAnswer answer) 
 
 void HistoryCommands::start(const HistoryOrder& order, ReplyOf reply_of, ControlAnswer answer) {
   const auto run = driver_.replica().start_history(order, current_time());
-  if (!run) return answer(tl::unexpected(run.error()));
+  if (!run) return answer(std::unexpected(run.error()));
   clients_.push_back({*run, std::move(reply_of), std::move(answer)});
   driver_.post(Tick{});
 }
@@ -56,7 +56,7 @@ void HistoryCommands::poll() {
     else if (!view->over)
       clients_.push_back(std::move(client));
     else if (view->error)
-      client.answer(tl::unexpected(*view->error));
+      client.answer(std::unexpected(*view->error));
     else
       client.answer(client.reply_of(*view));
   }

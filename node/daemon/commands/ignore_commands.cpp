@@ -126,11 +126,11 @@ Result<std::vector<Folders::Location>> places_to_check(const IgnoreCheckRequest&
   std::vector<Folders::Location> places;
   for (const std::string& name : names) {
     const auto place = paths.locate(name, request.path);
-    if (!place) return tl::unexpected(place.error());
+    if (!place) return std::unexpected(place.error());
     if (names.size() == 1 || place->folder->runner->open()) places.push_back(*place);
   }
   if (places.empty()) return fail(Error::Code::refused, "all folders are paused or stopped");
-  return check_follows_ignore_file(*places.front().folder).map([&] { return places; });
+  return check_follows_ignore_file(*places.front().folder).transform([&] { return places; });
 }
 
 // What a worker needs to decide one path.
@@ -153,7 +153,7 @@ struct IgnoreQuestion {
 
 Result<ControlReply> list_ignore_rules(const IgnoreListRequest& request, const Folders& folders) {
   const auto named = folders.named(request.folder);
-  if (!named) return tl::unexpected(named.error());
+  if (!named) return std::unexpected(named.error());
   IgnoreListReply reply;
   for (const auto& folder : folders.all()) {
     if (!folder->home.removing && (request.folder.empty() || folder.get() == *named))
@@ -166,10 +166,10 @@ void change_ignore_rules(const IgnoreEditRequest& request, const Folders& folder
                          ReplicaDriver& driver, WorkScheduler& scheduler, ControlAnswer answer) {
   auto named = folders.named_or_only(request.folder);
   if (!named && request.folder.empty()) named.error().message += "; add --folder NAME";
-  if (!named) return answer(tl::unexpected(named.error()));
+  if (!named) return answer(std::unexpected(named.error()));
   const LocalFolder& folder = **named;
   if (const Status may = check_may_edit_rules(folder, driver); !may)
-    return answer(tl::unexpected(may.error()));
+    return answer(std::unexpected(may.error()));
   const auto open = folder.runner->open();
   const auto edit = [open, path = folder.path(), request] {
     return open->fs->check_root().and_then(
@@ -179,7 +179,7 @@ void change_ignore_rules(const IgnoreEditRequest& request, const Folders& folder
   const auto finish = [&folders, &driver, &scheduler, open, id = folder.id(),
                        name = folder.home.name, counts,
                        answer = std::move(answer)](Result<EditedRules> edited) {
-    if (!edited) return answer(tl::unexpected(edited.error()));
+    if (!edited) return answer(std::unexpected(edited.error()));
     edited->reply.folder = name;
     if (FolderRunner* runner = folders.runner(id); runner && runner->open() == open)
       runner->adopt_ignore_rules(edited->rules);
@@ -194,7 +194,7 @@ void change_ignore_rules(const IgnoreEditRequest& request, const Folders& folder
 void check_ignored_path(const IgnoreCheckRequest& request, const Folders& folders,
                         ReplicaDriver& driver, WorkScheduler& scheduler, ControlAnswer answer) {
   const auto places = places_to_check(request, folders, driver);
-  if (!places) return answer(tl::unexpected(places.error()));
+  if (!places) return answer(std::unexpected(places.error()));
   std::vector<IgnoreQuestion> questions;
   for (const auto& [folder, path] : *places) {
     questions.push_back(

@@ -88,7 +88,7 @@ template <class Work, class Then>
 void LossSurvey::on_worker(Work work, Then then) {
   scheduler_.run("", Priority::bulk, std::move(work),
                  [self = shared_from_this(), then](const Status& done) {
-                   if (!done) return self->answer_(tl::unexpected(done.error()));
+                   if (!done) return self->answer_(std::unexpected(done.error()));
                    then();
                  });
 }
@@ -198,7 +198,7 @@ void LossSurvey::count(PreviewGroup& group, const std::string& path, std::uint64
 Status LossSurvey::make_copy(const Copy& copy) {
   if (!copy.contents.empty()) {
     const auto file = fs_->open(copy.path);
-    if (!file) return tl::unexpected(file.error());
+    if (!file) return std::unexpected(file.error());
     const auto hashed = (*file)->stat().and_then([&](const FileStat& stat) {
       return hash_untrusted(*fs_, **file, stat.fingerprint.size, *options_.key);
     });
@@ -209,7 +209,7 @@ Status LossSurvey::make_copy(const Copy& copy) {
     has_store_ = true;
     has_made_aside_ = aside_.create(*fs_).has_value();
   }
-  return aside_.copy(*fs_, copy.path, copy.path).map([this] { ++reply_.copies; });
+  return aside_.copy(*fs_, copy.path, copy.path).transform([this] { ++reply_.copies; });
 }
 
 void LossSurvey::finish() {
@@ -244,7 +244,7 @@ Result<Folders::Location> place_of(const LossesRequest& request, const Folders& 
                                    ReplicaDriver& driver) {
   if (!request.path.empty())
     return CommandPaths(driver, folders).locate(request.folder, request.path);
-  return folders.named_or_only(request.folder).map([](LocalFolder* folder) {
+  return folders.named_or_only(request.folder).transform([](LocalFolder* folder) {
     return Folders::Location{folder, ""};
   });
 }
@@ -254,10 +254,10 @@ Result<Folders::Location> place_of(const LossesRequest& request, const Folders& 
 void survey_losses(const LossesRequest& request, const Folders& folders, ReplicaDriver& driver,
                    WorkScheduler& scheduler, ControlAnswer answer) {
   const auto place = place_of(request, folders, driver);
-  if (!place) return answer(tl::unexpected(place.error()));
+  if (!place) return answer(std::unexpected(place.error()));
   const FolderRunner& runner = *place->folder->runner;
   Result<std::shared_ptr<FileSystem>> fs = folders.open_for_command(*place->folder, request.owner);
-  if (!fs && fs.error().code == Error::Code::refused) return answer(tl::unexpected(fs.error()));
+  if (!fs && fs.error().code == Error::Code::refused) return answer(std::unexpected(fs.error()));
   // The command itself explains what to do about a missing directory.
   if (!fs || !may_lose_files(request.command, *place->folder)) return answer(LossesReply{});
   const auto open = runner.open();

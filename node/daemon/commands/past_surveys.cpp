@@ -39,7 +39,7 @@ UsageEntry PastSurveys::entry_of(const UsageTally::Sum& sum, const LocalFolder& 
 
 void PastSurveys::usage(const UsageRequest& request, const Answer<UsageReply>& done) {
   const auto folders = chosen_folders(folders_, request.folder);
-  if (!folders) return done(tl::unexpected(folders.error()));
+  if (!folders) return done(std::unexpected(folders.error()));
   const auto reply = std::make_shared<UsageReply>();
   const auto tally = std::make_shared<UsageTally>(request.limit);
   const auto visit = [this, reply, tally](const HistoryTable& table, const HistoryRow& row) {

@@ -13,7 +13,7 @@ Result<std::uint64_t> Recoveries::start(const RewindRequest& asked) {
     return fail(Error::Code::full, "too many requests; try again");
   const RewindRequest request = planner_.interpret(asked);
   auto pinned = planner_.pin(request);
-  if (!pinned) return tl::unexpected(pinned.error());
+  if (!pinned) return std::unexpected(pinned.error());
   // IDs come from the clock, because a client may still ask for an ID from before a restart.
   last_run_ = std::max(last_run_ + 1, current_time().wall_ms);
   entries_[last_run_].recovery = std::make_unique<Recovery>(context_, request, *std::move(pinned));
@@ -22,7 +22,7 @@ Result<std::uint64_t> Recoveries::start(const RewindRequest& asked) {
 
 void Recoveries::rewind(const RewindRequest& request, ControlAnswer answer) {
   const auto run = request.run != 0 ? request.run : start(request);
-  if (!run) return answer(tl::unexpected(run.error()));
+  if (!run) return answer(std::unexpected(run.error()));
   const auto found = entries_.find(*run);
   if (found == entries_.end() || found->second.is_abandoned)
     return answer(fail(Error::Code::io, "Syncline no longer knows this request; see its log"));
@@ -47,7 +47,7 @@ bool Recoveries::serve(std::uint64_t run, Entry& entry) {
   auto reply = recovery.take_reply();
   if (reply) reply->run = run;
   const ControlAnswer answer = std::exchange(entry.answer, {});
-  answer(reply ? Result<ControlReply>(*std::move(reply)) : tl::unexpected(reply.error()));
+  answer(reply ? Result<ControlReply>(*std::move(reply)) : std::unexpected(reply.error()));
   entry.deadline = Clock::now() + kNextRecoveryRequestTimeout;
   return !recovery.is_over();
 }
@@ -67,7 +67,7 @@ void Recoveries::poll() {
 
 void Recoveries::approve(const ApproveRequest& request, ControlAnswer answer) {
   const auto alarm = planner_.find_alarm(request.folder, request.server, false);
-  if (!alarm) return answer(tl::unexpected(alarm.error()));
+  if (!alarm) return answer(std::unexpected(alarm.error()));
   Replica& replica = context_.driver.replica();
   const Members& members = context_.members;
   const MassChange& change = alarm->change;
@@ -92,7 +92,7 @@ void Recoveries::approve(const ApproveRequest& request, ControlAnswer answer) {
     return answer(std::move(reply));
   }
   if (const Status approved = replica.approve(alarm->folder, change.writer, now); !approved)
-    return answer(tl::unexpected(approved.error()));
+    return answer(std::unexpected(approved.error()));
   wait->add(alarm->folder);
   approvals_.push_back({std::move(wait), std::move(reply), std::move(answer)});
   context_.driver.post(Tick{});

@@ -14,13 +14,13 @@ constexpr std::chrono::seconds kFillTimeout{30};
 
 void Refiller::refill(const RefillRequest& request, ControlAnswer answer) {
   const auto folder = folders_.named_or_only(request.name);
-  if (!folder) return answer(tl::unexpected(folder.error()));
+  if (!folder) return answer(std::unexpected(folder.error()));
   if (request.run != 0 && request.run != run_.reply.run)
     return answer(fail(Error::Code::not_found,
                        "Syncline no longer knows this request; run the command again"));
   if (request.run == 0 && run_.phase == Phase::over) {
     if (const Status started = start(**folder); !started)
-      return answer(tl::unexpected(started.error()));
+      return answer(std::unexpected(started.error()));
   }
   if (run_.folder != (*folder)->id())
     return answer(fail(Error::Code::busy, "another folder is being refilled; try again later"));
@@ -44,7 +44,7 @@ Status Refiller::start(const LocalFolder& folder) {
   // The application may have replaced the folder by a symlink to any directory.
   if (const Status safe = check_writable_directory(folder.path()); !safe) return safe;
   if (const auto paused = folders_.pause({folder.home.name}); !paused)
-    return tl::unexpected(paused.error());
+    return std::unexpected(paused.error());
   const std::uint64_t id = std::max(run_.reply.run + 1, current_time().wall_ms);
   run_ = {.phase = Phase::closing, .folder = folder.id(), .reply = {.run = id}};
   return {};
@@ -59,7 +59,9 @@ void Refiller::poll() {
   } else if (run_.phase == Phase::filling) {
     check_filling();
   }
-  const auto reply = [this] { return run_.result.map([&] { return ControlReply(run_.reply); }); };
+  const auto reply = [this] {
+    return run_.result.transform([&] { return ControlReply(run_.reply); });
+  };
   clients_.answer(run_.phase == Phase::over, reply, run_.deadline);
 }
 
@@ -143,7 +145,7 @@ void Refiller::resume() {
   const Status marked = std::exchange(run_.tree, nullptr)->renew_marker(driver_.index());
   if (!marked) return stay_paused(marked.error());
   if (const auto resumed = folders_.resume({folders_.name_of(run_.folder)}); !resumed)
-    return end(tl::unexpected(resumed.error()));
+    return end(std::unexpected(resumed.error()));
   run_.phase = Phase::filling;
   run_.deadline = Clock::now() + kFillTimeout;
   driver_.post(Tick{});

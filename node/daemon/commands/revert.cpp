@@ -22,9 +22,9 @@ void revert_local_changes(const RevertRequest& request, const Folders& folders,
                           ReplicaDriver& driver, WorkScheduler& scheduler, ControlAnswer answer) {
   const auto whole = [](LocalFolder* folder) { return Target{folder, ""}; };
   const auto place = request.path.empty()
-                         ? folders.named_or_only(request.folder).map(whole)
+                         ? folders.named_or_only(request.folder).transform(whole)
                          : CommandPaths(driver, folders).pin(request.folder, request.path);
-  if (!place) return answer(tl::unexpected(place.error()));
+  if (!place) return answer(std::unexpected(place.error()));
   const FolderId id = place->folder->id();
   const auto revert = [&driver, id, path = place->path,
                        answer = std::move(answer)](std::uint64_t count) {
@@ -33,7 +33,7 @@ void revert_local_changes(const RevertRequest& request, const Folders& folders,
           fail(Error::Code::not_found, "nothing was changed here that could be reverted"));
     const Status begun = driver.replica().revert(id, path, current_time());
     driver.post(Tick{});
-    answer(begun.map([count] { return ControlReply(RevertReply{count}); }));
+    answer(begun.transform([count] { return ControlReply(RevertReply{count}); }));
   };
   const std::uint64_t in_folder = driver.index().counts(id).unpublished;
   if (place->path.empty() || in_folder == 0) return revert(in_folder);

@@ -23,7 +23,7 @@ void Verifier::verify(const VerifyRequest& request, ControlAnswer answer) {
   const bool running = runs_ > 0 && !run_.reply.done && !*run_.is_abandoned;
   if (request.run != 0 && request.run != runs_)
     return answer(fail(Error::Code::not_found, "that run has ended; run `syncline verify` again"));
-  if (const auto f = folders_.named(request.folder); !f) return answer(tl::unexpected(f.error()));
+  if (const auto f = folders_.named(request.folder); !f) return answer(std::unexpected(f.error()));
   if (request.run == 0 && running &&
       (run_.reply.repair != request.repair || run_.only_folder != request.folder))
     return answer(fail(Error::Code::busy,
@@ -214,7 +214,7 @@ static Result<bool> copy_damaged(FileSystem& fs, const SetAside& aside, const st
     return false;
   const Status copied = aside.copy(fs, from, as);
   if (!copied && copied.error().code == Error::Code::exists) return false;
-  return copied.map([] { return true; });
+  return copied.transform([] { return true; });
 }
 
 // The group commit that makes a repair durable syncs the copy too.

@@ -51,7 +51,7 @@ void MemberDriver::save(const std::string& name, std::string text) {
 
 void MemberDriver::evict(const EvictRequest& request, ControlAnswer answer) {
   const auto reply = plan_eviction(request.node, WallTime{current_time().wall_ms});
-  if (!reply) return answer(tl::unexpected(reply.error()));
+  if (!reply) return answer(std::unexpected(reply.error()));
   handle(Evict{reply->id});
   driver_.defer([this, reply = *reply, answer] {
     if (const std::string& why = driver_.problem(); !why.empty())

@@ -21,9 +21,9 @@ Now current_time() {
 
 Status ReplicaDriver::open_index(const KvOptions& options) {
   auto kv = open_lmdb_kv(options);
-  if (!kv) return tl::unexpected(kv.error());
+  if (!kv) return std::unexpected(kv.error());
   auto index = Index::open(**kv);
-  if (!index) return tl::unexpected(index.error());
+  if (!index) return std::unexpected(index.error());
   kv_ = std::move(*kv);
   index_ = std::move(*index);
   return {};
@@ -58,7 +58,7 @@ Status ReplicaDriver::open(const Home& home, const KvOptions& options) {
   Status opened = open_index(options);
   if (!opened && opened.error().code == Error::Code::invalid) {
     const auto name = set_aside(options.directory);
-    if (!name) return tl::unexpected(name.error());
+    if (!name) return std::unexpected(name.error());
     spdlog::warn("{}; the index was moved to {} and is rebuilt from the folder and other servers",
                  opened.error().message, *name);
     opened = open_index(options);
@@ -103,11 +103,11 @@ Result<std::vector<Effect>> ReplicaDriver::commit() {
     return std::exchange(effects_, {});
   }
   const Error& why = batch.error();
-  if (why.code == Error::Code::busy) return tl::unexpected(why);
+  if (why.code == Error::Code::busy) return std::unexpected(why);
   if (problem_.empty() && why.code != Error::Code::invalid)
     spdlog::error("{}; syncing pauses until the index can be written", why.message);
   problem_ = why.code == Error::Code::full ? kNoSpaceForIndex : why.message;
-  return tl::unexpected(why);
+  return std::unexpected(why);
 }
 
 }  // namespace syncline

@@ -10,7 +10,7 @@ inline Result<std::vector<FolderId>> chosen_folders(const Folders& folders,
   std::vector<FolderId> ids;
   if (!name.empty()) {
     const auto folder = folders.named(name);
-    if (!folder) return tl::unexpected(folder.error());
+    if (!folder) return std::unexpected(folder.error());
     ids.push_back((*folder)->id());
     return ids;
   }

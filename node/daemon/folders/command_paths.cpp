@@ -71,7 +71,7 @@ Result<Folders::Location> CommandPaths::locate_absolute(const std::string& name,
       continue;
     if (aliases_ == Aliases::any || is_trusted_alias(directory, *f))
       return Folders::Location{f.get(), ""};
-    return tl::unexpected(whole_folder_refusal(path, *f));
+    return std::unexpected(whole_folder_refusal(path, *f));
   }
   return inside;
 }
@@ -79,7 +79,7 @@ Result<Folders::Location> CommandPaths::locate_absolute(const std::string& name,
 Result<Folders::Location> CommandPaths::locate_relative(const std::string& name,
                                                         const std::string& path) const {
   if (path != "." && path != "./") return folders_.locate(name, path);
-  return folders_.named(name).map([](LocalFolder* f) { return Folders::Location{f, ""}; });
+  return folders_.named(name).transform([](LocalFolder* f) { return Folders::Location{f, ""}; });
 }
 
 Result<Folders::Location> CommandPaths::locate_with_slash(const std::string& name,
@@ -97,11 +97,11 @@ Result<Folders::Location> CommandPaths::locate_with_slash(const std::string& nam
 Result<Folders::Location> CommandPaths::locate(const std::string& name,
                                                const std::string& given) const {
   const auto hinted = [&](Error miss) { return with_hint(std::move(miss), name, given); };
-  if (given.starts_with('/')) return locate_with_slash(name, given).map_error(hinted);
-  if (is_absolute_path(given)) return locate_absolute(name, given).map_error(hinted);
+  if (given.starts_with('/')) return locate_with_slash(name, given).transform_error(hinted);
+  if (is_absolute_path(given)) return locate_absolute(name, given).transform_error(hinted);
   const std::string path = with_slashes(given), first = path.substr(0, path.find('/'));
   const auto relative = locate_relative(name, path);
-  if (!relative && folders_.id_of(name)) return relative.map_error(hinted);
+  if (!relative && folders_.id_of(name)) return relative.transform_error(hinted);
   if (!relative || !folders_.id_of(first) || (!name.empty() && first != name)) return relative;
   const auto named = locate_relative(first, '.' + path.substr(first.size()));
   if (!is_known({relative->folder, first})) return named;
@@ -177,7 +177,7 @@ Result<Target> CommandPaths::as_pattern(Target target, const std::string& given)
 Result<Target> CommandPaths::pin(const std::string& name, const std::string& given,
                                  Takes takes) const {
   const auto place = locate(name, given);
-  if (!place) return tl::unexpected(place.error());
+  if (!place) return std::unexpected(place.error());
   Target target{place->folder, place->path};
   if (target.path.empty()) target.reach = reach_of_root(name, given, *target.folder);
   const bool has_wildcards = target.path.find_first_of(kPathWildcards) != target.path.npos;
@@ -189,7 +189,7 @@ Result<Target> CommandPaths::pin(const std::string& name, const std::string& giv
       target.path.find_first_not_of('*') == target.path.npos) {
     const std::string directory = given.substr(0, given.rfind(target.path));
     const auto above = locate_absolute(name, directory);
-    if (!above && directory != "/") return tl::unexpected(above.error());
+    if (!above && directory != "/") return std::unexpected(above.error());
   }
   return as_pattern(std::move(target), given);
 }
@@ -217,7 +217,7 @@ Result<std::vector<Target>> CommandPaths::pin_everywhere(const std::string& name
       if (auto target = pin(f->home.name, given, takes)) targets.push_back(*std::move(target));
     }
   }
-  if (targets.empty()) return tl::unexpected(first.error());
+  if (targets.empty()) return std::unexpected(first.error());
   return targets;
 }
 
@@ -229,9 +229,8 @@ std::string CommandPaths::known_form_of(LocalFolder* folder, const std::string& 
     const std::size_t end = std::min(path.find('/', first), path.size());
     if (!known.empty()) known += '/';
     const auto forms = unicode_forms_of(path.substr(first, end - first));
-    const auto form = std::ranges::find_if(forms, [&](const std::string& each) {
-      return is_known({folder, known + each});
-    });
+    const auto form = std::ranges::find_if(
+        forms, [&](const std::string& each) { return is_known({folder, known + each}); });
     if (form == forms.end()) return {};
     known += *form;
     first = end + 1;
@@ -291,7 +290,7 @@ std::vector<std::string> CommandPaths::folders_knowing(const std::string& name,
 Result<ControlReply> CommandPaths::describe(const LocateRequest& request) const {
   static constexpr std::array kReaches{"below", "named", "current_directory", "symlink", "implied"};
   const auto target = pin(request.folder, request.path);
-  if (!target) return tl::unexpected(target.error());
+  if (!target) return std::unexpected(target.error());
   const bool is_miss = !is_known({target->folder, target->path});
   return LocateReply{target->folder->home.name,
                      target->folder->path(),

@@ -166,7 +166,7 @@ static std::string location_of(const LocalFolder& folder) {
 
 Result<Folders::Location> Folders::locate(const std::string& name, const std::string& given) const {
   const auto found = named(name);
-  if (!found) return tl::unexpected(found.error());
+  if (!found) return std::unexpected(found.error());
   Location place{*found, with_slashes(given)};
   std::string& path = place.path;
   while (path.ends_with('/')) path.pop_back();
@@ -281,7 +281,7 @@ LocalFolder& Folders::open_folder(HomeFolder home) {
   };
   options.adopt_directory = [this, &f] {
     return open_for_command(f).and_then([&](const std::shared_ptr<FileSystem>& fs) {
-      return record_directory(home_.path, f.id(), *fs).map([&] { return fs; });
+      return record_directory(home_.path, f.id(), *fs).transform([&] { return fs; });
     });
   };
   options.check_path = [path = f.path()] { return check_writable_directory(path); };
@@ -324,7 +324,7 @@ Result<HomeFolder> Folders::validate(const FolderAddRequest& request,
   std::vector<HomeFolder> others;
   for (const auto& f : folders_) others.push_back(f->home);
   const auto path = usable_folder(request.path, home_.path, others);
-  if (!path) return tl::unexpected(path.error());
+  if (!path) return std::unexpected(path.error());
   HomeFolder add;
   add.name = request.name.empty() ? path->substr(path->rfind('/') + 1) : request.name;
   if (!valid_folder_name(add.name))
@@ -336,7 +336,7 @@ Result<HomeFolder> Folders::validate(const FolderAddRequest& request,
     return fail(Error::Code::exists, same->settings.path + " is already named " + add.name +
                                          "; choose another name with --name");
   const auto chosen = choose(add.name);
-  if (!chosen) return tl::unexpected(chosen.error());
+  if (!chosen) return std::unexpected(chosen.error());
   add.id = chosen->id;
   const auto taken = std::ranges::find(others, add.id, &HomeFolder::id);
   if (taken != others.end())
@@ -346,7 +346,7 @@ Result<HomeFolder> Folders::validate(const FolderAddRequest& request,
     return fail(Error::Code::full,
                 "too many folders; remove one with: syncline folder remove NAME");
   const auto settings = read_folder_settings(home_.path, add.name);
-  if (!settings) return tl::unexpected(settings.error());
+  if (!settings) return std::unexpected(settings.error());
   const auto mode = request.mode.empty() ? settings->mode : mode_named(request.mode);
   const auto durability =
       request.durability.empty() ? settings->durability : durability_named(request.durability);
@@ -358,7 +358,7 @@ Result<HomeFolder> Folders::validate(const FolderAddRequest& request,
   add.settings.mode = *mode;
   return open_file_system(add.settings.path)
       .and_then([&](const auto& files) { return check_new_directory(*files, request.owner); })
-      .map([&] { return add; });
+      .transform([&] { return add; });
 }
 
 // Makes sure that the index has no file of the folder on the disk. It knows the cluster's paths
@@ -375,22 +375,22 @@ Result<ControlReply> Folders::add(const FolderAddRequest& request, const ChooseG
                                   const std::function<void()>& before_start) {
   NewFolder directory;
   if (const Status made = directory.create(request.path); !made)
-    return tl::unexpected(made.error());
+    return std::unexpected(made.error());
   ClusterFolder known;
   auto add = validate(request, [&](const std::string& name) {
-    return choose(name).map([&](const ClusterFolder& chosen) { return known = chosen; });
+    return choose(name).transform([&](const ClusterFolder& chosen) { return known = chosen; });
   });
-  if (!add) return tl::unexpected(add.error());
+  if (!add) return std::unexpected(add.error());
   if (const Status good = check_writable_directory(add->settings.path); !good)
-    return tl::unexpected(good.error());
+    return std::unexpected(good.error());
   auto files = open_file_system(add->settings.path);
-  if (!files) return tl::unexpected(files.error());
+  if (!files) return std::unexpected(files.error());
   // The site may have swapped the directory since validate().
   if (const Status good = check_new_directory(**files, request.owner).and_then([&] {
         return record_directory(home_.path, add->id, **files, Recording::anew);
       });
       !good)
-    return tl::unexpected(good.error());
+    return std::unexpected(good.error());
   if (const Status marked = create_marker(**files, {home_.cluster.cluster, add->id}); !marked)
     return fail(marked.error().code,
                 fmt::format("folder {}: {}", add->settings.path, marked.error().message));
@@ -405,7 +405,7 @@ Result<ControlReply> Folders::add(const FolderAddRequest& request, const ChooseG
   // generation.
   const Status saved = save(&*add).and_then(
       [&] { return write_folder_settings(home_.path, add->name, add->settings); });
-  if (!saved) return tl::unexpected(saved.error());
+  if (!saved) return std::unexpected(saved.error());
   // Without this, a directory that is also new to the cluster would be root's on every server.
   const HomeFolder model = directory.is_new() ? folders_.front()->home : *add;
   directory.keep();
@@ -434,14 +434,14 @@ Result<LocalFolder*> Folders::set_paused(const std::string& name, bool paused) {
   const bool before = std::exchange((*f)->home.paused, paused);
   if (const Status saved = save(); !saved) {
     (*f)->home.paused = before;
-    return tl::unexpected(saved.error());
+    return std::unexpected(saved.error());
   }
   return f;
 }
 
 Result<ControlReply> Folders::pause(const FolderPauseRequest& request) {
   const auto f = set_paused(request.name, true);
-  if (!f) return tl::unexpected(f.error());
+  if (!f) return std::unexpected(f.error());
   (*f)->runner->pause();
   return FolderReply{(*f)->home.name, (*f)->path(), false};
 }
@@ -460,7 +460,7 @@ static Status settle_resume(Index& index, FileSystem& fs, const FolderRunner& ru
     return fail(Error::Code::refused,
                 "its marker file is missing, and the index does not recognize its files; mount its "
                 "file system, or add --restored if this is a new disk or a backup");
-  if (!origin) return tl::unexpected(origin.error());
+  if (!origin) return std::unexpected(origin.error());
   if (request.accept_deletions &&
       (origin == TreeOrigin::unverified || origin == TreeOrigin::copied))
     return settle(WhoIsRight::folder);
@@ -476,7 +476,7 @@ Status Folders::prepare_resume(const LocalFolder& folder, const FolderResumeRequ
   // By itself, --owner is about the open directory, and must not admit one that the site swaps in.
   const bool is_about_files = request.refill || request.accept_deletions;
   const auto fs = open_for_command(folder, is_about_files ? request.owner : "");
-  if (!fs && fs.error().code == Error::Code::refused) return tl::unexpected(fs.error());
+  if (!fs && fs.error().code == Error::Code::refused) return std::unexpected(fs.error());
   if (!fs) return fail(Error::Code::refused, fs.error().message + ": mount it or put it back");
   return settle_resume(driver_.index(), **fs, *folder.runner, request).and_then([&] {
     return record_directory(home_.path, folder.id(), **fs);
@@ -485,10 +485,10 @@ Status Folders::prepare_resume(const LocalFolder& folder, const FolderResumeRequ
 
 Result<ControlReply> Folders::resume(const FolderResumeRequest& request) {
   const auto f = named_or_only(request.name);
-  if (!f) return tl::unexpected(f.error());
+  if (!f) return std::unexpected(f.error());
   FolderRunner& runner = *(*f)->runner;
   if (!request.history_from.empty()) {
-    return (*f)->lost_store->copy_from(request.history_from).map([&] {
+    return (*f)->lost_store->copy_from(request.history_from).transform([&] {
       return ControlReply(FolderReply{(*f)->home.name, (*f)->path(), false,
                                       "The old versions are now being copied. Keep that directory "
                                       "until `syncline status` no longer mentions them."});
@@ -496,7 +496,7 @@ Result<ControlReply> Folders::resume(const FolderResumeRequest& request) {
   }
   if (request.owner == "root" && !request.refill && !request.accept_deletions &&
       runner.stopped().empty() && runner.open()) {
-    return confirm_roots_folder(home_.path, (*f)->id(), *runner.open()->fs).map([&] {
+    return confirm_roots_folder(home_.path, (*f)->id(), *runner.open()->fs).transform([&] {
       runner.rescan();
       return ControlReply(FolderReply{(*f)->home.name, (*f)->path(), false});
     });
@@ -525,7 +525,7 @@ Result<ControlReply> Folders::resume(const FolderResumeRequest& request) {
     }
   }
   if (const auto saved = set_paused(request.name, false); !saved)
-    return tl::unexpected(saved.error());
+    return std::unexpected(saved.error());
   runner.resume(request.accept_deletions && prepared);
   if (!prepared) return refusal(prepared.error());
   constexpr const char* kRefilling =
@@ -539,7 +539,7 @@ Result<ControlReply> Folders::resume(const FolderResumeRequest& request) {
 
 void Folders::remove(const FolderRemoveRequest& request, ControlAnswer answer) {
   const auto found = named(request.name);
-  if (!found) return answer(tl::unexpected(found.error()));
+  if (!found) return answer(std::unexpected(found.error()));
   LocalFolder& f = **found;
   if (!has_several())
     return answer(fail(Error::Code::refused,
@@ -548,7 +548,7 @@ void Folders::remove(const FolderRemoveRequest& request, ControlAnswer answer) {
   f.home.removing = true;
   if (const Status saved = save(); !saved) {
     f.home.removing = false;
-    return answer(tl::unexpected(saved.error()));
+    return answer(std::unexpected(saved.error()));
   }
   std::ranges::stable_partition(folders_, [](const auto& each) { return !each->home.removing; });
   {
@@ -597,7 +597,7 @@ void Folders::continue_removal() {
   const Status saved =
       write_folder_settings(home_.path, reply.name, {}).and_then([this] { return save(); });
   if (!saved) spdlog::error("{}", saved.error().message);
-  if (answer) answer(saved.map([&] { return ControlReply(reply); }));
+  if (answer) answer(saved.transform([&] { return ControlReply(reply); }));
 }
 
 // Does ahead of time, one page a turn, what add() would have to do in one step.

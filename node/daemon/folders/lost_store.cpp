@@ -53,7 +53,7 @@ std::vector<Content> sample_history(const HistoryTable& table, std::uint64_t sin
 
 Result<std::shared_ptr<FileSystem>> open_former_store(const std::string& path) {
   auto store = open_file_system(path);
-  if (!store) return tl::unexpected(store.error());
+  if (!store) return std::unexpected(store.error());
   if (!(*store)->stat("history"))
     return fail(Error::Code::not_found,
                 printable(path) + " has no directory `history`; name the directory above that one");
@@ -94,7 +94,7 @@ Status carry_over(const FormerStores& stores, const OpenFolder& open,
       return fail(Error::Code::full, "the disk is nearly full");
     for (const auto& store : stores) {
       const auto has = history.carry_over(*store, content.hash, content.size);
-      if (!has) return tl::unexpected(has.error());
+      if (!has) return std::unexpected(has.error());
       if (*has) break;
     }
   }
@@ -129,7 +129,7 @@ Status LostStore::copy_from(const std::string& former) {
   if (!folder_.open() || !folder_.stopped().empty())
     return fail(Error::Code::refused,
                 "the folder is not being synced; resume it without --history-from first");
-  if (const auto store = open_former_store(former); !store) return tl::unexpected(store.error());
+  if (const auto store = open_former_store(former); !store) return std::unexpected(store.error());
   since_ms_ = 0;
   Writer out;
   out.varint(since_ms_);

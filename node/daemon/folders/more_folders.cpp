@@ -24,7 +24,7 @@ static Status add_if_missing(Folders& folders, const std::string& path,
   // No peer has reported yet, so the node cannot tell whether the folder is retired.
   const auto latest = [&](const std::string& name) { return folders.latest_generation(name); };
   const auto added = folders.add(request, latest, before_start);
-  return added ? Status{} : tl::unexpected(added.error());
+  return added ? Status{} : std::unexpected(added.error());
 }
 
 Status add_more_folders(Folders& folders, const std::function<void()>& before_start) {

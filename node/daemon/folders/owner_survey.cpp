@@ -51,7 +51,7 @@ static Result<std::optional<Remedy>> find_access_remedy(const Ownership& ownersh
       ownership.role == Ownership::Role::group ? traits.owners != Owners::off : traits.acls;
   if (!is_set) return std::nullopt;
   const auto id = usable_account_id(ownership.name, ownership.is_group());
-  if (!id) return tl::unexpected(id.error());
+  if (!id) return std::unexpected(id.error());
   return Remedy{*id ? Remedy::Kind::possible : Remedy::Kind::needs_account};
 }
 
@@ -62,7 +62,7 @@ Result<std::optional<Remedy>> find_remedy(const Ownership& ownership, const Disk
   if (!can_set && (traits.named_owners == Owners::off || ownership.id != traits.own_uid))
     return std::nullopt;
   const auto uid = usable_account_id(ownership.name, false);
-  if (!uid) return tl::unexpected(uid.error());
+  if (!uid) return std::unexpected(uid.error());
   if (*uid == ownership.id) return std::nullopt;
   if (!*uid) return Remedy{Remedy::Kind::needs_account};
   return Remedy{can_set ? Remedy::Kind::possible : Remedy::Kind::needs_root, **uid,

@@ -74,7 +74,7 @@ void Hook::call(const NodeEvent& event) {
   timed_out_ = false;
   auto child = ChildProcess::start(loop_, hook_call(config_, event, self_, folders_),
                                    [this](Status s, std::string errors) { on_ended(s, errors); });
-  if (!child) return on_ended(tl::unexpected(child.error()));
+  if (!child) return on_ended(std::unexpected(child.error()));
   child_ = std::move(*child);
   alarm_.set(Clock::now() + std::chrono::seconds(config_.timeout_seconds));
 }

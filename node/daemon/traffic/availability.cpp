@@ -131,7 +131,7 @@ Result<ControlReply> Availability::ready(const ReadyRequest& asked) const {
   if (request.folders.empty()) request = asked;
   for (const std::string& name : request.folders) {
     if (name.empty()) return fail(Error::Code::not_found, "the name of a folder is missing");
-    if (const auto folder = folders_.named(name); !folder) return tl::unexpected(folder.error());
+    if (const auto folder = folders_.named(name); !folder) return std::unexpected(folder.error());
   }
   return judge(request);
 }
@@ -159,7 +159,7 @@ bool Availability::has_balancer() const {
 
 void Availability::drain(const DrainRequest& request, ControlAnswer answer) {
   if (const Status s = driver_.replica().drain(current_time()); !s)
-    return answer(tl::unexpected(s.error()));
+    return answer(std::unexpected(s.error()));
   drains_.add(std::move(answer), request.timeout_ms);
   driver_.post(Tick{});
 }
@@ -176,7 +176,7 @@ void Availability::leave(const LeaveRequest& request, ControlAnswer answer) {
     return answer(fail(Error::Code::refused,
                        "this server is no longer in the cluster; run the command on another one"));
   if (const Status s = driver_.replica().drain(current_time(), true); !s)
-    return answer(tl::unexpected(s.error()));
+    return answer(std::unexpected(s.error()));
   leave_promise_ = request.abandons_changes ? Promise::leave : Promise::hand_over;
   leaves_.add(std::move(answer), request.timeout_ms);
   driver_.post(Tick{});
@@ -196,7 +196,7 @@ bool Availability::is_drained() const {
 }
 
 Status Availability::check_promise(Promise promise) const {
-  return check_published(folders_, driver_, promise).map_error([](Error error) {
+  return check_published(folders_, driver_, promise).transform_error([](Error error) {
     error.message +=
         "; fix, move or ignore them (see `syncline status`) and try again; this server is out of "
         "service until you run `syncline resume`";

@@ -47,19 +47,18 @@ Result<ClientRequests::Place> ClientRequests::place_of(const WaitRequest& reques
     const CommandPaths paths(driver_, folders_, CommandPaths::Aliases::any);
     const auto place = request.typed ? paths.locate(request.folder, request.path)
                                      : paths.locate_literal(request.folder, request.path);
-    return place.map([](const Folders::Location& found) {
-      return Place{found.folder->id(), found.path};
-    });
+    return place.transform(
+        [](const Folders::Location& found) { return Place{found.folder->id(), found.path}; });
   }
   if (request.folder.empty()) return Place{};
-  return folders_.named(request.folder).map([](const LocalFolder* f) {
+  return folders_.named(request.folder).transform([](const LocalFolder* f) {
     return Place{f->id(), ""};
   });
 }
 
 void ClientRequests::wait(const WaitRequest& request, ControlAnswer answer) {
   const auto place = place_of(request);
-  if (!place) return answer(tl::unexpected(place.error()));
+  if (!place) return answer(std::unexpected(place.error()));
   if (tickets_.use_count() > kMaxPendingWaits)
     return answer(fail(Error::Code::busy, "too many waits at once; try again"));
   const auto deadline = Clock::now() + std::chrono::milliseconds(request.timeout_ms);
@@ -110,7 +109,7 @@ void ClientRequests::on_path_read(const Place& place, Waits waits, bool conclusi
       if (id) {
         waits_[*id] = std::move(wait);
       } else {
-        wait.answer(tl::unexpected(id.error()));
+        wait.answer(std::unexpected(id.error()));
       }
     } else if (Clock::now() >= wait.deadline) {
       WaitReply reply;
@@ -157,7 +156,7 @@ bool ClientRequests::follow_symlink(PendingWait& wait, const WaitView& view) {
   if (++wait.symlinks_followed > kMaxSymlinks)
     target = fail(Error::Code::refused, wait.place.second + ": too many levels of symlinks");
   if (!target) {
-    wait.answer(tl::unexpected(target.error()));
+    wait.answer(std::unexpected(target.error()));
     return true;
   }
   wait.without_symlinks.insert(view.absent.begin(), view.absent.end());
@@ -193,7 +192,7 @@ void ClientRequests::end_wait(std::uint64_t id) {
   const LocalFolder* folder = folders_.find(wait.mapped().place.first);
   if (view.done && view.is_subtree && folder && folder->runner) {
     const Status published = check_published(*folder, path, driver_, Promise::wait);
-    if (!published) return wait.mapped().answer(tl::unexpected(published.error()));
+    if (!published) return wait.mapped().answer(std::unexpected(published.error()));
   }
   WaitReply reply{.done = view.done,
                   .have = members_.names_of(view.have),
@@ -275,7 +274,7 @@ Result<Bytes> ClientRequests::read_kept(const std::string& name, const Hash128& 
   for (std::size_t at = 0; at < size; at += limits::range_bytes) {
     const auto piece = read_kept_range(*folder->folder, driver_.kv(), *id, hash, offset + at,
                                        std::min(size - at, limits::range_bytes));
-    if (!piece) return tl::unexpected(piece.error());
+    if (!piece) return std::unexpected(piece.error());
     bytes += BytesView(*piece);
   }
   return bytes;

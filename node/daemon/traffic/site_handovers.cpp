@@ -35,7 +35,7 @@ void SiteHandovers::poll() {
   const bool done = is_confirmed(view);
   this_round_.answer(done, [&]() -> Result<ControlReply> {
     const Status published = done ? check_closed_files_published(folders_, driver_) : Status();
-    if (!published) return tl::unexpected(published.error());
+    if (!published) return std::unexpected(published.error());
     return reply(done);
   });
   next_round_.answer(false, [&] { return reply(false); });

@@ -190,7 +190,7 @@ Status mark_tree_known(Index& index, FileSystem& fs, const FolderOptions& option
   }
   (void)set_marker_mtime(fs, options.identity,
                          generation_ns);  // a full or read-only disk may refuse
-  return read_marker(fs, options.identity).map([&](const Marker& marker) {
+  return read_marker(fs, options.identity).transform([&](const Marker& marker) {
     record_generation(index, id, marker, generation_ns, fs.now_ns());
   });
 }

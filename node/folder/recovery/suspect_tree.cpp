@@ -13,12 +13,12 @@ constexpr std::string_view kLostAndFound = "lost+found";
 Result<std::shared_ptr<SuspectTree>> SuspectTree::open(const FolderOptions& options,
                                                        const std::string& name) {
   auto opened = options.adopt_directory();
-  if (!opened) return tl::unexpected(opened.error());
+  if (!opened) return std::unexpected(opened.error());
   const std::shared_ptr<FileSystem> fs = *std::move(opened);
   auto folder = create_marker(*fs, options.identity)
                     .and_then([&] { return fs->open_store(options.store_in_state_dir); })
                     .and_then([&] { return Folder::open(*fs, *options.key, options.identity); });
-  if (!folder) return tl::unexpected(folder.error());
+  if (!folder) return std::unexpected(folder.error());
   (*folder)->configure(options.attributes, options.strict);
   return std::shared_ptr<SuspectTree>(
       new SuspectTree(options, {fs, *std::move(folder)}, SetAside(name)));
@@ -50,7 +50,7 @@ Result<std::vector<std::string>> SuspectTree::sweep(const IndexReader& index) {
     const std::string directory = std::move(unswept_.back());
     unswept_.pop_back();
     const Status swept = sweep_directory(directory, index, moved);
-    if (!swept && directory != kLostAndFound) return tl::unexpected(swept.error());
+    if (!swept && directory != kLostAndFound) return std::unexpected(swept.error());
   }
   return moved;
 }
@@ -59,7 +59,7 @@ Result<std::vector<std::string>> SuspectTree::sweep(const IndexReader& index) {
 Status SuspectTree::sweep_directory(const std::string& directory, const IndexReader& index,
                                     std::vector<std::string>& moved) {
   const auto items = open_.fs->list(directory);
-  if (!items) return tl::unexpected(items.error());
+  if (!items) return std::unexpected(items.error());
   for (const DirectoryItem& item : *items) {
     const std::string path = directory.empty() ? item.name : directory + '/' + item.name;
     if (path == kOwnDirectory) continue;
@@ -69,7 +69,7 @@ Status SuspectTree::sweep_directory(const std::string& directory, const IndexRea
       continue;
     }
     const auto has_moved = set_aside(path);
-    if (!has_moved && path != kLostAndFound) return tl::unexpected(has_moved.error());
+    if (!has_moved && path != kLostAndFound) return std::unexpected(has_moved.error());
     if (has_moved.value_or(false)) moved.push_back(path);
   }
   return {};
@@ -82,10 +82,10 @@ Result<bool> SuspectTree::set_aside(const std::string& path) {
   if (!stat) {
     const Error::Code code = stat.error().code;
     if (code == Error::Code::not_found || code == Error::Code::unsupported) return false;
-    return tl::unexpected(stat.error());
+    return std::unexpected(stat.error());
   }
   (void)reopen_directory(fs, path, *stat);  // moving a directory needs write permission on it
-  return aside_.move(fs, path).map([] { return true; });
+  return aside_.move(fs, path).transform([] { return true; });
 }
 
 Status SuspectTree::renew_marker(Index& index) {

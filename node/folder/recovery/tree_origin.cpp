@@ -66,7 +66,7 @@ Result<TreeOrigin> origin_by_files(const Index& index, FileSystem& fs, FolderId 
                                    const Result<Marker>& found, bool were_times_cut) {
   const FileCounts files = compare_files(index, fs, id, were_times_cut);
   if (files.known == 0 && fs.stat(kOwnDirectory)) return TreeOrigin::known;
-  if (files.present == 0 && !found) return tl::unexpected(found.error());
+  if (files.present == 0 && !found) return std::unexpected(found.error());
   if (files.older > 0 || 2 * files.untouched <= files.known) return TreeOrigin::unverified;
   // After a stop, the marker can be up to kRsyncTime ahead of the clock.
   const bool were_deleted =
@@ -137,11 +137,11 @@ void set_unverified(Index& index, FolderId id, bool is_unverified) {
 
 Result<TreeOrigin> tree_origin(Index& index, FileSystem& fs, const FolderOptions& options) {
   if (const Status usable = check_mounted_again(index, options.id, fs); !usable)
-    return tl::unexpected(usable.error());
+    return std::unexpected(usable.error());
   const TreeMark mark = tree_mark(index, options.id);
   const auto found = read_marker(fs, options.identity);
   if (!found && (mark != TreeMark::known || found.error().code != Error::Code::not_found))
-    return tl::unexpected(found.error());
+    return std::unexpected(found.error());
   Result<TreeOrigin> origin = TreeOrigin::known;
   if (mark == TreeMark::old || mark == TreeMark::unsynced) origin = TreeOrigin::old_copy;
   if (mark == TreeMark::known) origin = origin_of_known_tree(index, fs, options.id, found);
@@ -185,7 +185,7 @@ Status settle_origin(Index& index, FileSystem& fs, const FolderOptions& options,
   if (const Status usable = check_mounted_again(index, options.id, fs);
       !usable && !fs.mount_id().empty())
     return usable;
-  return create_marker(fs, options.identity).map([&] {
+  return create_marker(fs, options.identity).transform([&] {
     set_tree_mark(index, options.id, who == WhoIsRight::cluster ? TreeMark::old : TreeMark::none);
   });
 }

@@ -4,7 +4,7 @@
 
 namespace syncline::core {
 
-// The partners take turns until one asks, because some never do, such as those on an older release.
+// The partners take turns until one asks, because some never do, such as those with a full disk.
 NodeId UplinkTrial::choose(const std::vector<NodeId>& partners) {
   if (std::ranges::find(partners, judge_) != partners.end()) return judge_;
   constexpr std::uint64_t kOffersPerTurn = 6;  // a partner may be busy with another's piece

@@ -9,13 +9,11 @@ namespace syncline::core {
 constexpr std::size_t kMaxRuns = 16;
 constexpr std::string_view kRewindKey = "rewind";
 
-// The fields after `began` are left out where they are not needed, as older releases expect.
 static Bytes encode_running_order(const HistoryOrder& order, Hlc began) {
   Writer out;
   out.u8(static_cast<std::uint8_t>(order.what)), out.u32(order.folder), out.bytes(order.path);
   out.u64(order.at_ms), out.bytes(order.match), out.bytes(order.as), out.id(order.writer);
   out.u8(order.remove_new), out.u64(began.value);
-  if (order.targets.empty() && order.until_ms == kNever) return out.take();
   out.u64(order.until_ms), out.u64(order.closed_ms);
   for (const HistoryOrder::Target& target : order.targets)
     out.bytes(target.path), out.bytes(target.pattern), out.u64(target.after_ms);
@@ -75,7 +73,7 @@ void Histories::resume() {
                      in.id<NodeId>(),
                      in.u8() != 0};
   const Hlc began{in.u64()};
-  if (in.ok() && in.left() > 0) {
+  if (in.ok() && in.left() > 0) {  // an order that was stored by 1.8.0 or earlier may end here
     order.until_ms = in.u64();
     order.closed_ms = in.u64();
   }

@@ -24,7 +24,7 @@ DamageMeter::Slot& DamageMeter::slot_at(std::uint64_t ms) {
 
 // Removes one file with these contents from the set `files` of any slot. Returns that slot, or
 // null.
-DamageMeter::Slot* DamageMeter::take(Files Slot::*files, const Content& content) {
+DamageMeter::Slot* DamageMeter::take(Files Slot::* files, const Content& content) {
   for (auto& [start, slot] : slots_) {
     if ((slot.*files).extract(std::pair(content.hash, content.size))) return &slot;
   }

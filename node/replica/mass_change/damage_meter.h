@@ -45,7 +45,7 @@ class DamageMeter {
     std::set<std::pair<Hash128, std::size_t>> possible_copies;
   };
   Slot& slot_at(std::uint64_t ms);
-  Slot* take(Files Slot::*files, const Content& content);
+  Slot* take(Files Slot::* files, const Content& content);
   bool take_possible_copy(const Hash128& content);
   bool has_capacity() const;
   bool has_counted(std::size_t path_hash) const;

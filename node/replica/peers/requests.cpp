@@ -57,7 +57,7 @@ void Requests::cancel(std::uint64_t id) {
 }
 
 // The request may be gone already, because the handler of another failed request can cancel it.
-void Requests::fail_with(std::uint64_t id, const tl::unexpected<Error>& error) {
+void Requests::fail_with(std::uint64_t id, const std::unexpected<Error>& error) {
   if (!open_.contains(id)) return;
   std::visit([&](const auto& handler) { handler(error); }, take(id));
 }

@@ -125,7 +125,7 @@ class Requests {
   Request add(const NodeId& node, std::uint64_t timeout_ms, AnyHandler handler);
   AnyHandler take(std::uint64_t id);
   void cancel(std::uint64_t id);
-  void fail_with(std::uint64_t id, const tl::unexpected<Error>& error);
+  void fail_with(std::uint64_t id, const std::unexpected<Error>& error);
 
   Env& env_;
   std::map<std::uint64_t, Open> open_;                           // by id

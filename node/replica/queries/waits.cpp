@@ -56,7 +56,7 @@ Status Waits::check_start(const PathKey& key, const WaitGoal& goal) const {
 
 Result<std::uint64_t> Waits::start(const PathKey& key, const WaitGoal& goal) {
   if (const Status allowed = check_start(key, goal); !allowed)
-    return tl::unexpected(allowed.error());
+    return std::unexpected(allowed.error());
   if (waits_.size() >= kMaxProbes) return fail(Error::Code::full, "too many waits at once");
   const std::uint64_t id = ++last_id_;
   Wait& wait = waits_[id];

@@ -104,7 +104,7 @@ void Waits::ask_to_settle(Wait& wait, const NodeId& peer) {
 void Waits::on_settled(Wait& wait, const NodeId& peer, const Result<Settled>& answer) {
   using What = Settled::What;
   if (wait.over) return;
-  if (!answer) return on_answer(wait, peer, tl::unexpected(answer.error()));
+  if (!answer) return on_answer(wait, peer, std::unexpected(answer.error()));
   const std::optional<std::set<NodeId>>& heard = wait.subtree->heard;
   const bool is_applied =
       answer->what == What::durable || (answer->what == What::applied && !wait.probe.durable);

@@ -4,6 +4,7 @@ add_compile_options(-fPIE -fstack-protector-strong -fstack-clash-protection -D_F
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")  # the compiler for arm64 refuses this flag
   add_compile_options(-fcf-protection)
 endif()
+include(${CMAKE_CURRENT_LIST_DIR}/../../cmake/SynclineSteadyClock.cmake)
 set(triplet ${CMAKE_SYSTEM_PROCESSOR}-linux-gnu)
 
 # Installs the headers of the unpacked PACKAGE, and its static libraries whose names follow.

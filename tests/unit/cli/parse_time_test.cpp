@@ -101,7 +101,7 @@ TEST_F(LocalTimes, AnErrorShowsItsTimeInTheLocalZoneAndKeepsItsWords) {
   const std::string utc = "2026-05-04T12:00:00.120Z";
   const Error sent{.message = "dump " + utc + " is from", .time_ms = parse_iso8601(utc)->ms};
   ::testing::internal::CaptureStderr();
-  failed(decode_reply<Done>(encode_reply(tl::unexpected(sent))).error());
+  failed(decode_reply<Done>(encode_reply(std::unexpected(sent))).error());
   EXPECT_EQ(::testing::internal::GetCapturedStderr(),
             "syncline: dump " + utc + " is from 2026-05-04T14:00:00.120+02:00\n");
   EXPECT_EQ(parsed("2026-05-04 14:00:00"), "2026-05-04T12:00:00.000Z");

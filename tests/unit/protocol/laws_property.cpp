@@ -22,9 +22,7 @@ rc::Gen<ActorId> actor() {
 
 rc::Gen<Dot> dot() {
   return rc::gen::map(rc::gen::pair(actor(), rc::gen::inRange<std::uint64_t>(1, 50)),
-                      [](const auto& p) {
-                        return Dot{p.first, p.second};
-                      });
+                      [](const auto& p) { return Dot{p.first, p.second}; });
 }
 
 rc::Gen<VersionVector> vector() {

@@ -52,7 +52,7 @@ class HomeTest : public ::testing::Test {
     return {std::istreambuf_iterator<char>(in), {}};
   }
   static unsigned mode(const std::string& path) {
-    struct stat info {};
+    struct stat info{};
     ::stat(path.c_str(), &info);
     return info.st_mode & 07777;
   }

@@ -246,8 +246,7 @@ class ReplicaFarm {
   }
   // Has `path` read now, and returns the result. The path stays claimed until the test feeds that.
   Observed begin_read(std::size_t n, const std::string& path) {
-    machines[n].replica->read_path(
-        1, path, [](bool) {}, now(n));
+    machines[n].replica->read_path(1, path, [](bool) {}, now(n));
     feed(n, Tick{});
     EXPECT_TRUE(take_read(n, path)) << path << " is claimed";
     return {1, machines[n].folder->observe(path, {})};
@@ -255,8 +254,7 @@ class ReplicaFarm {
   // Has a path read with this result. If a held job has the path, a real read follows that job.
   void tell(std::size_t n, const Observation& seen) {
     const auto is_answered = std::make_shared<bool>(false);
-    machines[n].replica->read_path(
-        1, seen.path, [=](bool) { *is_answered = true; }, now(n));
+    machines[n].replica->read_path(1, seen.path, [=](bool) { *is_answered = true; }, now(n));
     feed(n, Tick{});
     while (!*is_answered) {
       if (take_read(n, seen.path)) {

@@ -91,8 +91,7 @@ TEST_F(JoiningTest, NothingIsPublishedOrFetchedBeforeTheIgnoreRulesAreInEffect) 
   replace_member(false);
   for (const char* path : {"local", "shared"}) disk().app_write(path, path);
   scan({"local", "shared"});
-  joiner().read_path(
-      1, "local", [](bool) {}, farm_.now());
+  joiner().read_path(1, "local", [](bool) {}, farm_.now());
   farm_.link_all();
   settle();
   EXPECT_TRUE(disk().app_stat(".synclineignore"));

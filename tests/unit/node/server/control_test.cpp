@@ -116,7 +116,7 @@ TEST_F(ControlServerTest, AnswersEachRequestWithOneLine) {
 }
 
 TEST_F(ControlServerTest, TheSocketIsPrivate) {
-  struct stat info {};
+  struct stat info{};
   ASSERT_EQ(::stat(path_.c_str(), &info), 0);
   EXPECT_EQ(info.st_mode & 07777, 0600u);
 }

@@ -88,7 +88,7 @@ inline Result<Bytes> patch(const Made& made, BytesView base, std::size_t piece_b
     status = patcher.update(left.substr(0, piece_bytes));
   }
   status = patcher.finish();
-  if (!status) return tl::unexpected<Error>(status.error());
+  if (!status) return std::unexpected<Error>(status.error());
   return out;
 }
 

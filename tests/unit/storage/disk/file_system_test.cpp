@@ -299,7 +299,7 @@ TEST(PosixFileSystem, AnMtimeAfterTheYear2262IsPreserved) {
   for (const std::string name : {"file", "directory"}) {
     const std::string path = root + "/" + name;
     const auto seconds = [&] {
-      struct stat found {};
+      struct stat found{};
       ::stat(path.c_str(), &found);
       return found.st_mtim.tv_sec;
     };

@@ -26,7 +26,7 @@ class RealWriter : public MemoryFileSystem::Writer {
     EXPECT_EQ(::write(fd_, bytes.data(), bytes.size()), ssize_t(bytes.size()));
   }
   std::uint32_t mode() const override {
-    struct stat stat {};
+    struct stat stat{};
     EXPECT_EQ(::fstat(fd_, &stat), 0);
     return stat.st_mode & 07777;
   }

@@ -131,7 +131,7 @@ class Believer {
 
  private:
   ino_t inode_of(const std::string& path) const {
-    struct stat found {};
+    struct stat found{};
     return ::lstat(folder_.path(path).c_str(), &found) == 0 ? found.st_ino : 0;
   }
   void read_path(const std::string& path) {

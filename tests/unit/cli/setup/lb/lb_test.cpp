@@ -155,9 +155,7 @@ TEST(Lb, EveryFolderHasAPrefixAndAnOptionWithoutANameSelectsTheFirstFolder) {
               ElementsAre("uploads /uploads/ /srv/uploads", "avatars /a/ /srv/avatars"));
   EXPECT_THAT(shown(with([](auto& o) { o.uris = {"music=/m/"}; })),
               ElementsAre(HasSubstr("music: this server has no such folder")));
-  EXPECT_THAT(shown(with([](auto& o) {
-                o.uris = {"/a/", "/b/"};
-              })),
+  EXPECT_THAT(shown(with([](auto& o) { o.uris = {"/a/", "/b/"}; })),
               ElementsAre(HasSubstr("NAME=/b/")));
   EXPECT_THAT(shown(with([](auto& o) { o.uris = {"avatars=/uploads/small/"}; })),
               ElementsAre(HasSubstr("would both serve /uploads/small/")));
