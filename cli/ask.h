@@ -10,20 +10,13 @@ namespace syncline {
 // How long the node may take to answer, on top of a request's own time-out.
 inline constexpr std::uint64_t kAnswerMs = 30'000;
 
-// The error for a reply that lacks a field on which the command relies.
-inline tl::unexpected<Error> node_is_older() {
-  return fail(
-      Error::Code::refused,
-      "the running Syncline is older than this command; run `syncline restart`, and try again");
-}
-
 // Sends one request to the node of this home and blocks for the reply. Errors: those of ask_node(),
 // or the node's own.
 template <class Request>
 Result<typename Request::Reply> ask(const std::string& home, const Request& request,
                                     std::uint64_t timeout_ms) {
   const auto line = ask_node(home, encode_request(request), timeout_ms);
-  if (!line) return tl::unexpected(line.error());
+  if (!line) return std::unexpected(line.error());
   auto reply = decode_reply<typename Request::Reply>(*line);
   if (!reply && reply.error().code == Error::Code::unsupported)
     reply.error().message +=

@@ -7,8 +7,8 @@
 #include "protocol/ignore.h"
 
 // Computes the changes of an ignore file. Comments and other lines stay as they are. So does the
-// file's form, except that UTF-16 becomes UTF-8, and a lone CR becomes LF, because a cluster must
-// agree on its rules, and release 1.7.1 reads neither. Thread-safe.
+// file's form, except that UTF-16 becomes UTF-8, and a lone CR becomes LF, because the new rules
+// are written as UTF-8 with LF. Thread-safe.
 namespace syncline {
 
 struct IgnoreEdit {

@@ -122,8 +122,7 @@ struct JoinReply {
   std::vector<JoinFolder> folders;  // at most limits::folders
   std::vector<Member> members;      // the sender first; at most limits::join_members
   FolderOwner owner{};              // of the inviter's first folder
-  // The refusal will pass. Set it only for PreviewQuery::reads_busy, as 1.7.1 cannot decode it.
-  bool is_busy = false;
+  bool is_busy = false;             // the refusal will pass
   std::vector<FolderPlace> more_folders{};  // those not in `folders`; see places_that_fit()
   bool operator==(const JoinReply&) const = default;
 };

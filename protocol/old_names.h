@@ -12,10 +12,6 @@ struct Renaming {
 // A stored journal or config.toml may have these.
 inline constexpr Renaming kRenamedEvents[] = {
     {"mass_change", "brake"}, {"healthy", "well"}, {"unhealthy", "unwell"}};
-// Release 1.7.1 sends these in its reports.
-inline constexpr Renaming kRenamedProblems[] = {{"history_space", "history_room"},
-                                                {"start_limit", "worn_cluster"},
-                                                {"revocation_flood", "flooded_trust"}};
 
 // Returns `name` if it was not renamed.
 constexpr std::string_view current_name(std::span<const Renaming> table, std::string_view name) {

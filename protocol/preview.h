@@ -38,7 +38,7 @@ struct PreviewQuery {
   std::string node;                // the name under which the server would join
   std::vector<std::string> paths;  // canonical; at most kPreviewFiles
   bool wants_hashes = false;       // see PreviewAnswer::hash_key
-  bool reads_busy = false;         // see JoinReply::is_busy
+  bool reads_busy = false;         // release 1.8.0 sets JoinReply::is_busy only if this is set
   bool operator==(const PreviewQuery&) const = default;
 };
 

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "protocol/old_names.h"
-
 namespace syncline {
 
 constexpr ProblemTraits kProblemKinds[] = {
@@ -109,8 +107,7 @@ const ProblemTraits& traits_of(ProblemKind kind) {
 }
 
 ProblemKind problem_kind_named(std::string_view name) {
-  const auto* found =
-      std::ranges::find(kProblemKinds, current_name(kRenamedProblems, name), &ProblemTraits::name);
+  const auto* found = std::ranges::find(kProblemKinds, name, &ProblemTraits::name);
   return found == std::end(kProblemKinds) ? ProblemKind::unknown : found->kind;
 }
 

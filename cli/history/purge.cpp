@@ -101,9 +101,7 @@ Result<std::string> resolve_for_purge(const Context& context, PurgeRequest& requ
       TypedPaths(context, request.folder).resolve_pattern(request.path).and_then([&] {
         return ask(context.home, LocateRequest{request.folder, request.path});
       });
-  // An older node would take a dry run for the purge itself.
-  if (place && place->reach.empty()) return node_is_older();
-  if (!place) return tl::unexpected(place.error());
+  if (!place) return std::unexpected(place.error());
   // The node must learn that the current directory, and not a name, has led to the whole folder.
   const std::filesystem::path last = (typed / "").lexically_normal().parent_path().filename();
   if (place->path.empty() && typed.is_relative() && (last.empty() || last == ".."))

@@ -37,7 +37,6 @@ Result<DeletedReply> find_deleted(const Context& context, DeletedRequest request
   for (std::size_t folder = 0, examined = 0;;) {
     const auto page = ask(context.home, request, kPageMs);
     if (!page) return page;
-    if (page->folders.empty()) return node_is_older();
     if (all.folders.empty()) all.folders = page->folders;
     all.files.insert(all.files.end(), page->files.begin(), page->files.end());
     all.since.ms = std::max(all.since.ms, page->since.ms);
@@ -67,7 +66,7 @@ Status show_deleted(const Context& context, DeletedRequest request) {
   auto all = typed.resolve_pattern(request.pattern).and_then([&] {
     return find_deleted(context, request);
   });
-  if (!all) return tl::unexpected(all.error());
+  if (!all) return std::unexpected(all.error());
   std::ranges::stable_sort(all->files, {}, [](const DeletedEntry& file) { return file.time.ms; });
   print(context.json ? json_text(all->files) + "\n"
                      : render_deleted(*all, all->folders.size() > 1) + without_answer(all->absent));

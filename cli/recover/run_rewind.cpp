@@ -101,9 +101,10 @@ Result<RewindRequest> confirm_plan(const Context& context, RewindOptions options
     request.folder = plan.folder;
     request.server = plan.server;
   }
-  if (const Status fits = check_size_of_paths(request); !fits) return tl::unexpected(fits.error());
+  if (const Status fits = check_size_of_paths(request); !fits) return std::unexpected(fits.error());
   if (asks) show_rewind(context, request, plan);
-  if (asks) return confirm("Apply these changes on all servers?").map([&] { return request; });
+  if (asks)
+    return confirm("Apply these changes on all servers?").transform([&] { return request; });
   std::string text;
   for (const PlanWarning& warning : plan.plan.warnings)
     text += warning.code == kRulesChangeWarning ? printable(warning.text) + '\n' : "";
@@ -119,12 +120,10 @@ Result<RewindRequest> confirm_plan(const Context& context, RewindOptions options
 int run_rewind(const Context& context, RewindOptions options) {
   RewindRequest& request = options.request;
   request.all = request.dry_run;
-  if (!request.paths.empty()) request.path = request.paths.front().path;  // for an older node
   if (const Status fits = check_size_of_paths(request); !fits) return failed(fits.error());
   RewindRequest trial = request;
   trial.dry_run = true;
   auto reply = follow_rewind(context, trial, 0);
-  if (reply && reply->plan.token.empty()) reply = node_is_older();
   int status = reply ? report_refused(*reply) : kFailed;
   while (reply && reply->dry_run && !request.dry_run) {
     reply = confirm_plan(context, options, *reply).and_then([&](const RewindRequest& confirmed) {

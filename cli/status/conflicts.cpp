@@ -73,7 +73,6 @@ Result<ConflictsReply> read_conflict_pages(const Context& context, const Conflic
   do {
     auto page = ask(context.home, request);
     if (!page) return page;
-    if (page->folders.empty() && !choice.names.empty()) return node_is_older();
     std::ranges::move(page->conflicts, std::back_inserter(all.conflicts));
     all.folders = std::move(page->folders);
     progress.count(all.conflicts.size(), choice.names.empty() ? page->total : 0);

@@ -24,7 +24,7 @@ CHECKS = {
     "soak": f"{SOAK} --minutes 3",
     "soak-optional-steps": f"{SOAK} --minutes 3 --optional-steps",
     "year": f"{WITH_SHIPPED} scripts/soak year",
-    "upgrade-from-1.7.1": f"{SOAK} --upgrade-from 1.7.1",
+    "upgrade-from-1.8.0": f"{SOAK} --upgrade-from 1.8.0",
     "portable": "scripts/test portable",
     "kubernetes": "FOLDER_MB=200 scripts/test kubernetes",
     "selinux": "scripts/test selinux",

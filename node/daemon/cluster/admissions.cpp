@@ -35,7 +35,7 @@ void Admissions::invite(const InviteRequest& request, ControlAnswer answer) {
     if (const Member* m = members_.find(peer.node); m && peer.linked) others.push_back(*m);
   std::ranges::stable_partition(others, [](const Member& m) { return !m.ephemeral; });
   const auto token = issue_invitation(random_seed(), request.ttl_ms, others, context());
-  if (!token) return answer(tl::unexpected(token.error()));
+  if (!token) return answer(std::unexpected(token.error()));
   ClusterKey key = key_of(*token);
   key.uses = request.uses;
   sign(key, home_.cluster.cluster, home_.identity.signing);
@@ -46,7 +46,7 @@ void Admissions::invite(const InviteRequest& request, ControlAnswer answer) {
 
 void Admissions::issue(ControlAnswer answer) {
   auto token = issue_key(random_seed(), context());
-  if (!token) return answer(tl::unexpected(token.error()));
+  if (!token) return answer(std::unexpected(token.error()));
   const HomeFolder folder = first_folder_();
   token->secrets->folder = folder.name;
   token->secrets->folder_id = folder.id;
@@ -61,7 +61,7 @@ void Admissions::revoke(const KeyRevokeRequest& request, ControlAnswer answer) {
     return answer(fail(Error::Code::refused,
                        "this server is no longer in the cluster; run the command on another one"));
   const auto named = members_.keys().named(request.id);
-  if (!named) return answer(tl::unexpected(named.error()));
+  if (!named) return answer(std::unexpected(named.error()));
   KeysReply reply;
   for (const NodeId& admitter : *named) {
     ClusterKey key = *members_.keys().find(admitter);
@@ -98,7 +98,7 @@ Bytes Admissions::answer_dry_run(const Caller& caller, const PreviewQuery& query
   if (reply.refusal.empty()) reply.refusal = name_objection(query.node, members_.all());
   if (reply.refusal.empty() && !knows_all_files(driver_.replica(), first_folder_().id)) {
     reply.refusal = unfinished_index_refusal(home_.config.name);
-    reply.is_busy = query.reads_busy;
+    reply.is_busy = true;
   }
   if (!reply.refusal.empty()) return encode_join_reply(reply);
   const auto key = query.wants_hashes ? std::optional(home_.cluster.hash_key) : std::nullopt;

@@ -117,7 +117,8 @@ void ErasureInspector::inspect_former_store(FolderId folder, Done done) {
 
 void ErasureInspector::inspect(const ErasureQuery& purge, Done done) {
   if (purge.pattern.empty()) return inspect_path(purge, std::move(done));
-  // Older releases skip the pattern, so the answer repeats it to show that it was searched for.
+  // Release 1.7.1 can still connect, and skips the pattern. So the answer repeats the pattern, to
+  // show that it was searched for.
   const auto answer = [pattern = purge.pattern, done = std::move(done)](Remainder remainder) {
     if (remainder.what == Remainder::What::nothing) remainder.path = pattern;
     done(std::move(remainder));

@@ -50,7 +50,6 @@ Recovery::Recovery(const RecoveryContext& context, const RewindRequest& request,
   }
   if (request_.dry_run) request_.plan.clear();
   if (!request_.plan.empty()) began_ = plan_began(request_.plan, current_time().wall_ms);
-  if (request_.action == RewindRequest::Action::check) return;
   for (const Part& part : parts_) {
     const HistoryOrder& order = part.order;
     for (const std::string& path : scopes_of_order(order))
@@ -108,7 +107,7 @@ Result<const HistoryView*> Recovery::run_for(Part& part) {
     auto order = order_for(part);
     if (!order || !part.why_skipped.empty()) return nullptr;
     const auto run = replica.start_history(*std::move(order), current_time());
-    if (!run) return tl::unexpected(run.error());
+    if (!run) return std::unexpected(run.error());
     run_ = *run;
     context_.driver.post(Tick{});
   }
@@ -117,7 +116,7 @@ Result<const HistoryView*> Recovery::run_for(Part& part) {
   if (!view->error) return view;
   // A run that has started refuses only for lack of a history, and before it changes anything.
   const Error& error = *view->error;
-  if (parts_.size() == 1 || error.code != Error::Code::refused) return tl::unexpected(error);
+  if (parts_.size() == 1 || error.code != Error::Code::refused) return std::unexpected(error);
   part.why_skipped = error.message + (error.time_ms == 0 ? "" : ' ' + iso8601({error.time_ms}));
   return nullptr;
 }
@@ -218,7 +217,7 @@ void Recovery::refuse(const Part& part, const PinnedRecovery::Argument& argument
 }
 
 void Recovery::take_targets(Part& part, const HistoryView& view) {
-  // Only the first run sees all deletions. An older command narrows its request by itself.
+  // Only the first run sees all deletions.
   const bool is_first_run =
       !request_.paths.empty() && (phase_ == Phase::measuring || !part.needs_measuring);
   for (std::size_t i = 0; i < part.arguments.size(); ++i) {
@@ -343,7 +342,7 @@ Result<RewindReply> Recovery::take_reply() {
   reply_.dry_run = request_.dry_run;
   reply_.done = is_over();
   if (is_over()) {
-    if (error_) return tl::unexpected(*error_);
+    if (error_) return std::unexpected(*error_);
     if (reply_.paths.empty() && !reply_.refused.empty())
       return fail(Error::Code::not_found, misses_of_first(reply_.refused));
     cut_warnings(reply_.plan);

@@ -22,7 +22,7 @@ Result<RecoveryPlanner::Alarm> RecoveryPlanner::find_alarm(const std::string& fo
                                                            const std::string& server,
                                                            bool or_rejected) const {
   constexpr std::uint64_t kWeekMs = 7 * 24 * 3'600'000;
-  if (const auto f = folders_.named(folder); !f) return tl::unexpected(f.error());
+  if (const auto f = folders_.named(folder); !f) return std::unexpected(f.error());
   const auto fits = [&](const MassChange& change) {
     return server.empty() || members_.name_of(change.writer) == server ||
            to_hex(change.writer) == server;
@@ -58,7 +58,7 @@ Result<RecoveryPlanner::Alarm> RecoveryPlanner::find_alarm(const std::string& fo
 Result<PinnedRecovery> RecoveryPlanner::pin_alarm(const RewindRequest& request,
                                                   HistoryOrder order) const {
   const auto alarm = find_alarm(request.folder, request.server, true);
-  if (!alarm) return tl::unexpected(alarm.error());
+  if (!alarm) return std::unexpected(alarm.error());
   order.what = HistoryOrder::What::reject;
   order.folder = alarm->folder;
   order.writer = alarm->change.writer;
@@ -134,7 +134,7 @@ Result<HistoryOrder> RecoveryPlanner::common_order(const RewindRequest& request)
   if (request.version.empty() == (request.to.ms == 0))
     return fail(Error::Code::invalid, "name either a time or a version");
   if (request.to.ms > current_time().wall_ms)
-    return tl::unexpected(
+    return std::unexpected(
         Error{.code = Error::Code::invalid,
               .message = "that time is in the future; give the date too, because it was read as",
               .time_ms = request.to.ms});
@@ -142,7 +142,6 @@ Result<HistoryOrder> RecoveryPlanner::common_order(const RewindRequest& request)
       request.action == Action::rewind || !request.version.empty() || !request.as.empty();
   if (takes_one && request.paths.size() > 1)
     return fail(Error::Code::invalid, "a rewind, --version and --as take one path");
-  if (request.action == Action::check) order.what = What::check;
   return order;
 }
 
@@ -168,7 +167,7 @@ Status RecoveryPlanner::add_argument(const RewindRequest& request, const std::st
                       : request.action == Action::rewind ? Takes::path
                                                          : Takes::path_or_wildcards;
   auto targets = paths_.pin_everywhere(request.folder, typed, takes);
-  if (!targets) return tl::unexpected(targets.error());
+  if (!targets) return std::unexpected(targets.error());
   // Wildcards stay in a target's path only if the folder knows a file with that very name.
   const auto is_name = [](const Target& each) { return each.path.find_first_of("*?[") != npos; };
   const bool is_path = typed.find_first_of("*?[") == npos || is_name(targets->front());
@@ -206,7 +205,7 @@ Status RecoveryPlanner::add_target(const RewindRequest& request, const std::stri
   first.path = target.path;
   if (!request.as.empty() && !undeletes) {
     const auto copy = paths_.locate_copy(target.folder->home.name, target.path, request.as);
-    if (!copy) return tl::unexpected(copy.error());
+    if (!copy) return std::unexpected(copy.error());
     first.as = copy->path;
   }
   auto part = std::ranges::find(pinned.parts, first.folder,
@@ -230,7 +229,7 @@ Status RecoveryPlanner::add_target(const RewindRequest& request, const std::stri
 
 Result<PinnedRecovery> RecoveryPlanner::pin(const RewindRequest& request) const {
   const auto common = common_order(request);
-  if (!common) return tl::unexpected(common.error());
+  if (!common) return std::unexpected(common.error());
   if (request.action == RewindRequest::Action::reject) return pin_alarm(request, *common);
   PinnedRecovery pinned;
   std::optional<Error> first_error;
@@ -241,7 +240,7 @@ Result<PinnedRecovery> RecoveryPlanner::pin(const RewindRequest& request) const 
     if (!first_error) first_error = added.error();
     pinned.reply.refused.push_back({path, added.error().message});
   }
-  if (pinned.parts.empty()) return tl::unexpected(*first_error);
+  if (pinned.parts.empty()) return std::unexpected(*first_error);
   return pinned;
 }
 
