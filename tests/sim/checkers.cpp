@@ -369,6 +369,11 @@ void check_torn_files(World& world, const NodeView& node, const Exemptions& exem
         !is_torn(history.bytes(state.content), history.bytes(c.loser->content)) ||
         std::ranges::any_of(history.writes(), wrote))
       continue;
+    // Windows cannot store the symlink that has replaced the file, so nothing repairs the file.
+    if (node.unsupported.contains(c.path) && !world.schedule.strict) {
+      ++world.stats.losses;
+      continue;
+    }
     world.violation("no torn file wins",
                     fmt::format("{}: {} shows {} and lists {}", node.name, c.path,
                                 history.describe(state), history.describe(c.loser)));

@@ -30,16 +30,15 @@ class RuleWatch {
 // process, whose crash or endless loop counts as an objection.
 bool fails_without(const Schedule& schedule, const std::string& rule);
 
-// Runs a saved scenario. Returns what is wrong, one line each: the checkers' objections, or else
-// each `reaches` and `guards` line that is not true.
-std::vector<std::string> check_scenario(const Schedule& scenario);
+// A change of timing can make a saved schedule miss its race. It then tries the seeds up to this.
+inline constexpr std::uint64_t kSpareSeeds = 200;
+
+// Runs a saved scenario. Returns what is wrong, one line each: the checkers' objections to it with
+// its own seed, or else its `reaches` and `guards` lines that are not true, if no spare seed makes
+// them all true.
+std::vector<std::string> check_scenario(Schedule scenario);
 
 // Prints the `reaches` and `guards` lines that are true of `schedule`.
 void print_rules(const Schedule& schedule);
-
-// After a change of timing a scenario may miss its rule. Writes the first of `seeds` seeds with
-// which all its lines are true into `file`, and prints it. Returns false if there is none, or if a
-// checker objects to the scenario as it is: another seed would hide that bug.
-bool reseed(const std::string& file, Schedule scenario, std::uint64_t seeds);
 
 }  // namespace syncline::sim

@@ -169,14 +169,11 @@ int main(int argc, char** argv) {
   bool absences = false, overlaps = false, upkeep = false, sharing = false;
   std::size_t events = 1000, replacements = 0;
   bool rules = false;
-  std::uint64_t reseeds = 0;
   std::string file, without;
   auto* one = app.add_option("--seed", seed, "run this seed; shrink and explain it if it fails");
   auto* saved =
       app.add_option("--file", file, "run this schedule; with --count, under so many other seeds");
   app.add_flag("--rules", rules, "list the rules that it reaches or guards")->needs(saved);
-  app.add_option("--reseed", reseeds, "if it misses its rule, try so many seeds and save one")
-      ->needs(saved);
   app.add_option("--without", without, "switch this rule off, to find a schedule that guards it");
   app.add_flag("--trace", trace, "print everything that happens, do not shrink");
   app.add_flag("--fair", fair,
@@ -217,8 +214,7 @@ int main(int argc, char** argv) {
   if (!file.empty()) {
     std::ifstream in(file);
     auto schedule = parse_schedule(std::string(std::istreambuf_iterator<char>(in), {}));
-    if (schedule) schedule->strict = strict || rules || reseeds > 0;  // as in the scenario's test
-    if (schedule && reseeds > 0) return reseed(file, *schedule, reseeds) ? 0 : 1;
+    if (schedule) schedule->strict = strict || rules;  // as in the scenario's test
     if (schedule && rules) {
       print_rules(*schedule);
       return 0;
