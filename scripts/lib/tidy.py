@@ -7,19 +7,12 @@ import json
 import os
 import pathlib
 import re
-import shlex
-import subprocess
 import sys
+
+import clang_tidy
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LAYERS = ("protocol", "storage", "node", "cli")
-
-
-def flags_of(command):
-    """Returns the flags that decide what the code means. Warnings and the PCH are g++'s own."""
-    words = shlex.split(command.replace("-std=c++23", "-std=c++2b"))  # clang 16's name for it
-    flags = [word for word in words if word.startswith(("-D", "-I", "-std="))]
-    return flags + [f"-isystem{path}" for flag, path in zip(words, words[1:]) if flag == "-isystem"]
 
 
 def product_units(build):
@@ -33,21 +26,7 @@ def product_units(build):
 
 def check(unit):
     ours = f"^{re.escape(str(ROOT))}/({'|'.join(LAYERS)})/"
-    return subprocess.run(
-        [
-            "clang-tidy-16",
-            "--quiet",
-            f"--config-file={ROOT}/.clang-tidy",
-            f"--header-filter={ours}",
-            unit["file"],
-            "--",
-            "-w",
-            *flags_of(unit["command"]),
-        ],
-        capture_output=True,
-        text=True,
-        check=False,
-    )
+    return clang_tidy.findings(unit["file"], ours, clang_tidy.flags_of(unit))
 
 
 def main(build, *parts):
@@ -58,10 +37,9 @@ def main(build, *parts):
     ]
     failed = 0
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        for result in pool.map(check, units):
-            if result.returncode != 0:
-                failed += 1
-                print(result.stdout or result.stderr, flush=True)
+        for found in filter(None, pool.map(check, units)):
+            failed += 1
+            print(found, flush=True)
     print(f"clang-tidy: {failed} of {len(units)} translation units have findings")
     return 1 if failed or not units else 0
 

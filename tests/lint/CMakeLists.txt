@@ -1,14 +1,8 @@
 # Checks of the source tree. They need no build: each script also runs alone.
-foreach(check asserts commas documents format includes layers messages paths references rules
-              test_names)
+foreach(check asserts commas documents format includes layers messages new_files paths references
+              rules test_names)
   add_test(NAME lint.${check} COMMAND ${SYNCLINE_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${check}.py)
   set_tests_properties(lint.${check} PROPERTIES LABELS lint TIMEOUT 180)
 endforeach()
 # Until black has filled its cache, it needs about 20 seconds of processor time.
-set_tests_properties(lint.format PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 900)
-
-# It runs a linter on each core, and takes the compiler's flags from this build.
-add_test(NAME lint.new_files COMMAND ${SYNCLINE_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/new_files.py
-                                     ${CMAKE_BINARY_DIR})
-set_tests_properties(lint.new_files PROPERTIES LABELS lint SKIP_RETURN_CODE 77 TIMEOUT 1800
-                     PROCESSORS 4 COST 1000)
+set_tests_properties(lint.format lint.new_files PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 900)

@@ -11,7 +11,7 @@ import subprocess
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-CLANG_FORMAT = "clang-format-14"  # Debian 12 and Ubuntu 24.04 have it; Debian 13 has not
+CLANG_FORMAT = "clang-format-22"
 BLACK_VERSION = "23.1.0"
 COLUMNS = 100
 PASSED, FAILED, SKIPPED = 0, 1, 77  # exit statuses; ctest knows the last one

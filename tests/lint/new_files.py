@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """Lints the files that release 1.7.1 does not have, and checks the types of those outside tests/.
 
-A build directory supplies the compiler's flags, and need only be configured. One for Windows
-selects the C++ that only Windows compiles, and any other selects all the rest.
+Without an argument, it checks all languages but C++. With a build directory, which supplies the
+compiler's flags and need only be configured, it checks the C++. A build for Windows selects the
+files that only Windows compiles, and any other build selects all the rest.
 """
 import argparse
 import concurrent.futures
@@ -10,16 +11,18 @@ import json
 import os
 import pathlib
 import re
-import shlex
 import subprocess
 import sys
 import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "scripts" / "lib"))
+
+import clang_tidy  # noqa: E402  (the path is set above)
+
 LAST_UNCHECKED_COMMIT = "c046256e"
 PASSED, FAILED, SKIPPED = 0, 1, 77  # exit statuses; ctest knows the last one
-# Debian's programs, even if PATH has others. Its eslint also runs with another Node.js.
-ENVIRONMENT = os.environ | {"PATH": "/usr/bin:/bin", "NODE_PATH": "/usr/share/nodejs"}
+FROM_NPM = ROOT / "build/linters/node_modules/.bin"  # scripts/install-deps fills it
 
 
 def git(*words):
@@ -56,26 +59,24 @@ def outside_tests(files):
 
 def complaints(*command):
     """Returns the command's output if it fails, and otherwise ""."""
-    done = subprocess.run(command, cwd=ROOT, env=ENVIRONMENT, capture_output=True, text=True)
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)
     return f"{command[0]}:\n{done.stdout}{done.stderr}" if done.returncode != 0 else ""
 
 
 def flake8(files):
     # black writes what these two rules forbid.
-    return complaints(
-        "flake8", "--isolated", "--max-line-length=100", "--extend-ignore=E203,W503", *files
-    )
+    options = ["--isolated", "--max-line-length=100", "--extend-ignore=E203,W503"]
+    return complaints("/usr/bin/flake8", *options, *files)
 
 
 def mypy(files):
     options = ["--strict", "--follow-imports=silent", f"--cache-dir={os.devnull}"]
-    return "".join(complaints("mypy", *options, file) for file in files)  # names may repeat
+    # One run for each file, because names may repeat.
+    return "".join(complaints("/usr/bin/mypy", *options, file) for file in files)
 
 
 def eslint(files):
-    return complaints(
-        "eslint", "--no-eslintrc", "--config=tests/lint/eslint.json", "--format=unix", *files
-    )
+    return complaints(FROM_NPM / "eslint", "--config=tests/lint/eslint.config.mjs", *files)
 
 
 def tsc(files):
@@ -85,7 +86,8 @@ def tsc(files):
         scripts = {str(script.relative_to(ROOT)) for script in directory.glob("*js")}
         options = ["--allowJs", "--checkJs", "--strict", "--noEmit", "--target", "es2022"]
         unchecked = tuple(f"{script}(" for script in scripts - set(files))
-        _, *errors = re.split(r"\n(?=\S)", complaints("tsc", *options, *sorted(scripts)))
+        said = complaints(FROM_NPM / "tsc", *options, *sorted(scripts))
+        _, *errors = re.split(r"\n(?=\S)", said)
         found += "".join(f"tsc: {error}\n" for error in errors if not error.startswith(unchecked))
     return found
 
@@ -95,22 +97,10 @@ def shellcheck(files):
 
 
 def compiler_flags(build):
-    """Returns what the build's commands say about the meaning of the code, for clang."""
-    flags = {}
-    for unit in json.loads((build / "compile_commands.json").read_text()):
-        if unit["file"].endswith((".cpp", ".cxx")):
-            compiler, *words = shlex.split(unit["command"].replace("-isystem ", "-isystem"))
-            for word in words:
-                if word.startswith("@"):  # a file with the include paths
-                    listed = pathlib.Path(unit["directory"], word[1:]).read_text()
-                    words += shlex.split(listed.replace("-isystem ", "-isystem"))
-                elif word.startswith(("-D", "-I", "-isystem", "-std=")):
-                    flags[word] = None
-    if "mingw" not in compiler:
-        return list(flags)
-    listed = subprocess.run([compiler, "-xc++", "-Ev", os.devnull], capture_output=True, text=True)
-    library = re.findall(r"(?m)^ (/\S+/c\+\+\S*)$", listed.stderr)
-    return [*flags, "--target=x86_64-w64-mingw32", *(f"-isystem{path}" for path in library)]
+    """Returns the flags of all units, because a new file may belong to any of them."""
+    units = json.loads((build / "compile_commands.json").read_text())
+    cpp = (unit for unit in units if unit["file"].endswith((".cpp", ".cxx")))
+    return list(dict.fromkeys(flag for unit in cpp for flag in clang_tidy.flags_of(unit)))
 
 
 def units_of(files):
@@ -126,16 +116,14 @@ def units_of(files):
     return units.values()
 
 
-def clang_tidy(files, flags):
+def tidy(files, flags):
     with tempfile.NamedTemporaryFile("w", suffix=".cpp") as unit:
         unit.write("".join(f'#include "{file}"\n' for file in files))
         unit.flush()
-        only_these = f"--header-filter=/({'|'.join(map(re.escape, files))})$"
-        options = ["--quiet", "--config-file=.clang-tidy", only_these]
-        return complaints("clang-tidy-19", *options, unit.name, "--", "-w", *flags)
+        return clang_tidy.findings(unit.name, f"/({'|'.join(map(re.escape, files))})$", flags)
 
 
-def checks(files, build):
+def cpp_checks(files, build):
     """Yields a function and its arguments for each check."""
     flags = compiler_flags(build)
     is_for_windows = any("--target" in flag for flag in flags)
@@ -145,9 +133,10 @@ def checks(files, build):
         if file.endswith((".cpp", ".h"))
         and bool(re.search(r"_win32\.|/win32/|^tests/windows/", file)) == is_for_windows
     ]
-    yield from ((clang_tidy, unit, flags) for unit in units_of(cpp))
-    if is_for_windows:
-        return
+    yield from ((tidy, unit, flags) for unit in units_of(cpp))
+
+
+def other_checks(files):
     python = written_in(files, ".py", b"python3")
     scripts = written_in(files, (".js", ".mjs"), b"node")
     yield from ((flake8, python), (mypy, outside_tests(python)))
@@ -157,14 +146,15 @@ def checks(files, build):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("build", type=pathlib.Path, nargs="?", default=ROOT / "build/dev")
+    parser.add_argument("build", type=pathlib.Path, nargs="?")
     build = parser.parse_args().build
     if complaints("git", "cat-file", "-e", LAST_UNCHECKED_COMMIT):
         print("skipped: needs a clone with the project's history")
         return FAILED if os.environ.get("CI") == "true" else SKIPPED
     files = new_files()
+    checks = cpp_checks(files, build) if build else other_checks(files)
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        running = [pool.submit(*check) for check in checks(files, build) if check[1]]
+        running = [pool.submit(*check) for check in checks if check[1]]
         found = "".join(check.result() for check in running)
     print(found or f"no findings in {len(files)} new files")
     return FAILED if found else PASSED
