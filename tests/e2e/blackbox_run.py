@@ -211,7 +211,7 @@ class Run:
         # When `wait` returns, the node knows of what was done to the path there.
         for node in self.farm.nodes:
             for path in PATHS:
-                node.cli("wait", path, "--nodes", "1")
+                node.cli("wait", path, "--nodes", "1", "--timeout=5s")
         found = []
 
         def stable():

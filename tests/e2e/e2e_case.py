@@ -107,13 +107,6 @@ class ClusterTest(unittest.TestCase):
     def wait_equal(self, seconds=60, **options):
         self.farm.wait_equal(self.deadline(seconds), **options)
 
-    def wait_confirmed(self, node, *arguments):
-        """Runs `syncline wait ARGUMENTS`, which must succeed. Use it for many files or --durable,
-        because beside other tests, these can take longer than the command's default of 5 s.
-        """
-        seconds = self.deadline(60)
-        node.command("wait", *arguments, "--timeout", f"{seconds:.0f}s", timeout=seconds + 30)
-
     def assert_contents(self, expected, node, known=None):
         """The regular files of the node's folder are these: {path: digest}. `known` tells what a
         digest once was.

@@ -26,7 +26,7 @@ class Fsck(e2e_case.ClusterTest):
         (self.crashing.folder / "2021/01/0.jpg").unlink()
         self.wait_equal()
         (self.crashing.folder / "last").write_text("the index is synced with this file")
-        self.wait_confirmed(self.crashing, "last", "--durable")
+        self.crashing.command("wait", "last", "--durable")
         self.wait_equal()
         self.expected = tree.contents(first.folder)
 

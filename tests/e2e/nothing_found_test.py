@@ -17,10 +17,10 @@ class SearchTest(e2e_case.ClusterTest):
         for path in paths:
             (folder / path).parent.mkdir(exist_ok=True)
             (folder / path).write_text(path)
-        self.wait_confirmed(self.node, folder)
+        self.node.command("wait", folder)
         for path in paths:
             (folder / path).unlink()
-        self.wait_confirmed(self.node, folder)
+        self.node.command("wait", folder)
 
     def said(self, *command, **options):
         done = self.node.cli(*command, **options)
@@ -118,7 +118,7 @@ class Restoring(SearchTest):
         self.assertEqual(1, self.node.cli("restore", PHOTO, "2026/nope", cwd="/").returncode)
         self.assertTrue((self.node.folder / PHOTO).exists())
         (self.node.folder / "s.css").write_text("current")
-        self.wait_confirmed(self.node, self.node.folder)
+        self.node.command("wait", self.node.folder)
         self.assertNotIn("did you mean", self.said("restore", "s.css"))
         backwards = ("--deleted-from", "1m", "--deleted-until", "2m")
         self.assertIn("ends before it begins", self.said("restore", "uploads", *backwards))

@@ -443,7 +443,7 @@ class Health(e2e_case.ClusterTest):
         fill_and_upload("early")
         self.wait_equal(30)
         self.say("it has lived on its reserve")
-        self.wait_confirmed(first, "early-299", "--durable")
+        first.command("wait", "early-299", "--durable")
         for path in reserve.glob("reserve-*"):
             path.unlink()
         fill_and_upload("upload")

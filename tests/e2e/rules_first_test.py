@@ -72,7 +72,7 @@ class RulesFirst(e2e_case.ClusterTest):
         for node in (second, first):
             for name in names:
                 (node.folder / name).write_text(f"{name} of {node.name}")
-        self.wait_confirmed(first, first.folder, "--nodes", "1")
+        first.command("wait", first.folder, "--nodes", "1")
         second.start()
         self.wait_equal()
         e2e_case.wait_until(second.ready, "its first scan ends", self.deadline(60))

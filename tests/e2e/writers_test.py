@@ -73,9 +73,9 @@ class Writers(e2e_case.ClusterTest):
         self.upload(b"old")
         with open(self.here, "wb", buffering=0) as slow:
             slow.write(b"half")
-            self.first.cli("wait", "file")  # Makes the node look.
+            self.first.cli("wait", "file", "--timeout=5s")  # Makes the node look.
             write_like_vsftpd(self.here, [])
-            self.first.cli("wait", "file")
+            self.first.cli("wait", "file", "--timeout=5s")
             self.assertEqual(b"old", self.there.read_bytes())
             slow.write(b" and half")
         self.until(lambda: self.there.read_bytes() == b"half and half", "the whole file arrives")

@@ -20,6 +20,16 @@ _SANITIZER_REPORT = re.compile(
     r"((WARNING|ERROR): \w+Sanitizer|\S+: runtime error: ).{,30000}", re.DOTALL
 )
 
+# The default timeout of `syncline wait` is five seconds, which a busy machine can miss.
+WAIT_SECONDS = round(60 * float(os.environ.get("SYNCLINE_E2E_SLOWER", "1")))
+
+
+def with_long_wait(arguments):
+    """Gives `wait` a long timeout. A test that is about the timeout names its own."""
+    if arguments[:1] != ("wait",) or any(str(word).startswith("--timeout") for word in arguments):
+        return arguments
+    return (*arguments, f"--timeout={WAIT_SECONDS}s")
+
 
 def give_to_site(path):
     """A real folder is the site's. Only root can give it away, and not in every user namespace."""
@@ -83,6 +93,9 @@ class Node:
 
     def cli(self, *arguments, **options):
         """Runs `syncline ARGUMENTS --home ...`. Returns the process, even if it failed."""
+        if arguments[:1] == ("wait",):
+            options.setdefault("timeout", WAIT_SECONDS + 30)
+        arguments = with_long_wait(arguments)
         return self.cluster.syncline(
             *arguments, "--home", self.home, host=self.host, binaries=self.binaries, **options
         )
