@@ -270,7 +270,7 @@ std::vector<Result<FileStat>> PosixFileSystem::stat_many(std::string_view direct
     }
     struct stat raw;
     if (::fstatat(fd->get(), item.name.c_str(), &raw, AT_SYMLINK_NOFOLLOW) != 0) {
-      out.emplace_back(listing_error(os_error(errno, "look at", item.name).value(), fd->get(), ""));
+      out.emplace_back(listing_error(os_error(errno, "look at", item.name).error(), fd->get(), ""));
       continue;
     }
     out.push_back(to_file_stat(raw, item.name));

@@ -23,7 +23,7 @@ void close_fd(int fd) {
 // LMDB passes Win32 errors on.
 bool is_no_space(int error_number) {
   return error_number == ENOSPC ||
-         win32::os_error(error_number, "", "").value().code == Error::Code::full;
+         win32::os_error(error_number, "", "").error().code == Error::Code::full;
 }
 
 Result<DirectoryLock> DirectoryLock::take(const std::string& directory) {
