@@ -439,6 +439,12 @@ std::vector<WatchEvent> Application::run(const Step& step, std::uint64_t at_us) 
     case Verb::backdate:
       run_hostile(step);
       break;
+    case Verb::protect:
+    case Verb::enclose:
+    case Verb::erode:
+    case Verb::move_out:
+      run_on_directory(step);
+      break;
     case Verb::swap:
       swap(step.path, step.to);
       break;

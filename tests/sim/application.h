@@ -90,6 +90,7 @@ class Application {
   void remove(const std::string& path);
   void make_link(const std::string& path, const std::string& target);
   void rename(const std::string& from, const std::string& to);
+  void run_on_directory(const Step& step);  // application_careful.cpp
   // application_hostile.cpp
   void run_hostile(const Step& step);
   void wrote_through_links(const std::string& path, const State& before);

@@ -21,6 +21,13 @@ IgnoreRules Exemptions::rules_in(const Tree& tree) const {
 }
 
 bool Exemptions::was_ignored(const std::string& path) const {
+  const auto restores = [&](const Step& step) {
+    return step.verb == Verb::undelete &&
+           (is_at_or_below(path, step.path) || is_at_or_below(step.path, path));
+  };
+  if (world_.conditions.careful != 0 &&
+      (is_rule_name(path) || std::ranges::any_of(world_.schedule.steps, restores)))
+    return true;
   return std::any_of(rules_.begin(), rules_.end(),
                      [&](const IgnoreRules& r) { return r.ignores_either(path); });
 }
@@ -44,6 +51,14 @@ bool Exemptions::has_ignored(const IgnoreRules& rules, const Tree& tree,
 }
 
 bool Exemptions::is_exempt(const std::string& path, const NodeView& node) const {
+  // An access rule stays with a directory that stays for its ignored files.
+  if (const std::string directory(parent_path(path));
+      is_rule_name(path) && !directory.empty() && is_exempt(directory, node) &&
+      std::ranges::none_of(reference_.log, [&](const LogItem& item) {
+        const auto* record = std::get_if<Record>(&item);
+        return record && record->path == directory && record->content.kind == Kind::directory;
+      }))
+    return true;
   if (last_.ignores_either(path) || has_ignored(last_, node.tree, path) ||
       has_ignored(last_, reference_.tree, path))
     return true;

@@ -14,7 +14,8 @@ class Exemptions {
   // `reference` is a node that sends and receives. Both arguments must outlive this object.
   Exemptions(World& world, const NodeView& reference);
 
-  // Returns whether any rules that the schedule ever wrote ignore `path`.
+  // Returns whether any rules that the schedule ever wrote ignore `path`. Also true for what
+  // may come back on purpose under Conditions::careful: an access rule, and a restored path.
   bool was_ignored(const std::string& path) const;
   // Returns whether `node` may differ from the reference at `path`.
   bool is_exempt(const std::string& path, const NodeView& node) const;

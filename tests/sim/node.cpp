@@ -258,7 +258,15 @@ void Node::run_application(const Step& step) {
   if (!powered_ || (leaving_ && !gone_) || touches_rot(step.path) || touches_rot(step.to)) return;
   world_.history.set_unwatched(!process_ || process_->paused || mode_ == FolderMode::receive_only);
   const auto before = disk_->app_stat(step.path);
-  notice(application_->run(step, world_.queue.now_us()));
+  if (world_.conditions.careful == 0) {
+    notice(application_->run(step, world_.queue.now_us()));
+  } else {
+    const Tree earlier = tree();
+    const std::string parent(parent_path(step.verb == Verb::rename ? step.to : step.path));
+    if (parent.empty() || earlier.contains(parent))
+      notice(application_->run(step, world_.queue.now_us()));
+    world_.protection.on_application(number_, earlier, tree());
+  }
   const auto after = disk_->app_stat(step.path);
   // inotify reports an overflow to whoever reads its queue to the end. The simulator is harsher,
   // and reports losses late, except for an edit that only its event can tell from a chmod.

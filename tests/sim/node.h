@@ -46,6 +46,10 @@ class Node {
   void roll_back(const std::string& what);
   void move_to_new_disk();
   void run_application(const Step& step);
+  // See Verb::erode, Verb::undelete and Protection (node_protection.cpp).
+  void erode(const Step& step);
+  void undelete(const std::string& path);
+  void check_protection();
   void finish_holds();
   bool is_windows() const {
     return number_ < 64 && (world_.conditions.windows >> number_ & 1) != 0;
@@ -232,6 +236,7 @@ class Node {
   // rewinds.cpp
   void note_replaced(const ApplyRequest& request, const ApplyResult& result);
   void note_replaced_synced();
+  void confirm_plan(std::uint64_t run);  // node_protection.cpp
   // node_members.cpp
   void start_members();
   void step_members(const MemberEvent& event);

@@ -43,8 +43,10 @@ void Node::begin_apply(const ApplyRequest& request) {
 static std::vector<WatchEvent> events_of(const ApplyRequest& request, const ApplyResult& result) {
   using Change = WatchEvent::Kind;
   std::vector<WatchEvent> events;
-  for (const std::string& parent : result.made_parents)
-    events.push_back(watch_event(Change::arrived, parent, true));
+  for (const KnownFile& parent : result.made_parents)
+    events.push_back(watch_event(Change::arrived, parent.path, true));
+  for (std::size_t i = 0; i < result.rules.size(); ++i)
+    events.append_range(events_of(request.rules[i], result.rules[i]));
   if (result.outcome != ApplyResult::Outcome::applied) return events;
   const bool directory = request.content.kind == Kind::directory;
   const bool was_directory = request.expect.content.kind == Kind::directory;
@@ -65,6 +67,7 @@ void Node::end_apply(const ApplyRequest& request, const ApplyResult& result) {
     world_.trace(
         fmt::format("{}   applies {}: {}", name_, request.path, to_text(FileOutcome(result))));
   if (!halted_) check_shown(request.path);
+  check_protection();
   note_replaced(request, result);
   if (has_met_path(result)) world_.history.revert_ended(number_, request.path);
   notice(events_of(request, result));

@@ -51,6 +51,8 @@ std::string Node::why_not_kept(const ReplacedFile& file) {
         return row.has_bytes && row.record.content.hash == file.content.hash;
       }))
     return "is not listed";
+  // The history drops its copy of bytes that a restore has put back, under whichever name.
+  if (std::ranges::contains(world_.schedule.steps, Verb::undelete, &Step::verb)) return {};
   Bytes bytes;
   while (bytes.size() < file.content.size) {
     const auto piece = process_->folder->versions().read(

@@ -37,6 +37,10 @@ enum class Verb : std::uint8_t {
   sparse,    // PATH SIZE    like save, but all zeros after the first line
   link,      // PATH TO      a hard link
   backdate,  // PATH MS      sets the mtime so far back
+  protect,   // PATH NAME    a new directory with an access rule of that name
+  enclose,   // PATH NAME    the same with mode 700
+  erode,     // PATH MS      `rm -r` that removes the access rule first, and the rest after MS
+  move_out,  // PATH         moves it out of the folder
   ignore,   // RULES        writes the folder's ignore file; a comma ends each rule ("d/,-_*.tmp,"),
             // _ is a space
   ambush,   // MS           an application races with the next apply within MS
@@ -45,6 +49,7 @@ enum class Verb : std::uint8_t {
   restore,  // PATH         the first conflict of PATH
   drop,     // PATH         the first conflict of PATH
   revert,   // PATH         undoes receive-only changes at and below PATH (".": everywhere)
+  undelete,  // PATH        restores what was deleted at and below PATH, unless the plan warns
   // the world
   cut,        // PEER         nothing passes
   mute,       // PEER         nothing passes towards PEER
@@ -155,6 +160,7 @@ struct Conditions {
   std::uint64_t ephemeral = 0;   // bit n set: node n is ephemeral
   std::uint64_t faultless = 0;   // 1: nothing fails, so the IdlenessChecker watches
   std::uint64_t bad_offers = 0;  // 1: see BadOffers
+  std::uint64_t careful = 0;     // 1: applications make no missing parents; see Protection
   QueueLimits queues{};
 };
 
@@ -216,6 +222,8 @@ Schedule make_rollback_schedule(std::uint64_t seed);
 // Has routine work that must cause no alarm and no conflict: a node is paused or full while an
 // import is renamed, and folders move to new disks while another node goes on writing.
 Schedule make_upkeep_schedule(std::uint64_t seed);
+// Has protected directories with ignored and open files, which are renamed, deleted and restored.
+Schedule make_protection_schedule(std::uint64_t seed);
 // Has a disposable folder beside the ordinary one, and nodes that are away for hours or months.
 Schedule make_absence_schedule(std::uint64_t seed);
 // Has five to seven nodes. Some leave, are evicted, or remove the folder for a while.

@@ -46,12 +46,17 @@ constexpr std::array kVerbs = {
     VerbForm{"sparse", Operands::path_number},
     VerbForm{"link", Operands::path_word},
     VerbForm{"backdate", Operands::path_number},
+    VerbForm{"protect", Operands::path_word},
+    VerbForm{"enclose", Operands::path_word},
+    VerbForm{"erode", Operands::path_number},
+    VerbForm{"move_out", Operands::path},
     VerbForm{"ignore", Operands::word},
     VerbForm{"ambush", Operands::number},
     VerbForm{"lock", Operands::path_number},
     VerbForm{"restore", Operands::path},
     VerbForm{"drop", Operands::path},
     VerbForm{"revert", Operands::path},
+    VerbForm{"undelete", Operands::path},
     VerbForm{"cut", Operands::peer},
     VerbForm{"mute", Operands::peer},
     VerbForm{"mend", Operands::peer},
@@ -179,6 +184,7 @@ std::uint64_t* conditions_field(Conditions& w, std::string_view name) {
   if (name == "hostile") return &w.hostile;
   if (name == "disk_bytes") return &w.disk_bytes;
   if (name == "mass_change") return &w.mass_change;
+  if (name == "careful") return &w.careful;
   if (name == "owners") return &w.owners;
   if (name == "windows") return &w.windows;
   if (name == "receive_only") return &w.receive_only;
@@ -260,7 +266,7 @@ std::string to_text(const Schedule& schedule) {
         "modes_end",        "history",        "rewinds",       "hostile",
         "disk_bytes",       "mass_change",    "many_logs",     "ephemeral",
         "window_bytes",     "sessions",       "history_days",  "mass_change_files",
-        "bad_offers"}) {
+        "bad_offers",       "careful"}) {
     if (*conditions_field(w, name) != *conditions_field(usual, name)) {
       out += fmt::format("set {} {}\n", name, *conditions_field(w, name));
     }

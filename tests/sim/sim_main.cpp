@@ -166,7 +166,7 @@ int main(int argc, char** argv) {
   bool trace = false, fair = false, mixed = false, history = false, strict = false, windows = false;
   bool barriers = false, intruders = false, rollbacks = false, small_limits = false;
   bool bursts = false, hostile = false, elastic = false, many_logs = false, choked = false;
-  bool absences = false, overlaps = false, upkeep = false, sharing = false;
+  bool absences = false, overlaps = false, upkeep = false, sharing = false, protection = false;
   std::size_t events = 1000, replacements = 0;
   bool rules = false;
   std::string file, without;
@@ -189,6 +189,7 @@ int main(int argc, char** argv) {
   app.add_flag("--barriers", barriers, "instead of a profile: requests and uploads in chunks");
   app.add_flag("--rollbacks", rollbacks, "instead of a profile: disks and machines go back");
   app.add_flag("--upkeep", upkeep, "instead of a profile: new disks, and pauses beside renames");
+  app.add_flag("--protection", protection, "instead of a profile: protected directories");
   app.add_flag("--sharing", sharing, "instead of a profile: large files, and unreliable offers");
   app.add_flag("--absences", absences,
                "instead of a profile: sessions, and servers that are away for hours or months");
@@ -234,6 +235,7 @@ int main(int argc, char** argv) {
     if (overlaps) return make_overlap_schedule(number);
     if (barriers) return make_barrier_schedule(number);
     if (rollbacks) return make_rollback_schedule(number);
+    if (protection) return make_protection_schedule(number);
     if (upkeep) return make_upkeep_schedule(number);
     if (absences)
       return fair ? make_fair(make_absence_schedule(number)) : make_absence_schedule(number);

@@ -104,6 +104,29 @@ TEST(SharingSeedTest, NoDownloadDependsOnAnOffer) {
   EXPECT_GT(all.bad_pieces, 20u);
 }
 
+TEST(ProtectionSeedTest, NoDiskExposesAFile) {
+  Stats all;
+  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
+    const Schedule schedule = make_protection_schedule(seed);
+    const Outcome outcome = simulate(schedule);
+    ASSERT_TRUE(outcome.violations.empty()) << report(schedule);
+    all.protected_files += outcome.stats.protected_files;
+    all.undeleted += outcome.stats.undeleted;
+  }
+  EXPECT_GT(all.protected_files, 10'000u);
+  EXPECT_GT(all.undeleted, 30u);
+}
+
+// Without its mark, a rule's deletion counts as deliberate, as it did in release 1.8.0.
+TEST(ProtectionSeedTest, FindsTheRuleThatIsLostWithItsDirectory) {
+  const RuleWatch watch("rule_goes_with_its_directory");
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    const auto violations = simulate(make_protection_schedule(seed)).violations;
+    if (std::ranges::contains(violations, Protection::kChecker, &Violation::checker)) return;
+  }
+  ADD_FAILURE() << "no seed exposes a file";
+}
+
 TEST(UpkeepSeedTest, RoutineWorkCausesNoAlarmAndNoConflict) {
   expect_all_hold(1, make_upkeep_schedule, "--upkeep ");
 }
@@ -255,9 +278,9 @@ TEST(DeterminismTest, TheSameSeedGivesTheSameTrace) {
 
 TEST(ScheduleTest, RoundTripsThroughText) {
   for (std::uint64_t seed = 1; seed <= 200; ++seed) {
-    for (const Schedule& schedule :
-         {make_schedule(seed), make_held_schedule(seed), make_bad_disk_schedule(seed),
-          make_members_schedule(seed), make_absence_schedule(seed)}) {
+    for (const Schedule& schedule : {make_schedule(seed), make_held_schedule(seed),
+                                     make_bad_disk_schedule(seed), make_members_schedule(seed),
+                                     make_absence_schedule(seed), make_protection_schedule(seed)}) {
       const std::string text = to_text(schedule);
       const auto read = parse_schedule(text);
       ASSERT_TRUE(read) << read.error().message;

@@ -229,6 +229,7 @@ void Simulator::perform(const Step& step) {
       step.verb == Verb::snapshot || step.verb == Verb::roll_back)
     sessions_.before_setback(step);
   if (Sessions::does(step.verb)) return sessions_.perform(step);
+  if (step.verb == Verb::erode) return node.erode(step);
   if (Application::does(step.verb)) return node.run_application(step);
   if (BarrierChecker::does(step.verb)) return barriers_.perform(step);
   if (Requests::does(step.verb)) return requests_.perform(step);
@@ -246,6 +247,8 @@ void Simulator::perform(const Step& step) {
       return node.resolve(step.path, false);
     case Verb::revert:
       return node.revert(step.path);
+    case Verb::undelete:
+      return node.undelete(step.path);
     case Verb::cut:
       network_.block(step.node, peer);
       network_.block(peer, step.node);
@@ -607,6 +610,7 @@ Outcome Simulator::run() {
     world_.queue.run_until(step.at_ms * 1000 + stopped_us_);
     perform(step);
     check_status(world_, nodes_);
+    for (const auto& node : nodes_) node->check_protection();
     for (const auto& node : nodes_) world_.safeguards.inspect(*node);
   }
   world_.queue.run_until(world_.queue.now_us() + kSecondUs / 2);

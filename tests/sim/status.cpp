@@ -39,8 +39,15 @@ bool says_ok(Node& node) {
 std::map<std::string, State> synced_files(const World& world, Node& node) {
   const IgnoreRules rules = rules_on(world, node);
   std::map<std::string, State> files;
-  for (const auto& [path, shown] : node.tree()) {
-    if (shown.state.type != FileType::directory && !rules.ignores(path, false))
+  const Tree tree = node.tree();
+  // An access rule stays with a deleted directory that has ignored files.
+  const auto is_kept_rule = [&](const std::string& path) {
+    const auto directory = node.index().get(1, parent_path(path));
+    return is_rule_name(path) && directory && directory->held == Held::kept;
+  };
+  for (const auto& [path, shown] : tree) {
+    if (shown.state.type != FileType::directory && !rules.ignores(path, false) &&
+        !is_kept_rule(path))
       files.emplace(path, shown.state);
   }
   return files;

@@ -195,7 +195,7 @@ std::string to_text(const FileOutcome& outcome) {
       std::string out =
           fmt::format("{} {}", names[static_cast<std::size_t>(r.outcome)], to_text(r.disk.content));
       if (r.displaced) out += ", displaced " + to_text(r.displaced->content);
-      for (const std::string& parent : r.made_parents) out += ", made " + parent;
+      for (const KnownFile& parent : r.made_parents) out += ", made " + parent.path;
       return out + (r.problem.empty() ? "" : ": " + r.problem);
     }
     std::string operator()(const Result<SharedBytes>& r) const {

@@ -10,6 +10,7 @@
 #include "protocol/content_hash.h"
 #include "protocol/log_head.h"
 #include "tests/sim/history.h"
+#include "tests/sim/protection.h"
 #include "tests/sim/safeguards.h"
 #include "tests/sim/schedule.h"
 
@@ -83,6 +84,7 @@ struct Stats {
   std::uint64_t rollbacks = 0, agreed_paths = 0;                          // see Agreements
   std::uint64_t ended_sessions = 0;                                       // that had to stay ended
   std::uint64_t shared_pieces = 0, bad_offers = 0, bad_pieces = 0;        // see BadOffers
+  std::uint64_t protected_files = 0, undeleted = 0;                       // see Protection
   std::set<Safeguard> safeguards;                                         // that have acted
   // Counts unsynced writes that were lost after a power loss, although the disk had kept them.
   std::uint64_t losses = 0;
@@ -119,6 +121,7 @@ struct World {
   History history;
   Stats stats;
   Safeguards safeguards{*this};
+  Protection protection;
   std::vector<Violation> violations;
   std::map<ActorId, LogSigner> next_release_actors;
   std::vector<ReplacedFile> replaced;
