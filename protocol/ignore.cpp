@@ -1,9 +1,12 @@
 #include "protocol/ignore.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
+#include <ranges>
 
+#include "protocol/access_rule.h"
 #include "protocol/ignore_mistake.h"
 #include "protocol/limits.h"
 #include "protocol/record.h"
@@ -37,7 +40,6 @@ IgnoreRules IgnoreRules::parse(std::string_view bytes, std::string_view folder_p
   IgnoreRules out;
   // One byte of the excess stays, so that parsing text() after a restart reports it again.
   out.text_ = bytes.substr(0, limits::ignore_file_bytes + 1);
-  out.file_bytes_ = out.text_.size();
   std::string text = decode_text(bytes.substr(0, limits::ignore_file_bytes));
   if (bytes.size() > limits::ignore_file_bytes) {
     text.resize(text.find_last_of("\r\n") + 1);
@@ -59,6 +61,7 @@ IgnoreRules IgnoreRules::parse(std::string_view bytes, std::string_view folder_p
 void IgnoreRules::take_lines(std::string_view text, std::string_view folder_path) {
   for (std::size_t number = 1; !text.empty(); ++number) {
     const std::string_view line = take_ignore_line(text);
+    own_lines_ = number;
     if (line.empty() || line.front() == '#' || line.front() == ';') continue;
     if (size() + problems_.size() >= limits::ignore_rules) {
       problems_.push_back(
@@ -68,6 +71,21 @@ void IgnoreRules::take_lines(std::string_view text, std::string_view folder_path
     }
     if (!take_line({number, std::string(line)}, folder_path)) return;
   }
+}
+
+// A "!" of the others has cleared only their own rules.
+IgnoreRules IgnoreRules::followed_by(const IgnoreRules& others,
+                                     std::string_view folder_path) const {
+  IgnoreRules out = *this;
+  if (others.empty()) return out;
+  out.text_ += '\0';
+  for (const IgnoreRule& rule : others.rules_) {
+    out.text_ += '\n' + rule.text;
+    if (!out.take_line({own_lines_ + rule.line, rule.text}, folder_path)) break;
+  }
+  out.warnings_.clear();
+  out.find_useless_rules(folder_path);
+  return out;
 }
 
 IgnoreRules IgnoreRules::without(std::span<const std::string> paths) const {
@@ -122,6 +140,53 @@ IgnoreRules::Overruling IgnoreRules::overruling(const IgnoreRule& rule) const {
   return first;
 }
 
+// Judges by an invented name, and by typical paths of the first rules that include something.
+bool IgnoreRules::replicates_files_in(const std::string& directory) const {
+  constexpr std::size_t kIncludesTried = 64;
+  const std::string prefix = directory.empty() ? "" : directory + '/';
+  if (!ignores(prefix + '\1', false)) return true;
+  for (const IgnoreRule& rule :
+       rules_ | std::views::filter(&IgnoreRule::includes) | std::views::take(kIncludesTried)) {
+    for (const std::string& typical : typical_paths(rule.pattern())) {
+      std::string path = typical.contains('/') ? typical : prefix + typical;
+      if (rule.text.ends_with('/')) path += "/\1";
+      if (is_below(path, directory) && !is_access_rule(path) && !ignores(path, false)) return true;
+    }
+  }
+  return false;
+}
+
+// Returns the rules that would keep `rule` from excluding the access rules of files that are
+// replicated. A rule that spells out such a name is meant.
+std::vector<std::string> IgnoreRules::exceptions_for(const IgnoreRule& rule) const {
+  constexpr std::size_t kNamesChecked = 3;  // the spellings that IIS's own tools write
+  const std::string_view pattern = rule.pattern();
+  if (rule.includes() || pattern.find_first_of("*?[") == pattern.npos) return {};
+  const std::size_t slash = pattern.rfind('/');
+  std::vector<std::string> directories{"\1"};
+  if (slash != pattern.npos) directories = typical_paths(pattern.substr(0, slash + 1));
+  if (slash == 0) directories = {""};
+  const auto lower = [](std::string_view text) {
+    return text | std::views::transform([](char c) { return ascii_lower(c); }) |
+           std::ranges::to<std::string>();
+  };
+  std::vector<std::string> exceptions;
+  for (const std::string_view name : kUsualRuleNames | std::views::take(kNamesChecked)) {
+    const auto loses_rule = [&](const std::string& directory) {
+      const std::string path = (directory.empty() ? "" : directory + '/').append(name);
+      const Decision decision = decide(path, false);
+      return decision.rule == &rule && decision.matched == path && replicates_files_in(directory);
+    };
+    const auto is_meant = [&](const IgnoreRule& other) {
+      return !other.includes() && lower(other.pattern()) == lower(name);
+    };
+    if (!lower(pattern).contains(lower(name)) && std::ranges::any_of(directories, loses_rule) &&
+        std::ranges::none_of(rules_, is_meant))
+      exceptions.push_back("+ " + std::string(name));
+  }
+  return exceptions;
+}
+
 void IgnoreRules::find_useless_rules(std::string_view folder_path) {
   const bool has_includes = std::ranges::any_of(rules_, &IgnoreRule::includes);
   for (const IgnoreRule& rule : rules_) {
@@ -140,6 +205,13 @@ void IgnoreRules::find_useless_rules(std::string_view folder_path) {
     if (!why.empty())
       warnings_.push_back(
           {rule.line, fmt::format("line {} may have no effect: {}", rule.line, why)});
+    if (auto exceptions = exceptions_for(rule); !exceptions.empty()) {
+      std::string text = fmt::format(
+          "line {} is not safe: it also excludes {}, so the files that this protects would be "
+          "public on the other servers; put `{}` above it",
+          rule.line, exceptions.front().substr(2), fmt::join(exceptions, "` and `"));
+      warnings_.push_back({rule.line, std::move(text), std::move(exceptions)});
+    }
   }
 }
 

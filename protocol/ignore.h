@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "protocol/ids.h"
 #include "protocol/pattern_set.h"
 
 namespace syncline {
@@ -25,6 +26,18 @@ bool is_own_path(std::string_view path);
 struct IgnoreProblem {
   std::size_t line = 0;  // from 1; 0: the file as a whole
   std::string text;      // "line 3: what is wrong"
+  // If the line excludes access rules by accident: the rules that have to be put above it.
+  std::vector<std::string> exceptions{};
+};
+
+// The content hashes of the files that a folder's rules come from. Zero stands for no file, or an
+// empty one. Rules are *in effect* if their hashes are those that the index has.
+struct IgnoreSources {
+  Hash128 own{};      // the folder's ignore file
+  Hash128 cluster{};  // the cluster's, if a send-only folder does not have that one
+  // An own file with this hash does not count, because the cluster has replaced it.
+  Hash128 superseded{};
+  bool operator==(const IgnoreSources&) const = default;
 };
 
 // A line of the ignore file that is in force.
@@ -51,6 +64,8 @@ class IgnoreRules {
   // Parses the file's bytes, which decode_text() decodes. Rules that are malformed or beyond the
   // limits are listed in problems(). `folder_path` only serves warnings(); see rule_mistake().
   static IgnoreRules parse(std::string_view bytes, std::string_view folder_path = "");
+  // Returns these rules and then the others, whose lines are numbered on from own_lines().
+  IgnoreRules followed_by(const IgnoreRules& others, std::string_view folder_path = "") const;
   // Returns rules that also exclude these paths and their subtrees. Their text() differs too.
   IgnoreRules without(std::span<const std::string> paths) const;
 
@@ -89,20 +104,25 @@ class IgnoreRules {
   const std::vector<IgnoreProblem>& problems() const { return problems_; }
   // The lines that are in force, but look like mistakes.
   const std::vector<IgnoreProblem>& warnings() const { return warnings_; }
-  // Returns the bytes that were parsed.
+  // Returns the bytes that were parsed, and what followed_by() and without() have added.
   const std::string& text() const { return text_; }
-  // Return the size of the parsed text and the paths of without(), which text() has both.
-  std::size_t file_bytes() const { return file_bytes_; }
+  // Returns how many lines the parsed text has, without those of followed_by().
+  std::size_t own_lines() const { return own_lines_; }
+  // Returns the paths of without().
   const std::set<std::string, std::less<>>& left_out() const { return left_out_; }
+
+  IgnoreSources sources;  // for the caller to set, before the rules are shared
 
  private:
   void take_lines(std::string_view text, std::string_view folder_path);
   bool take_line(IgnoreRule rule, std::string_view folder_path);
   void find_useless_rules(std::string_view folder_path);
+  bool replicates_files_in(const std::string& directory) const;
+  std::vector<std::string> exceptions_for(const IgnoreRule& rule) const;
   Decision decide_next(PatternSet::Walk& walk) const;
 
   std::string text_;
-  std::size_t file_bytes_ = 0;
+  std::size_t own_lines_ = 0;
   PatternSet patterns_;
   std::vector<IgnoreRule> rules_;                // by the number of the pattern
   std::set<std::string, std::less<>> left_out_;  // see without()

@@ -1,5 +1,6 @@
 #include "protocol/merge.h"
 
+#include "protocol/access_rule.h"
 #include "protocol/arrival.h"
 #include "protocol/attributes.h"
 
@@ -11,6 +12,11 @@ static bool is_emptied_copy(const Record& loser, const Record& winner) {
          loser.content.mtime_ns == winner.content.mtime_ns && found_ms(loser);
 }
 
+// Several servers may delete a directory while another publishes its access rule again.
+static bool is_deleted_copy_of_rule(const Record& loser, const Record& winner) {
+  return winner.base == loser.content.hash && went_with_directory(winner);
+}
+
 Merged merge(const Record& live, const Record& incoming) {
   if (live.dot == incoming.dot) return {};
   const bool incoming_wins = newer(incoming, live);
@@ -19,7 +25,7 @@ Merged merge(const Record& live, const Record& incoming) {
   const bool seen = winner.context.covers(origin_of(loser).dot);
   const bool is_merged = loser.revision && same_data(winner.content, loser.content);
   const bool listed = !seen && !is_merged && worth_a_conflict(winner.content, loser.content) &&
-                      !is_emptied_copy(loser, winner);
+                      !is_emptied_copy(loser, winner) && !is_deleted_copy_of_rule(loser, winner);
   return {.incoming_wins = incoming_wins, .loser_unseen = listed};
 }
 

@@ -30,7 +30,8 @@ Status review_ignore_rules(const std::string& directory, bool asks) {
   for (std::size_t i = 0; i < std::min(found.size(), kMostShown); ++i)
     fmt::print(stderr, "! {}: {}\n", printable(file), printable(found[i].text));
   if (found.size() > kMostShown) fmt::print(stderr, "! and {} more\n", found.size() - kMostShown);
-  fmt::print(stderr, "Until that is corrected, the files that were meant will be replicated.\n");
+  if (std::ranges::any_of(found, [](const auto& each) { return each.exceptions.empty(); }))
+    fmt::print(stderr, "Until that is corrected, the files that were meant will be replicated.\n");
   return asks ? confirm("Go on all the same?") : Status{};
 }
 

@@ -136,7 +136,7 @@ int show_diff(const Context& context, const ConflictOptions& options) {
 
 int run_conflict_restore(const Context& context, const ConflictOptions& options) {
   const auto choice = read_conflict_names(context, options.folder, {options.word});
-  return choice ? restore_loser(context, *choice, options.as) : failed(choice.error());
+  return choice ? restore_loser(context, *choice, options.as, options.yes) : failed(choice.error());
 }
 
 int run_conflict_drop(const Context& context, const ConflictOptions& options) {
@@ -184,6 +184,7 @@ void add_conflicts_command(Command above) {
       .option("--as", options.as,
               "keep the current file, and restore beside it under this name, or to this path")
       .value_name("PATH");
+  restore.flag("--yes", options.yes, "do not ask if the file would have less protection");
   Command drop =
       add("drop", "keep the current files; their losing versions expire with the history",
           run_conflict_drop);

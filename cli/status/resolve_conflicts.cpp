@@ -59,8 +59,8 @@ Status confirm_drop(const Context& context, const DropReply& plan) {
 
 }  // namespace
 
-// The user has named the one file, so the plan has nothing to ask.
-int restore_loser(const Context& context, const ConflictChoice& choice, std::string as) {
+// The user has named the one file, so the plan asks only about that file's protection.
+int restore_loser(const Context& context, const ConflictChoice& choice, std::string as, bool yes) {
   if (const Status read = TypedPaths(context, "").resolve_copy(as); !read)
     return failed(read.error());
   ConflictRestoreRequest request{
@@ -69,6 +69,9 @@ int restore_loser(const Context& context, const ConflictChoice& choice, std::str
   if (!plan) return failed(plan.error());
   announce_losses(context, LossesRequest::Command::overwrite, plan->losses);
   announce_conflict_warnings(context, plan->plan);
+  if (plan->plan.asks && !yes) {
+    if (const Status meant = confirm("Continue?"); !meant) return failed(meant.error());
+  }
   request.choice.names = {{plan->conflict.id, ""}};
   request.dry_run = false;
   const auto reply = ask_with_progress(context, "waiting for all servers", request);

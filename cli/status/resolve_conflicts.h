@@ -7,7 +7,7 @@
 namespace syncline {
 
 // `as` is the argument of --as, or "".
-int restore_loser(const Context& context, const ConflictChoice& choice, std::string as);
+int restore_loser(const Context& context, const ConflictChoice& choice, std::string as, bool yes);
 // Asks for a confirmation if the plan says so, unless `yes` is set.
 int drop_conflicts(const Context& context, const ConflictChoice& choice, bool yes);
 

@@ -109,7 +109,7 @@ class ChangeDetector {
   std::size_t rules() const { return exclusions_.file_rules().size(); }
   const Exclusions& exclusions() const { return exclusions_; }
   // See IgnoreFollower::adopt().
-  void adopt_ignore_rules(IgnoreRules rules) { ignore_file_.adopt(std::move(rules)); }
+  void adopt_ignore_rules(const IgnoreRules& rules) { ignore_file_.adopt(rules); }
   // True while the ignore file has lost rules, and is to be read again before that takes effect.
   bool awaits_ignore_file() const { return ignore_file_.is_waiting(); }
   // Returns the directories on which other file systems are mounted.

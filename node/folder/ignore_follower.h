@@ -1,5 +1,6 @@
 #pragma once
 #include "node/folder/exclusions.h"
+#include "node/replica/api/stored_rules.h"
 
 namespace syncline {
 
@@ -23,26 +24,42 @@ class IgnoreFollower {
   void reread() { read(false); }
   // Sets the rules that a command has just written, without the wait for a shortened file. The
   // write must have run on the strand kIgnoreFile, so that no older read can follow.
-  void adopt(IgnoreRules rules);
+  void adopt(const IgnoreRules& rules);
   // True while the file is missing or shortened, and that has not taken effect yet.
   bool is_waiting() const { return shortened_.has_value(); }
   // Returns why the rules are not those of the file, for `status`; empty if they are.
   const std::string& problem() const { return problem_; }
 
  private:
+  // The two lists that the rules consist of. Only a send-only folder has the second.
+  struct Texts {
+    std::string own{}, cluster{};
+    bool operator==(const Texts&) const = default;
+    bool is_beginning_of(const Texts& earlier) const;
+  };
+  struct Loaded {
+    Texts texts;
+    IgnoreRules rules;
+  };
+
+  static Loaded compose(std::string own, const StoredClusterRules& cluster, const HashKey& key,
+                        const std::string& folder_path);
+  static Result<Loaded> load(FileSystem& fs, const StoredClusterRules& cluster, const HashKey& key,
+                             const std::string& folder_path);
+  Loaded with_cluster_rules(std::string own) const;
   void read(bool has_waited);
-  // Returns whether `found` is to replace the rules with the text `last`. If the ignore file is not
-  // a regular file, sets `found` to an empty set of rules.
-  bool accepts(Result<IgnoreRules>& found, const std::string& last, bool has_waited);
-  void set_rules(IgnoreRules rules);
-  std::string stored_name() const;
+  // Returns whether `found` is to replace the rules. If the ignore file is not a regular file, sets
+  // `found` to rules without it.
+  bool accepts(Result<Loaded>& found, bool has_waited);
+  // Returns true if the text has changed, and not only the hashes of its sources.
+  bool set_rules(Loaded loaded);
 
   const FolderContext& context_;
   Exclusions& exclusions_;
   const std::function<void()> changed_;
   const WorkScheduler::Timer timer_;
-  // The shortened text, which applies if it lasts until the timer.
-  std::optional<std::string> shortened_;
+  Texts in_force_;
+  std::optional<Texts> shortened_;  // applies if it lasts until the timer
   std::string problem_;
 };
 

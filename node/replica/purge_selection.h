@@ -3,7 +3,7 @@
 #include <set>
 
 #include "node/replica/api/history.h"
-#include "node/replica/rename_targets.h"
+#include "node/replica/base/rename_targets.h"
 #include "protocol/ignore.h"
 #include "storage/index/index.h"
 

@@ -394,7 +394,8 @@ std::vector<ProblemView> Replica::problems() const {
             {id, std::string(kIgnoreFile), problem.text, now_ms, ProblemKind::ignore_rules});
       for (const IgnoreProblem& warning : rules->warnings())
         views.push_back(
-            {id, std::string(kIgnoreFile), warning.text, now_ms, ProblemKind::useless_rule});
+            {id, std::string(kIgnoreFile), warning.text, now_ms,
+             warning.exceptions.empty() ? ProblemKind::useless_rule : ProblemKind::ignore_rules});
     }
     tree.cluster_rules().append_to(views);
     append_stalls(tree.folder(), views);

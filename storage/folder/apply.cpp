@@ -66,6 +66,8 @@ ApplyResult PathWriter::run() {
     // folder from a restored backup. The copy might be owned by the node's user, and an application
     // could then rename it over the real marker to fake a restore from a backup.
     set(Outcome::unsupported, "it is a copy of the folder's marker file; remove it");
+  } else if (!request_.rules.empty()) {
+    apply_with_rules();
   } else if (request_.expect.present()) {
     apply_present();
   } else {
@@ -132,49 +134,6 @@ bool PathWriter::occupy(const std::function<Status()>& make) {
     fail_with(made.error());
   }
   return false;
-}
-
-// Creates the missing parents of the path. Sets the outcome and returns false if that fails.
-bool PathWriter::make_parents() {
-  hold_.renew();  // drop the cached directory handles, as one may have been removed
-  for (std::size_t slash = request_.path.find('/'); slash != std::string::npos;
-       slash = request_.path.find('/', slash + 1)) {
-    const std::string directory = request_.path.substr(0, slash);
-    auto stat = folder_.fs.stat(directory);
-    if (!stat && stat.error().code == Error::Code::not_found) {
-      const Status made = make_parent(directory);
-      if (!made && made.error().code != Error::Code::exists) return give_up(made.error());
-      if (made) out_.made_parents.push_back(directory);
-      stat = folder_.fs.stat(directory);
-    }
-    if (!stat) return give_up(stat.error());
-    if (stat->type != FileType::directory)
-      return give_up(Outcome::blocked, fmt::format("'{}' is not a directory", directory));
-  }
-  return true;
-}
-
-// Creates one missing parent directory. Its owner is set in staging, because in the tree an
-// application could swap it for one of root's directories just before the chown, and gain that one.
-Status PathWriter::make_parent(const std::string& directory) {
-  const Content content = implicit_directory();
-  if (!folder_.attributes.traits.stages_directories)
-    return folder_.fs.make_directory(directory, content.mode);
-  const std::string at = names::building(folder_.staging.next_number());
-  Status done = folder_.fs.check_free_space(0).and_then(
-      [&] { return folder_.fs.make_directory(at, content.mode); });
-  if (!done) return done;
-  const AttributePlan plan{folder_.owner_in(parent_path(directory)), content.mode};
-  done = set_metadata(at, Kind::directory, plan).and_then([&](const LocalAttributes& local) {
-    // Set the mode explicitly, because the umask may have removed bits.
-    return folder_.fs.set_attributes(at, local.mode, std::nullopt);
-  });
-  if (done)
-    done = folder_.fs.label_at(directory).transform(
-        [&](const Bytes& to) { folder_.fs.relabel(at, 0, to); });
-  if (done) done = folder_.fs.rename_new(at, directory);
-  if (!done) (void)folder_.fs.remove_directory(at);
-  return done;
 }
 
 bool hides_a_write(const Fingerprint& fingerprint) {

@@ -30,12 +30,14 @@ Hash128 hash_for_name(const Content& content, const HashKey& key);
 // The node does not read a path during its apply, so only applications can find the path empty in
 // between.
 //
-// The methods are defined in apply.cpp, build.cpp, swap.cpp, move.cpp and dispose.cpp.
+// The methods are defined in apply.cpp, build.cpp, parents.cpp, swap.cpp, move.cpp, dispose.cpp
+// and directory_rules.cpp.
 class PathWriter {
  public:
   // All arguments must outlive the PathWriter.
   PathWriter(Folder::Impl& folder, const ApplyRequest& request, FileSystem::Hold& hold)
       : folder_(folder), request_(made_safe(request)), hold_(hold) {}
+  PathWriter(const PathWriter&) = delete;  // `request_` may refer to a member
   ApplyResult run();
 
  private:
@@ -65,6 +67,7 @@ class PathWriter {
   };
 
   void apply_present();
+  void apply_with_rules();
   void apply_absent();
   void remove_directory();
   void change_attributes();
@@ -100,13 +103,17 @@ class PathWriter {
   // Calls `make` to put something at the vacant path, and makes missing parents for it.
   bool occupy(const std::function<Status()>& make);
   bool make_parents();
-  Status make_parent(const std::string& directory);
+  bool make_parent(const std::string& directory);
+  Status make_implicit_directory(const std::string& directory);
   void set_narrow_mode();
   void record_applied(Built& built);  // fills in the result once the entry is visible
 
   void swap_in(Built& built, Current& current);
   void swap_by_steps(Built& built, Current& current);
   void remove_visible(Current& current);
+  // The two halves of remove_visible(). The first returns the entry's name in staging, or "".
+  std::string take_out(Current& current);
+  void finish_removal(const std::string& at, const Current& current);
   bool is_old_entry_expected(const std::string& at, FileStat& old_stat);
   bool has_writer(const Current& current, const FileStat& old_stat);
 

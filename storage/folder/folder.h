@@ -1,5 +1,6 @@
 #pragma once
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -35,6 +36,8 @@ struct Observation {
   FileType type = FileType::other;
   // Set by the caller: the type is unknown because the path's directory lacks search permission.
   bool is_in_closed_directory = false;
+  // For an absent access rule (see protocol/access_rule.h): its directory is gone, too.
+  bool is_directory_gone = false;
   // Set by the caller: an application closed the file after writing.
   bool written = false;
   // True if the system cannot tell whether an application is writing this file.
@@ -110,6 +113,14 @@ struct ApplyRequest {
   // in staging until the next Folder::sync(), so that Folder::undo_forgotten() can put it back
   // after a power loss. can_undo_at() must be true for the request's paths.
   bool undoable = false;
+  // Missing parents are made only below this directory. If it is missing itself, an application has
+  // removed it, and the outcome is Outcome::blocked with `lacks_parent`.
+  std::string existing_parent{};
+  // The attributes of the parents that may be missing. Any other gets implicit_directory().
+  std::map<std::string, Content> parents{};
+  // For a directory that is removed or replaced: the removals of the access rules in it. They are
+  // carried out only if nothing else is left in the directory, and only if the directory goes.
+  std::vector<ApplyRequest> rules{};
 
   bool moves_directory() const { return std::holds_alternative<MovedDirectory>(source); }
   // Returns the old path of a rename and its state; null for any other request.
@@ -145,7 +156,9 @@ struct ApplyResult {
   // The new fingerprint (inode, size and timestamps) of the source, if a rename was begun and
   // undone.
   std::optional<Fingerprint> given_back;
-  std::vector<std::string> made_parents;  // missing directories that were made, outermost first
+  std::vector<KnownFile> made_parents;  // missing directories that were made, outermost first
+  bool lacks_parent = false;            // see ApplyRequest::existing_parent
+  std::vector<ApplyResult> rules;       // one for each of ApplyRequest::rules
   // With Outcome::unsupported: an entry whose name differs only in spelling, such as case, is in
   // the way.
   bool name_taken = false;

@@ -7,6 +7,7 @@
 #include <map>
 #include <system_error>
 
+#include "protocol/access_rule.h"
 #include "protocol/delta/delta.h"
 #include "protocol/limits.h"
 #include "protocol/rule.h"
@@ -59,6 +60,11 @@ Observation& PathObserver::refuse(const Error& error) {
   if (error.code == Error::Code::busy) out_.state = State::busy;
   if (error.code == Error::Code::unsupported) out_.state = State::unsupported;
   if (out_.state != State::absent) out_.problem = error.message;
+  if (out_.state == State::absent && is_access_rule(out_.path)) {
+    const auto directory = fs_.stat(parent_path(out_.path));
+    out_.is_directory_gone = directory ? directory->type != FileType::directory
+                                       : directory.error().code == Error::Code::not_found;
+  }
   out_.problem_kind = problem_kind_of(error);
   return out_;
 }

@@ -132,12 +132,23 @@ void PathWriter::swap_by_steps(Built& built, Current& current) {
 }
 
 void PathWriter::remove_visible(Current& current) {
-  if (!guard(current)) return;
-  const std::string at = swap_name(0);
-  if (auto moved = folder_.fs.rename_new(request_.path, at); !moved) {
-    if (moved.error().code == Error::Code::not_found) return set(Outcome::changed);
-    return fail_with(moved.error());
+  if (const std::string at = take_out(current); !at.empty()) finish_removal(at, current);
+}
+
+std::string PathWriter::take_out(Current& current) {
+  if (!guard(current)) return "";
+  std::string at = swap_name(0);
+  const Status moved = folder_.fs.rename_new(request_.path, at);
+  if (moved) return at;
+  if (moved.error().code == Error::Code::not_found) {
+    set(Outcome::changed);
+  } else {
+    fail_with(moved.error());
   }
+  return "";
+}
+
+void PathWriter::finish_removal(const std::string& at, const Current& current) {
   FileStat old_stat;
   const bool expected = is_old_entry_expected(at, old_stat);
   if (has_writer(current, old_stat) && put_back(at, nullptr))

@@ -40,7 +40,8 @@ enum class Held : std::uint8_t {
   // version ID (`dot`), and its `context` (the versions that it supersedes) includes the version
   // that was there before.
   unpublished = 3,
-  // The directory was removed elsewhere, but contains a held path.
+  // The directory was removed elsewhere, but contains a held path. Or the path is an access rule
+  // that was removed with its directory, and that directory is still here.
   kept = 4,
 };
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "protocol/access_rule.h"
 #include "protocol/check.h"
 #include "protocol/limits.h"
 #include "protocol/subtree.h"
@@ -37,6 +38,10 @@ bool is_kept_out(const std::string& path, const PathEntry& entry, const IgnoreRu
   return kind != Kind::deleted && entry.disk && kind != entry.disk->state.content.kind &&
          !ignore->ignores_both(path);
 }
+
+// Every scan has an access rule read that only stays for its directory, so that the node can
+// publish it again after a restart, too.
+bool is_kept_rule(const PathEntry& entry) { return entry.live && went_with_directory(*entry.live); }
 
 bool differs(const PathEntry* known, const FileStat& found, const DiskTraits& traits) {
   if (known == nullptr || !is_present(*known)) return true;
@@ -266,7 +271,7 @@ void Scanner::met(const WalkEntry& entry, const PathEntry* known, ScanSlice& sli
            slice);
     if (known == nullptr || !is_present(*known)) return;
   }
-  if (!differs(known, entry.stat, fs_.traits()) &&
+  if (!differs(known, entry.stat, fs_.traits()) && !is_kept_rule(*known) &&
       !is_kept_out(entry.path, *known, options_.ignore.get())) {
     if (is_file(*known))
       spare_hash_bytes_ += entry.stat.fingerprint.size / kUnchangedBytesPerSpareByte;

@@ -43,9 +43,9 @@ Status TreeWalk::enter(std::string directory) {
   std::erase_if(*items, [](const DirectoryItem& item) { return is_own_name(item.name); });
   std::sort(items->begin(), items->end(),
             [](const DirectoryItem& a, const DirectoryItem& b) { return a.name < b.name; });
-  for (const std::string_view name : kAccessRuleNames) {
-    if (std::ranges::binary_search(*items, name, {}, &DirectoryItem::name))
-      access_rules_.push_back((directory.empty() ? "" : directory + '/').append(name));
+  for (const DirectoryItem& item : *items) {
+    if (is_access_rule(item.name))
+      access_rules_.push_back((directory.empty() ? "" : directory + '/') + item.name);
   }
   levels_.push_back({std::move(directory), *std::move(items), {}, 0, 0});
   return {};

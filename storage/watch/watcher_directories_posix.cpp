@@ -104,7 +104,7 @@ WatchEvent vanished_subtree(std::string path) {
 // Reports the access rules of a directory that has just got its watch. Its listing may come to them
 // long after the files that they protect have been reported.
 void report_access_rules(const Fd& directory, const std::string& path, const Watcher::Sink& sink) {
-  for (const std::string_view name : kAccessRuleNames) {
+  for (const std::string_view name : kUsualRuleNames) {
     struct stat found{};
     if (fstatat(directory.get(), std::string(name).c_str(), &found, AT_SYMLINK_NOFOLLOW) != 0 ||
         S_ISDIR(found.st_mode))

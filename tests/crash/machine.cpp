@@ -153,7 +153,7 @@ void Machine::applied(const ApplyRequest& request, const ApplyResult& result) {
   const std::string& path = request.path;
   ASSERT_EQ(result.outcome, ApplyResult::Outcome::applied) << path << ": " << result.problem;
   PathEntry entry = index_->get(kFolder, path).value_or(PathEntry{});
-  for (const std::string& parent : result.made_parents) {
+  for (const auto& [parent, state] : result.made_parents) {
     shown_[parent].push_back({0, std::nullopt, false});
     const auto stat = disk_.stat(parent);
     Content made;

@@ -64,8 +64,8 @@ WORDS_AND_RULES = {
     ),
     "only pictures": (
         "",
-        "rsync -a --exclude=a.jpg --exclude='!' --include='*/' --include='*.jpg' --exclude='*' "
-        "{a}/up/ web2:{b}/up/",
+        "rsync -a --exclude=a.jpg --exclude='!' --include='*/' --include='*.jpg' "
+        "--include=.htaccess --exclude='*' {a}/up/ web2:{b}/up/",
     ),
     "rules from above": (
         "",

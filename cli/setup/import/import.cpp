@@ -209,12 +209,32 @@ void make_folders(const std::vector<Job>& jobs, ImportResult& result) {
   }
 }
 
+// The old job has copied private files without their access rules, which nobody can have wanted.
+void add_exceptions(ImportFolder& folder, ImportResult& result) {
+  const auto rules = IgnoreRules::parse(fmt::format("{}\n", fmt::join(folder.rules, "\n")));
+  std::vector<std::string> added;
+  for (const IgnoreProblem& warning : rules.warnings()) {
+    const std::size_t at = warning.line - 1;
+    for (const std::string& exception : warning.exceptions) {
+      if (at + added.size() >= folder.rules.size() || std::ranges::contains(added, exception))
+        continue;
+      const auto rule = folder.rules.begin() + static_cast<std::ptrdiff_t>(at + added.size());
+      result.notes.push_back(printable(fmt::format(
+          "{}: the rule \"{}\" would also exclude {}, and make the files that it protects public, "
+          "so \"{}\" was added above it",
+          folder.name, *rule, exception.substr(2), exception)));
+      folder.rules.insert(rule, exception);
+      added.push_back(exception);
+    }
+  }
+}
+
 // rsync accepts a rule that never matches, but its author wanted something left out.
 void check_rules(const ImportFolder& folder, ImportResult& result) {
   const auto rules =
       IgnoreRules::parse(fmt::format("{}\n", fmt::join(folder.rules, "\n")), folder.path);
   for (const auto* list : {&rules.problems(), &rules.warnings()})
-    for (const auto& [line, text] : *list) {
+    for (const auto& [line, text, exceptions] : *list) {
       const bool is_one_rule = line > 0 && line <= folder.rules.size();
       const std::string what =
           is_one_rule ? "the rule \"" + folder.rules[line - 1] + '"' : "the list of rules";
@@ -254,7 +274,10 @@ ImportResult import_rsync(std::string_view text, const std::string& file,
     result.ambiguities.push_back(fmt::format("give at most {} jobs", limits::import_clients));
   else
     make_folders(jobs, result);
-  for (const ImportFolder& folder : result.folders) check_rules(folder, result);
+  for (ImportFolder& folder : result.folders) {
+    add_exceptions(folder, result);
+    check_rules(folder, result);
+  }
   if (jobs.empty() && result.ambiguities.empty())
     result.ambiguities.push_back("there is no module and no job; give the cron line with --client");
   if (!result.ambiguities.empty())

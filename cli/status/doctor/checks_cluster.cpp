@@ -5,6 +5,7 @@
 
 #include "cli/status/doctor/checks.h"
 #include "cli/table.h"
+#include "protocol/access_rule.h"
 #include "protocol/address.h"
 #include "protocol/ignore_mistake.h"
 #include "protocol/limits.h"
@@ -44,7 +45,8 @@ Diagnostic problem_diagnostic(const ProblemStatus& p, bool names_folder) {
                               p.kind == ProblemKind::unread_file ||
                               p.kind == ProblemKind::unsupported_file;
   // A name with wildcards would match other files, too.
-  if (may_be_ignored && !p.path.empty() && p.path.find_first_of("*?[") == p.path.npos)
+  if (may_be_ignored && !p.path.empty() && !is_access_rule(p.path) &&
+      p.path.find_first_of("*?[") == p.path.npos)
     cures.push_back("to leave it out: " + ignore_add_command(p.folder, '/' + p.path));
   return {traits.severity == Severity::bad ? Diagnostic::Grade::bad : Diagnostic::Grade::note,
           "problem",

@@ -1,6 +1,6 @@
 #include "node/daemon/cluster/cluster_ignore_file.h"
 
-#include "node/replica/api/cluster_rules_text.h"
+#include "node/replica/api/stored_rules.h"
 #include "node/replica/peers/requests.h"
 
 namespace syncline {
@@ -39,9 +39,9 @@ struct IgnoreFileFetch {
 }  // namespace
 
 IgnoreRules stored_ignore_rules(const Index& index, FolderId folder) {
-  const Bytes in_force = index.meta(rules_in_force_key(folder)).value_or("");
-  const RulesText text(in_force);
-  return IgnoreRules::parse(text.of_cluster.empty() ? text.own : text.of_cluster);
+  const std::string of_cluster = StoredClusterRules::load(index, folder).text;
+  return IgnoreRules::parse(of_cluster.empty() ? index.meta(rules_in_force_key(folder)).value_or("")
+                                               : of_cluster);
 }
 
 void fetch_ignore_file(ReplicaDriver& driver, FolderId folder, std::function<void(Bytes)> done) {

@@ -6,7 +6,6 @@
 
 #include "node/daemon/folders/command_paths.h"
 #include "node/home/ignore_editor.h"
-#include "node/replica/api/cluster_rules_text.h"
 #include "node/replica/base/entries.h"
 #include "node/replica/base/missing_rules.h"
 #include "protocol/text/native_path.h"
@@ -39,8 +38,12 @@ IgnoreListReply::Folder listed_ignore_rules(const LocalFolder& folder) {
     for (const IgnoreProblem& problem : *list)
       listed.problems.push_back({problem.line, problem.text});
   }
-  if (const RulesText text(rules.text()); !text.of_cluster.empty()) {
-    const auto line = static_cast<std::size_t>(std::ranges::count(text.own, '\n')) + 3;
+  if (!rules.sources.own.is_zero() && rules.sources.own == rules.sources.superseded)
+    listed.problems.push_back(
+        {0,
+         "this send-only folder's own file does not count, because the cluster has replaced it"});
+  if (const std::size_t line = rules.own_lines() + 1;
+      !rules.rules().empty() && rules.rules().back().line >= line) {
     listed.problems.push_back(
         {line, fmt::format("the rules from line {} on are the cluster's, which this send-only "
                            "folder obeys without having them in its file",

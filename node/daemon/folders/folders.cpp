@@ -10,7 +10,7 @@
 #include "node/home/folder_owner.h"
 #include "node/home/home_folders.h"
 #include "node/home/new_folder.h"
-#include "node/replica/api/cluster_rules_text.h"
+#include "node/replica/api/stored_rules.h"
 #include "protocol/limits.h"
 #include "protocol/subtree.h"
 #include "protocol/text/native_path.h"
@@ -396,7 +396,7 @@ Result<ControlReply> Folders::add(const FolderAddRequest& request, const ChooseG
                 fmt::format("folder {}: {}", add->settings.path, marked.error().message));
   forgetting_.erase(add->id);
   forget_earlier_disk(driver_, add->id);
-  // Earlier rules could pass for the cluster's current ones, which FirstContact knows only by size.
+  // The rules of an earlier directory must not stay in force for a file that looks shortened.
   driver_.index().drop_meta(rules_in_force_key(add->id));
   // Otherwise the new marker would make tree_origin() search the whole index for files on the disk.
   if (tree_mark(driver_.index(), add->id) == TreeMark::known)

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "node/daemon/monitoring/log_pattern.h"
+#include "protocol/access_rule.h"
 #include "protocol/ignore_mistake.h"
 #include "protocol/text/text.h"
 
@@ -51,6 +52,12 @@ const ConflictSurvey::Findings& ConflictSurvey::findings(const Index& index, Fol
 
 std::string repeated_conflicts_text(const std::string& folder, const std::string& root,
                                     const std::string& path) {
+  // If it were ignored, a new server would get the files that it protects without it.
+  if (is_access_rule(path))
+    return fmt::format(
+        "several servers write to this access rule, and only its newest conflicts stay open; make "
+        "sure that they all write the same text, and then run `syncline conflicts drop {}`",
+        shell_word(root + '/' + path));
   return fmt::format(
       "several servers write to this file, and only its newest conflicts stay open; if it is a "
       "log or a cache, run `{}`, and then `syncline conflicts drop {}`",

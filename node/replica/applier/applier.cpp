@@ -1,10 +1,11 @@
 #include "node/replica/applier/applier.h"
 
-#include "node/replica/api/rollback_keys.h"
+#include <ranges>
+
 #include "node/replica/applier/lost_content.h"
+#include "node/replica/base/access_rules.h"
 #include "node/replica/observer/displaced_writes.h"
 #include "protocol/check.h"
-#include "protocol/former_directory.h"
 #include "protocol/rule.h"
 
 namespace syncline::core {
@@ -12,19 +13,9 @@ namespace syncline::core {
 constexpr std::size_t kMaxLocalCopies = 4;
 // The fixed cost of writing a file, expressed in bytes for Budget::writing_bytes.
 constexpr std::size_t kApplyOverheadBytes = 16 << 10;
-// After this many failed attempts, a directory that cannot be removed is scanned, and `syncline
-// status` lists a path as a problem, respectively.
-constexpr unsigned kFailuresUntilScan = 3, kFailuresUntilStuck = 7;
-// A name is reported as unsupported only after several attempts. On a case-insensitive disk, a
-// rename that changes only the case finds the old name in its way for a moment.
-constexpr unsigned kFailuresUntilUnsupported = 4;
 constexpr unsigned kFailuresUntilCopy = 2;
-// A download that has vanished this often is reported. The pauses between further attempts grow to
-// the second limit, because each attempt transfers the whole file, and may fill a quarantine.
-constexpr unsigned kLossesUntilStuck = 3;
-constexpr std::uint64_t kMaxLostDownloadPauseMs = 600'000;
-// Up to this many jobs that write no data (see is_light()) run at normal priority. Further ones run
-// in the background, so that they do not delay uploads.
+// Up to this many jobs that write no data (see Task::is_light()) run at normal priority. Further
+// ones run in the background, so that they do not delay uploads.
 constexpr std::size_t kMaxPromptLightJobs = 16;
 // One sync, or the end of one job on a directory, can end the wait of all tasks at once.
 constexpr std::size_t kResumedPerTick = 256;
@@ -41,6 +32,7 @@ Applier::Applier(FolderScope& folder, Tasks& tasks, Budget& budget, Contents& co
       retries(folder, tasks, backlog),
       space(folder, tasks, contents, backlog, retries),
       renames(folder, tasks, observer.crash, intents, durability),
+      rules(folder, *this, peers),
       folder_(folder),
       tasks_(tasks),
       budget_(budget),
@@ -250,6 +242,23 @@ bool Applier::is_move_source(const std::string& path, const Content& content) {
          !folder_.paths.update_hold(path);
 }
 
+// Gives a deleted path a task that waits for the job of another path, which removes it. Returns
+// null if the IntentLog is full.
+Task* Applier::begin_removal(const std::string& path) {
+  const PathEntry entry = folder_.get(path);
+  const auto intent = intents_.begin_apply(*entry.live);
+  if (!intent) return nullptr;
+  const std::uint64_t since_ms = retries.since_ms(path, folder_.now_ms());
+  Task& removal =
+      tasks_.try_emplace(path, budget_, *entry.live, Payload{}, TransferGrant{}, since_ms)
+          .first->second;
+  removal.began_on = dot_on_disk(entry);
+  removal.applying = true;
+  removal.expected = entry.disk->state;
+  removal.intent = intent;
+  return &removal;
+}
+
 // Applies another node's rename of a file as one move, instead of a copy and a deletion. The old
 // path gets a task that waits for this job. Returns false if the content has to be copied.
 bool Applier::try_move(Task& task) {
@@ -263,17 +272,7 @@ bool Applier::try_move(Task& task) {
   });
   if (found == task.local_copies->end()) return false;
   const std::string source = *found;
-  const PathEntry entry = folder_.get(source);
-  const auto intent = intents_.begin_apply(*entry.live);
-  if (!intent) return false;
-  const std::uint64_t since_ms = retries.since_ms(source, folder_.now_ms());
-  Task& removal =
-      tasks_.try_emplace(source, budget_, *entry.live, Payload{}, TransferGrant{}, since_ms)
-          .first->second;
-  removal.began_on = dot_on_disk(entry);
-  removal.applying = true;
-  removal.expected = entry.disk->state;
-  removal.intent = intent;
+  if (!begin_removal(source)) return false;
   task.moved_from = source;
   apply(task);
   return true;
@@ -324,6 +323,8 @@ void Applier::apply(Task& task) {
   if (RULE(hold_stops_apply,
            folder_.paths.update_hold(target.path) || folder_.policy.ignores(target.path, kind)))
     return end(task);
+  // The path's directory has been deleted with its access rule since the task began.
+  if (RULE(task_waits_for_lost_rule, rules.holds_back(target, entry))) return end(task);
   const bool has_waited = task.intent.has_value();
   if (!has_waited && needs_sync(task, entry)) return await_sync(task, entry);
   const bool keeps_directory =
@@ -391,34 +392,67 @@ static DiskState state_to_expect(const PathEntry& entry, const Content& target) 
   return state;
 }
 
-// True for the jobs that `chmod -R`, `rm -r` and `mv` make by the thousand.
-static bool is_light(const Task& task) {
-  if (!task.moved_from.empty()) return true;
-  const Content &old = task.expected.content, &content = task.target.content;
-  return content.kind == Kind::deleted || (old.kind == Kind::file && same_bytes(old, content));
+// Decides what becomes of the file that the task replaces. Returns nullopt if it has to wait,
+// because an earlier copy of that file is just being erased.
+std::optional<ApplyRequest> Applier::request_for(Task& task, const PathEntry& entry) {
+  const Record& target = task.target;
+  task.expected = disk_state(entry);
+  const Content& old = task.expected.content;
+  const bool loses_bytes = needs_bytes(old) && !same_bytes(old, target.content);
+  task.keep_displaced = loses_bytes && folder_.index.conflict_needs(old.hash);
+  if (task.keep_displaced && contents_.kept.is_being_dropped(old.hash)) return std::nullopt;
+  if (loses_bytes && contents_.history.is_being_dropped(old.hash)) return std::nullopt;
+  task.to_history = loses_bytes && contents_.history.retain(*entry.disk, target);
+  return ApplyRequest{.path = target.path,
+                      .content = target.content,
+                      .expect = state_to_expect(entry, target.content),
+                      .keep = task.keep_displaced ? Keep::for_conflict
+                              : task.to_history   ? Keep::in_history
+                                                  : Keep::nothing,
+                      .yields = folder_.policy.receive_only()};
+}
+
+// Has the job remove the access rules that have only stayed for the task's directory.
+void Applier::add_rules(Task& task, ApplyRequest& request) {
+  find_rule_in(folder_.index, folder_.id, task.target.path, [&](const std::string& rule) {
+    const PathEntry entry = folder_.get(rule);
+    if (!is_leaf_on_disk(entry) || tasks_.contains(rule) ||
+        folder_.policy.hold_for(rule, entry) != Held::kept)
+      return false;
+    Task* removal = begin_removal(rule);
+    auto removes = removal ? request_for(*removal, entry) : std::nullopt;
+    if (removes) {
+      request.rules.push_back(*std::move(removes));
+      task.rules.push_back(rule);
+    } else if (removal) {
+      end(*removal);
+    }
+    return false;
+  });
+}
+
+void Applier::finish_rules(Task& task, const ApplyResult& result) {
+  for (const auto& [rule, removed] : std::views::zip(task.rules, result.rules)) {
+    if (removed.outcome == Outcome::applied) record_success(tasks_.at(rule), removed);
+    if (removed.outcome == Outcome::changed) folder_.table.mark(rule);
+    rules.on_changed(rule);  // now, because the tasks that have waited for this job go on first
+  }
+  for (const std::string& rule : std::exchange(task.rules, {})) end(tasks_.at(rule));
 }
 
 void Applier::start_job(Task& task, const PathEntry& entry) {
   const Record& target = task.target;
   const bool undoable = is_undoable(task, entry);
-  task.expected = disk_state(entry);
-  const Content& old = task.expected.content;
-  const bool loses_bytes = needs_bytes(old) && !same_bytes(old, target.content);
-  task.keep_displaced = loses_bytes && folder_.index.conflict_needs(old.hash);
-  if (task.keep_displaced && contents_.kept.is_being_dropped(old.hash)) return retry(task);
-  if (loses_bytes && contents_.history.is_being_dropped(old.hash)) return retry(task);
-  task.to_history = loses_bytes && contents_.history.retain(*entry.disk, target);
-  if (!task.intent) task.intent = intents_.begin_apply(target);
-  if (!task.intent) return retry(task);
+  auto prepared = request_for(task, entry);
+  if (prepared && !task.intent) task.intent = intents_.begin_apply(target);
+  if (!prepared || !task.intent) return retry(task);
 
-  ApplyRequest request{.path = target.path,
-                       .content = target.content,
-                       .expect = state_to_expect(entry, target.content),
-                       .keep = task.keep_displaced ? Keep::for_conflict
-                               : task.to_history   ? Keep::in_history
-                                                   : Keep::nothing,
-                       .yields = folder_.policy.receive_only(),
-                       .undoable = undoable};
+  ApplyRequest& request = *prepared;
+  request.undoable = undoable;
+  if (!is_on_disk(entry)) name_parents(task, request);
+  if (disk_kind(entry) == Kind::directory && target.content.kind != Kind::directory &&
+      live_kind(entry) != Kind::directory)
+    add_rules(task, request);
   if (!task.moved_from.empty()) {
     request.source = MovedFile{{task.moved_from, tasks_.at(task.moved_from).expected}};
   } else if (const auto& bytes = task.payload.bytes) {
@@ -426,30 +460,34 @@ void Applier::start_job(Task& task, const PathEntry& entry) {
     if (!bytes->empty()) task.writing_bytes.set(kApplyOverheadBytes + bytes->size());
   }
   task.applying = true;
-  if (is_light(task)) ++light_jobs_;
+  if (task.is_light()) ++light_jobs_;
   Priority priority =
       task.payload.bytes ? Priority::ordinary : priority_of_short_job(task.transfer_priority);
-  if (is_light(task) && light_jobs_ > kMaxPromptLightJobs) priority = Priority::background;
+  if (task.is_light() && light_jobs_ > kMaxPromptLightJobs) priority = Priority::background;
   folder_.jobs.start<ApplyResult>(target.path, priority, ApplyJob{std::move(request)},
                                   [this, &task](const auto& result) { on_job_done(task, result); });
 }
 
 void Applier::on_job_done(Task& task, const ApplyResult& result) {
-  if (is_light(task)) --light_jobs_;
+  if (task.is_light()) --light_jobs_;
   folder_.table.end_apply(task.target.path);
+  finish_rules(task, result);
+  const bool tries_again = result.lacks_parent && !std::exchange(task.has_missed_parent, true);
   const std::string source = std::exchange(task.moved_from, {});
-  if (source.empty()) return finish(task, result);
+  if (source.empty() && !tries_again) return finish(task, result);
   if (result.outcome == Outcome::applied) {
     ApplyResult removed;
     removed.outcome = Outcome::applied;
     finish(task, result);
     return finish(tasks_.at(source), removed);
   }
-  on_not_moved(source, result.given_back);
-  if (SHORTCUT(result.outcome != Outcome::no_content)) return finish(task, result);
+  if (!source.empty()) on_not_moved(source, result.given_back);
+  if (!tries_again && SHORTCUT(result.outcome != Outcome::no_content)) return finish(task, result);
   end_intent(task);
   task.applying = false;
+  task.writing_bytes.set(0);
   record_parents(task, result);
+  if (source.empty()) return apply(task);
   find_content(task);
 }
 
@@ -485,124 +523,16 @@ static void record_vacated(FolderScope& folder, Contents& contents, const Task& 
 void Applier::finish(Task& task, const ApplyResult& result) {
   const std::string& path = task.target.path;
   record_parents(task, result);
-  switch (result.outcome) {
-    case Outcome::applied:
-      record_success(task, result);
-      if (!result.lacks_mode) break;
-      folder_.paths.show_placeholder(path, result.disk);  // the retry sets only the mode
-      on_disk_error(path, result.problem, result.problem_kind);
-      break;
-    case Outcome::vacated:
-      record_vacated(folder_, contents_, task, result);
-      [[fallthrough]];
-    case Outcome::changed:
-      on_changed(task);
-      break;
-    case Outcome::busy:
-      on_obstacle(path, "the local file cannot be replaced yet: " + result.problem);
-      break;
-    case Outcome::not_empty:
-      on_not_empty(path);
-      break;
-    case Outcome::blocked:
-      if (!parent_path(path).empty()) folder_.table.mark(parent_of(path));
-      on_obstacle(path,
-                  "cannot be written on this server, because something in the place of its "
-                  "directory is not synced, or keeps changing");
-      break;
-    case Outcome::no_content:
-      on_no_content(task);
-      break;
-    case Outcome::full:
-      return fail_for_space(task, same_bytes(task.expected.content, task.target.content)
-                                      ? 0
-                                      : task.target.content.size);
-    case Outcome::unsupported:
-      // Only a read reports the directory. None has, if the node has just changed the folder's
-      // root.
-      if (result.problem_kind == ProblemKind::private_directory && !folder_.problems.is_stuck(path))
-        folder_.table.mark(path);
-      on_unsupported(task.target, result.problem, result.name_taken);
-      break;
-    case Outcome::failed:
-      on_disk_error(path, result.problem, result.problem_kind);
-      // Missing permissions only affect users if data is outdated, and not just a mode or an mtime.
-      if (result.locked_out && !same_data(task.expected.content, task.target.content))
-        folder_.problems.mark_locked_out(path);
-  }
-  const bool is_obstructed =
-      result.outcome == Outcome::not_empty || result.outcome == Outcome::blocked;
-  const bool stays_obstructed =
-      is_obstructed && retries.failures(path) >= kFailuresUntilScan &&
-      !(lacks_logs() && folder_.ledger.awaits_removals_below(task.target));
-  if (stays_obstructed || !result.made_parents.empty())
+  if (result.outcome == Outcome::applied) record_success(task, result);
+  if (result.outcome == Outcome::vacated) record_vacated(folder_, contents_, task, result);
+  if (result.outcome == Outcome::full)
+    return fail_for_space(task, same_bytes(task.expected.content, task.target.content)
+                                    ? 0
+                                    : task.target.content.size);
+  on_outcome(task, result);
+  if (stays_obstructed(task, result) || !result.made_parents.empty())
     folder_.ledger.revive_directories(folder_.id, path);
   end(task);
-}
-
-bool Applier::lacks_logs() const {
-  return peers_.is_catching_up() || !folder_.env.load(kForkedActorKey).empty();
-}
-
-// Handles a job that did nothing because the disk differed from the index. The path is read before
-// the next attempt, so that a local change is not overwritten.
-void Applier::on_changed(const Task& task) {
-  const std::string& path = task.target.path;
-  const bool only_attributes = same_data(task.expected.content, task.target.content) &&
-                               task.target.revision && task.target.cause == Cause::edit;
-  const unsigned failures = retries.failures(path);
-  const bool needs_no_read = is_light(task) && task.expected.content.kind == Kind::file;
-  // The end of the read triggers the next attempt. The retry timer is only a fallback, and is long
-  // because an attempt before the read would fail again.
-  if (only_attributes ? failures < kFailuresUntilStuck : needs_no_read && failures == 0) {
-    read_attributes(path);
-    return retries.add(path, kMaxRetryMs);
-  }
-  folder_.table.mark(path);
-  std::string problem(folder_.problems.text(path));
-  if (problem.empty())
-    problem =
-        "cannot be written on this server, because something at this path is not synced, or keeps "
-        "changing";
-  on_obstacle(path, std::move(problem), folder_.problems.kind(path));
-}
-
-// Has the path's attributes read. If the pending version would destroy the file's bytes, the file
-// is hashed, too, because it may contain a write that the watcher has not reported yet.
-void Applier::read_attributes(const std::string& path) {
-  const PathEntry& entry = folder_.peek(path);
-  if (entry.pending() && !same_bytes(disk_state(entry).content, entry.live->content))
-    return folder_.table.mark(path);
-  folder_.table.mark({{.path = path, .only_attributes = true}});
-}
-
-// True if the path has a version that is still to be applied, or that has or remembers a
-// directory's attributes.
-static bool is_known_directory(const PathEntry& entry) {
-  if (entry.pending() || live_kind(entry) == Kind::directory) return true;
-  return has_tombstone(entry) && last_directory(*entry.live);
-}
-
-// Records the missing parent directories that the job has created.
-void Applier::record_parents(const Task& task, const ApplyResult& result) {
-  for (const std::string& parent : result.made_parents) {
-    const PathEntry entry = folder_.get(parent);
-    // If this node wrote the version, no peer will send a version of its directory. So a directory
-    // that the index does not know is read and published here. A known one gets its attributes from
-    // the index, because the default mode would open a private directory on all servers.
-    const bool is_own = task.target.dot.actor == folder_.env.options.actor;
-    if (is_own && !RULE(made_parent_keeps_its_version, is_known_directory(entry))) {
-      folder_.table.mark(parent);
-      continue;
-    }
-    // The index has a file where the job found nothing, so an application has deleted that file.
-    // Publish the deletion here, because a read would now find the new directory instead.
-    if (RULE(file_under_made_directory_was_removed, shows_version(entry) && is_leaf_on_disk(entry)))
-      observer_.publisher.remove(parent, entry, {!folder_.scanned});
-    folder_.paths.record_implicit_directory(parent);
-    if (is_own && RULE(sender_restores_parents, folder_.policy.send_only()))
-      folder_.ledger.restore_directory(folder_.id, parent);
-  }
 }
 
 static bool denies_owner_access(const DiskState& state) {
@@ -638,102 +568,6 @@ void Applier::record_success(const Task& task, const ApplyResult& result) {
   // lost.
   if (RULE(displaced_write_is_published, result.displaced))
     publish_displaced(folder_, contents_.kept, path, result.displaced->content, before);
-}
-
-void Applier::on_unsupported(const Record& version, const std::string& why, bool name_taken) {
-  const std::string& path = version.path;
-  if (retries.failures(path) < kFailuresUntilUnsupported && !folder_.problems.is_stuck(path))
-    return retries.add(path);
-  folder_.problems.report_unsupported(version, why, name_taken);
-  retries.erase(path);  // the Scheduler retries unsupported paths on a timer of its own
-}
-
-// Returns the first few paths below the directory whose deletion is pending.
-static std::vector<std::string> deletions_below(const FolderScope& folder,
-                                                const std::string& directory) {
-  constexpr std::size_t kPathsToCheck = 64;
-  std::vector<std::string> paths = folder.index.pending(folder.id, directory, kPathsToCheck);
-  std::erase_if(paths, [&](const std::string& path) {
-    return !is_below(path, directory) || exists(folder.peek(path));
-  });
-  return paths;
-}
-
-// Handles a directory that cannot be removed, because it has entries whose deletion has not
-// arrived: new files, or files that are not synced. It may also have files whose deletion fails, or
-// only waits for its turn on a node that is behind.
-void Applier::on_not_empty(const std::string& path) {
-  constexpr const char* kHoldsFiles =
-      "deleted on another server, but on this server it still holds files that are not synced";
-  const unsigned failures = retries.failures(path);
-  if (failures >= kFailuresUntilScan) folder_.scan(path);
-  const std::vector<std::string> deletions = deletions_below(folder_, path);
-  // The failures are no measure here, because each deleted child resets them while the lag grows.
-  const auto is_stuck = std::bind_front(&Problems::is_stuck, &folder_.problems);
-  if (RULE(stuck_deletion_blocks_directory, std::ranges::any_of(deletions, is_stuck))) {
-    folder_.problems.report_stuck(path, kHoldsFiles, ProblemKind::stuck_path);
-    return retries.add(path);
-  }
-  // A deletion that has failed does not count, so that nested directories are reported together.
-  const auto is_untried = [&](const std::string& below) {
-    // A rule waits for the files beside it, also while their deletion fails.
-    return !RULE(waiting_rule_hides_no_obstacle, is_access_rule(below)) &&
-           retries.failures(below) == 0;
-  };
-  if (RULE(waiting_deletion_is_no_obstacle,
-           failures >= kFailuresUntilStuck && std::ranges::any_of(deletions, is_untried)))
-    return retries.add(path);
-  // A private directory is an obstacle that nobody has chosen, so the version stays pending.
-  if (failures < kFailuresUntilStuck || !folder_.policy.has_only_held(path) ||
-      !folder_.problems.private_directories_in(path).empty())
-    return on_obstacle(path, kHoldsFiles);
-  folder_.paths.hold(path, Held::kept);  // as rsync keeps a directory with excluded files
-  folder_.problems.clear(path);
-  if (exists(folder_.peek(path))) return;  // BlockedPaths reports the replacement
-  folder_.env.info(
-      folder_.env.shown(folder_.id, path) +
-      ": deleted on another server, but kept here: it holds files that are not synced");
-}
-
-void Applier::on_no_content(const Task& task) {
-  const std::string& path = task.target.path;
-  if (!task.payload.bytes) return on_download_lost(path);
-  on_obstacle(path, "the other servers keep sending damaged content; run `syncline verify`",
-              ProblemKind::missing_content);
-}
-
-// Handles a staging file that was gone before it could be applied.
-void Applier::on_download_lost(const std::string& path) {
-  const unsigned losses = retries.count_lost_download(path);
-  if (losses < kLossesUntilStuck) return retries.add(path);
-  folder_.problems.report_stuck(
-      path,
-      "another program keeps removing this file from Syncline's staging directory; look for it in "
-      "the log of this server's virus scanner",
-      ProblemKind::stuck_path);
-  const unsigned doublings = std::min(losses - kLossesUntilStuck, 16U);
-  retries.add(path, std::min(kMaxRetryMs << doublings, kMaxLostDownloadPauseMs));
-}
-
-void Applier::on_obstacle(const std::string& path, std::string what, ProblemKind kind) {
-  // An obstacle that persists is listed in `status`. The path then no longer counts as lag, which
-  // would take the node out of service.
-  if (RULE(obstacle_is_reported, retries.failures(path) >= kFailuresUntilStuck))
-    folder_.problems.report_stuck(path, std::move(what), kind);
-  retries.add(path);
-}
-
-void Applier::on_disk_error(const std::string& path, std::string what, ProblemKind kind) {
-  space.on_error(path);
-  folder_.problems.report_stuck(path, std::move(what), kind);
-  retries.add(path, kMaxRetryMs);
-}
-
-void Applier::fail_for_space(Task& task, std::uint64_t bytes) {
-  const Hash128 hash = task.target.content.hash;
-  space.on_full(task.target.path, bytes);
-  end(task);
-  contents_.fetcher.drop_staged(hash);  // the partial file would keep the disk full
 }
 
 void Applier::retry(Task& task, std::uint64_t min_delay_ms) {
@@ -803,16 +637,17 @@ void Applier::check_invariants(InvariantReport& report) const {
   const auto is_claimed = [&](const std::string& path) {
     return folder_.table.step_of(path) == PathTable::Step::applying;
   };
-  // The source of a move counts as applying, but has no job of its own.
+  // The source of a move and a directory's rules count as applying, but have no job of their own.
   std::set<std::string_view> sources;
   for (const auto& [path, task] : tasks_) {
     if (!task.moved_from.empty()) sources.insert(task.moved_from);
+    sources.insert(task.rules.begin(), task.rules.end());
   }
   std::size_t light_jobs = 0;
   for (const auto& [path, task] : tasks_) {
     check_task(expect, task);
     if (!task.applying || sources.contains(path)) continue;
-    light_jobs += is_light(task);
+    light_jobs += task.is_light();
     expect(is_claimed(path) && (task.moved_from.empty() || is_claimed(task.moved_from)),
            "an apply job has claimed its paths", path);
   }

@@ -3,11 +3,15 @@
 
 #include "node/replica/applier/disk_space.h"
 #include "node/replica/applier/renames.h"
+#include "node/replica/applier/rule_waits.h"
 #include "node/replica/contents/contents.h"
 #include "node/replica/observer/observer.h"
 #include "protocol/access_rule.h"
 
 namespace syncline::core {
+
+// After this many failed attempts, `syncline status` lists a path as a problem.
+inline constexpr unsigned kFailuresUntilStuck = 7;
 
 // Brings versions to the disk of one folder. For each Task, it finds the file's bytes, starts the
 // job that changes the disk (the *apply*), and records the outcome in the index. It posts TaskEnded
@@ -27,6 +31,7 @@ class Applier {
   Retries retries;
   DiskSpace space;
   Renames renames;
+  RuleWaits rules;
 
   // Begins a task for the version's path, which must not have one. `since_ms` is the time since
   // which the path has been *pending*, that is, waiting for a version to be applied.
@@ -55,12 +60,16 @@ class Applier {
   void on_staged(Task& task, const Result<Staged>& result);
   void fetch(Task& task, bool has_base);
   void on_fetched(Task& task, const FetchResult& result);
+  Task* begin_removal(const std::string& path);
   bool try_move(Task& task);
   void resume();
   void apply(Task& task);
   void await_sync(Task& task, const PathEntry& entry);
   void stage_payload(Task& task);
+  std::optional<ApplyRequest> request_for(Task& task, const PathEntry& entry);
+  void add_rules(Task& task, ApplyRequest& request);
   void start_job(Task& task, const PathEntry& entry);
+  void finish_rules(Task& task, const ApplyResult& result);
   void on_job_done(Task& task, const ApplyResult& result);
   void on_not_moved(const std::string& source, const std::optional<Fingerprint>& given_back);
   void finish(Task& task, const ApplyResult& result);
@@ -73,8 +82,16 @@ class Applier {
   bool needs_sync(const Task& task, const PathEntry& entry) const;
   bool is_move_source(const std::string& path, const Content& content);
   void end_intent(Task& task);
-  void record_parents(const Task& task, const ApplyResult& result);
   void record_success(const Task& task, const ApplyResult& result);
+
+  // apply_parents.cpp
+  void name_parents(const Task& task, ApplyRequest& request) const;
+  void record_parents(const Task& task, const ApplyResult& result);
+
+  // apply_failures.cpp
+  void on_outcome(const Task& task, const ApplyResult& result);
+  bool stays_obstructed(const Task& task, const ApplyResult& result) const;
+  void on_blocked(const std::string& path, bool lacks_parent);
   void on_unsupported(const Record& version, const std::string& why, bool name_taken);
   bool lacks_logs() const;
   void on_changed(const Task& task);

@@ -1,5 +1,6 @@
 #include "node/replica/applier/renames.h"
 
+#include "node/replica/base/access_rules.h"
 #include "protocol/rule.h"
 
 namespace syncline::core {
@@ -98,19 +99,39 @@ bool Renames::has_tasks(const Rename& rename) const {
   return within(rename.from) || within(rename.to);
 }
 
+// True if the new directory has an access rule that would not move there with the old one.
+static bool gains_rule(const FolderScope& folder, const std::string& from, const std::string& to) {
+  const auto is_new = [&](const std::string& rule) {
+    return exists(folder.peek(rule)) && !is_on_disk(folder.peek(from + rule.substr(to.size())));
+  };
+  return !find_rule_in(folder.index, folder.id, to, is_new).empty();
+}
+
+// True if a rule above the directory is not on the disk, though it protects what arrives there.
+static bool misses_rule_above(const FolderScope& folder, const std::string& directory) {
+  const auto is_missing = [&](const std::string& path) {
+    const PathEntry rule = folder.get(path);
+    return !is_on_disk(rule) && is_deleted_with_directory(folder.index, folder.id, rule);
+  };
+  return !find_rule_above(folder.index, folder.id, directory, is_missing).empty();
+}
+
 // True if the records say that what is on disk at `source` has moved to `target` unchanged.
 bool Renames::has_moved(const PathEntry& source, const PathEntry& target) const {
   // The old path must await its deletion, and the new one its creation. That is not so for an
   // ignored file, for example, which must not move with its directory.
+  const bool is_going = source.pending() || (source.held == Held::kept && is_leaf_on_disk(source));
   if (RULE(rename_needs_both_records,
-           !source.pending() || exists(source) || !target.pending() || is_on_disk(target)))
+           !is_going || exists(source) || !target.pending() || is_on_disk(target)))
     return false;
   for (const PathEntry* entry : {&source, &target}) {
     if (folder_.problems.is_unreadable(entry->live->path)) return false;
   }
   if (!folder_.policy.traits.refusal(target.live->path, target.live->content).empty()) return false;
   const Content& content = source.disk->state.content;
-  if (content.kind == Kind::directory) return live_kind(target) == Kind::directory;
+  if (content.kind == Kind::directory)
+    return live_kind(target) == Kind::directory &&
+           !RULE(new_rule_stops_rename, gains_rule(folder_, source.live->path, target.live->path));
   return target.live->content == content &&
          (folder_.counts().open_conflicts == 0 || !folder_.index.conflict_needs(content.hash));
 }
@@ -155,6 +176,7 @@ bool Renames::start_job(Rename& rename) {
   if (!durability_.is_durable(rename.sync)) return true;
   const PathEntry source = folder_.get(rename.from), target = folder_.get(rename.to);
   if (!has_moved(source, target)) return false;
+  if (RULE(lost_rule_stops_rename, misses_rule_above(folder_, rename.to))) return false;
   rename.phase = Phase::moving;
   if (!folder_.table.begin_apply(rename.to, rename.from, false)) return true;
   ApplyJob job{{.path = rename.to,

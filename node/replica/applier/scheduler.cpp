@@ -7,6 +7,7 @@ namespace syncline::core {
 
 constexpr std::size_t kTasksForUploads = Budget::kMaxTasks / 16;
 constexpr unsigned kMaxDeletionDelays = 5;
+constexpr std::uint64_t kNewRuleDelayMs = 1'000;
 constexpr std::uint64_t kRecheckSoonMs = 500, kRecheckMs = 60'000;
 
 bool Scheduler::schedule(const std::string& path, Payload payload) {
@@ -139,14 +140,13 @@ PathReason Scheduler::try_to_begin(const PathEntry& entry, Payload payload) {
     return PathReason::applying;
   }
   if (exists(entry) && awaits_directory(path)) return PathReason::directory;
-  if (RULE(file_waits_for_its_rule, rules_.holds_back(entry))) {
+  if (RULE(file_waits_for_its_rule, applier_.rules.holds_back(live, entry))) {
     park(path, std::move(payload));
-    applier_.backlog.defer();
     return PathReason::rule;
   }
   if (!exists(entry) && defers_deletion(entry)) return PathReason::deleted_last;
   if (yields_to_uploads(entry) || awaits_other_attributes(folder_, entry) ||
-      RULE(rule_is_deleted_last, rules_.is_still_needed(entry))) {
+      RULE(rule_is_deleted_last, applier_.rules.is_still_needed(entry))) {
     applier_.backlog.request_pass();
     return PathReason::queued;
   }
@@ -189,6 +189,11 @@ bool Scheduler::defers_deletion(const PathEntry& entry) {
   // New paths that still wait in the backlog may need this file.
   if (RULE(backlog_deletes_last, applier_.backlog.defer_deletion())) return true;
   const std::string& path = entry.live->path;
+  // An application has made the rule's directory anew, and is probably about to write a new rule.
+  if (went_with_directory(*entry.live) && !applier_.retries.contains(path)) {
+    applier_.retries.add(path, kNewRuleDelayMs);
+    return true;
+  }
   if (!locks_.is_locked(entry.disk->state.content.hash) ||
       applier_.retries.failures(path) >= kMaxDeletionDelays)
     return false;
@@ -239,7 +244,10 @@ void Scheduler::on(const std::string& path, VersionArrived arrival) {
   // up, because that may never happen, for example with a peer whose clock is wrong.
   if (awaits_logs_ && arrival.kind == Kind::directory && folder_.has_live_child(path))
     applier_.backlog.request_pass();
-  rules_.on_changed(path);
+  applier_.rules.on_changed(path);
+  // Its files have to wait for that rule one by one.
+  if (!arrival.renamed_from.empty() && applier_.rules.lacks_rule_above(path))
+    arrival.renamed_from.clear();
   applier_.renames.on(path, arrival);
   arrived_.emplace_back(path, std::move(arrival));
 }
@@ -248,7 +256,7 @@ void Scheduler::on(const std::string& path, VersionArrived arrival) {
 // case. So the paths that this disk could not represent are retried soon. The delay grows by 1 ms
 // for each of them, to bound the load.
 void Scheduler::on_changed(const std::string& path) {
-  rules_.on_changed(path);
+  applier_.rules.on_changed(path);
   schedule(path);
   const std::size_t waiting = folder_.problems.unsupported_count();
   if (waiting > 0 && !is_on_disk(folder_.peek(path)))
@@ -342,12 +350,12 @@ void Scheduler::tick() {
   transfers_.tick([this](const std::string& path) {
     if (!applier_.retries.is_backing_off(path)) try_again(path);
   });
-  if (rules_.tick()) follow_rules();
+  if (applier_.rules.tick()) follow_rules();
 }
 
 // Begins the paths that have waited with their bytes for a rule, and the rules that are awaited.
 void Scheduler::follow_rules() {
-  for (const std::string& rule : rules_.take_ended()) {
+  for (const std::string& rule : applier_.rules.take_ended()) {
     applier_.backlog.request_pass();
     const std::string prefix = rule.substr(0, rule.rfind('/') + 1);
     std::vector<std::string> waiting;
@@ -356,7 +364,7 @@ void Scheduler::follow_rules() {
       waiting.push_back(at->first);
     for (const std::string& path : waiting) schedule(path);
   }
-  for (const std::string& rule : std::set(rules_.awaited())) {
+  for (const std::string& rule : std::set(applier_.rules.awaited())) {
     if (!tasks_.contains(rule) && !applier_.retries.is_backing_off(rule)) schedule(rule);
   }
 }

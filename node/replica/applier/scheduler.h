@@ -3,7 +3,6 @@
 #include <set>
 
 #include "node/replica/applier/applier.h"
-#include "node/replica/applier/rule_waits.h"
 #include "node/replica/applier/transfer_queue.h"
 
 namespace syncline::core {
@@ -90,7 +89,6 @@ class Scheduler {
   Observer& observer_;
   Applier& applier_;
   const Peers& peers_;
-  RuleWaits rules_{folder_, applier_};
   bool awaits_logs_ = false;  // a path may be waiting for a parent directory's version to arrive
   std::vector<std::pair<std::string, VersionArrived>> arrived_;
   std::set<std::string> awaiting_read_;

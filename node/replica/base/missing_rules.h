@@ -11,10 +11,9 @@ inline Hash128 hash_of_missing_rules(const PathEntry& entry) {
   return file.size == 0 || same_bytes(disk_state(entry).content, file) ? Hash128{} : file.hash;
 }
 
-// The name for Env::load() of the hash_of_missing_rules() whose rules a send-only folder has
-// stored.
-inline std::string stored_rules_hash_key(FolderId folder) {
-  return "cluster rules hash/" + std::to_string(folder);
+// Returns IgnoreSources::own for an ignore file with this content.
+inline Hash128 source_of_rules(const Content& file) {
+  return file.kind == Kind::file && file.size > 0 ? file.hash : Hash128{};
 }
 
 }  // namespace syncline::core

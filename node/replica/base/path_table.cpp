@@ -77,7 +77,8 @@ PathTable::Slot PathTable::slot_of(const PendingRead& read) {
   // The reads that wait for an access rule could use up every pass before it reaches the rule. So
   // an awaited rule comes first, ordered by depth, because its directory may wait for an outer one.
   const std::string& path = read.request.path;
-  if (RULE(awaited_rule_is_read_first, read.priority == Priority::awaited && is_access_rule(path)))
+  if (RULE(awaited_rule_is_read_first,
+           read.priority == Priority::awaited && is_access_rule(path) && !read.request.missing))
     return {read.priority, static_cast<std::uint64_t>(std::ranges::count(path, '/')), read.ticket};
   // Many deletions get bulk priority, so that an upload overtakes them. But they send no bytes, so
   // they come before the bursts of that priority, which may wait for the peers for minutes.
@@ -192,6 +193,24 @@ void PathTable::pace(const std::string& path) {
   read.is_paced = true;
   enqueue(read);
   changes_.make_burst(path);
+}
+
+std::string PathTable::find_rule_read_in(
+    std::string_view directory, const std::function<bool(const PendingRead&)>& test) const {
+  const auto find_in = [&](const auto& paths, const auto& read_of) {
+    const auto holds = [&](const std::string& rule) {
+      const PendingRead* read = read_of(rule);
+      return read && test(*read);
+    };
+    const auto name_after = [&](const std::string& rule) -> std::optional<std::string> {
+      const auto next = paths.upper_bound(rule);
+      if (next == paths.end() || !is_below(next->first, directory)) return std::nullopt;
+      return next->first.substr(rule.rfind('/') + 1);
+    };
+    return find_access_rule_in(directory, holds, name_after);
+  };
+  std::string rule = find_in(claims_, std::bind_front(&PathTable::read_at, this));
+  return rule.empty() ? find_in(waiting_, std::bind_front(&PathTable::waiting, this)) : rule;
 }
 
 std::vector<const PendingRead*> PathTable::reads_below(const std::string& directory) const {

@@ -59,6 +59,9 @@ class PathTable {
   const PendingRead* waiting(std::string_view path) const;
   // Returns how many reported deletions wait for their reads in the path's group of deletions.
   std::size_t deletions_beside(std::string_view path) const;
+  // Returns the first access rule in `directory` that has a read for which `test` is true, or "".
+  std::string find_rule_read_in(std::string_view directory,
+                                const std::function<bool(const PendingRead&)>& test) const;
   // Returns the reads at and below a path that wait or are running. Valid until the table changes.
   std::vector<const PendingRead*> reads_below(const std::string& directory) const;
   // Returns the paths at and below `directory` that a job has claimed.
@@ -78,6 +81,8 @@ class PathTable {
   // True if a scan of `path`, or of a directory above it, has been ordered and has not ended. A
   // scan of the whole folder does not count.
   bool is_being_scanned(std::string_view path) const;
+  // True if a scan or the removal of a directory may still find deletions at or below `directory`.
+  bool may_find_deletions(const std::string& directory) const;
 
   // ---- Reads
 
@@ -104,6 +109,9 @@ class PathTable {
   // Ends the claim. Returns true if a closed file was found open again, and flush() has given up
   // waiting for its change.
   bool end_read(const Observation& seen, ReadEnd end);
+  // Ends the claim of a read whose result must not be published before `due_ms`, and queues the
+  // read again for then. Flushes wait for it as for a large file, but no scan does.
+  void postpone_read(const std::string& path, std::uint64_t due_ms);
   // True if the running reads of this priority leave enough worker capacity to start `read`.
   bool has_capacity(Priority priority, const PendingRead& read) const;
 
@@ -217,6 +225,7 @@ class PathTable {
   Claim& claim(Step step, const std::string& path, std::string_view old_name, bool covers_subtree);
   std::vector<LongWait> stalled_jobs(std::uint64_t before_ms) const;
   std::uint64_t load_of(const ReadRequest& request) const;
+  PendingRead release_read(const std::string& path);
   void release(const std::string& path);
   void release_one(const std::string& path);
 

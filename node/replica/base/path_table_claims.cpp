@@ -182,8 +182,8 @@ static PendingRead repetition_of(PendingRead&& read, bool was_busy, std::uint64_
   return again;
 }
 
-bool PathTable::end_read(const Observation& seen, ReadEnd end) {
-  Claim& own = claims_.at(seen.path);
+PendingRead PathTable::release_read(const std::string& path) {
+  Claim& own = claims_.at(path);
   PendingRead read = std::move(*own.read);
   if (own.step == Step::publishing) {
     --publishing_;
@@ -193,8 +193,24 @@ bool PathTable::end_read(const Observation& seen, ReadEnd end) {
   removing_ -= own.is_removing;
   --running_reads_;
   read_ended_ms_[read.priority] = env_.now.mono_ms;
-  const ChangeTicket upto = own.covers_upto;
-  release(seen.path);
+  release(path);
+  return read;
+}
+
+void PathTable::postpone_read(const std::string& path, std::uint64_t due_ms) {
+  PendingRead read = release_read(path);
+  scan_backlog_ -= std::exchange(read.is_of_scan, false);
+  read.request.missing = true;
+  read.due_ms = due_ms;
+  read.delay = Delay::none;
+  read.is_expedited = true;
+  put_back(std::move(read));
+  changes_.make_large(path);
+}
+
+bool PathTable::end_read(const Observation& seen, ReadEnd end) {
+  const ChangeTicket upto = claims_.at(seen.path).covers_upto;
+  PendingRead read = release_read(seen.path);
   if (end == ReadEnd::stale) {
     read.claims_subtree = true;
     put_back(std::move(read));

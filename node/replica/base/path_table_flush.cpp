@@ -64,6 +64,15 @@ bool PathTable::is_being_scanned(std::string_view path) const {
   return false;
 }
 
+bool PathTable::may_find_deletions(const std::string& directory) const {
+  const auto scan = scans_.lower_bound(directory + '/');
+  if (is_being_scanned(directory) || (scan != scans_.end() && is_below(scan->first, directory)) ||
+      may_have_lost_events(directory))
+    return true;
+  const auto is_removing = [this](const std::string& path) { return claims_.at(path).is_removing; };
+  return removing_ > 0 && std::ranges::any_of(claimed_below(directory), is_removing);
+}
+
 void PathTable::on(const ScansChanged& event) {
   are_scans_running_ = event.are_running;
   if (event.are_running) return;

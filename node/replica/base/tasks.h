@@ -78,6 +78,12 @@ struct Task {
     if (grant.account) transfer_bytes.emplace(*grant.account, target.path, grant.bytes);
   }
 
+  // True for the jobs that `chmod -R`, `rm -r` and `mv` make by the thousand.
+  bool is_light() const {
+    return !moved_from.empty() || target.content.kind == Kind::deleted ||
+           same_bytes(expected.content, target.content);
+  }
+
   const Record target;
   Payload payload;
   const Priority staging_priority, transfer_priority;
@@ -98,10 +104,15 @@ struct Task {
 
   // The state of the apply job.
   bool applying = false;
-  DiskState expected;              // what the job replaces
-  bool keep_displaced = false;     // a conflict needs the replaced bytes
-  bool to_history = false;         // the history needs the replaced bytes
-  std::string moved_from;          // the path whose file the job moves here
+  DiskState expected;           // what the job replaces
+  bool keep_displaced = false;  // a conflict needs the replaced bytes
+  bool to_history = false;      // the history needs the replaced bytes
+  std::string moved_from;       // the path whose file the job moves here
+  // The access rules that the job removes with its directory. Like `moved_from`, each has a task
+  // that waits for this job.
+  std::vector<std::string> rules;
+  // A directory above the path was not there, although the index has it on the disk.
+  bool has_missed_parent = false;
   std::optional<unsigned> intent;  // the job's slot in the IntentLog, for recovery after a crash
 };
 

@@ -4,6 +4,7 @@
 
 #include "node/replica/base/damaged_files.h"
 #include "node/replica/base/jobs.h"
+#include "node/replica/base/missing_rules.h"
 #include "node/replica/base/path_table.h"
 #include "node/replica/base/problems.h"
 #include "node/replica/ledger/ledger.h"
@@ -63,13 +64,20 @@ class FolderScope {
   Stage stage = Stage::syncing;
   bool lacks_ignore_rules = false;  // the cluster has an ignore file that is not in effect here
   bool has_unread_files = false;    // it was bootstrapped, and the reads that had waited go on
-  // Set by ClusterRules: the hash_of_missing_rules() that a send-only folder obeys, or nullopt
-  // while it has yet to.
-  std::optional<Hash128> obeyed_rules;
+  // Cleared by ClusterRules once a send-only folder obeys the ignore file that it does not get.
+  bool awaits_cluster_rules = true;
 
   bool recovering = false;        // the folder is recovering from a power loss; set by PowerLoss
   std::uint64_t progress_ms = 0;  // when a peer's bytes last arrived, or a version was applied
 
+  // True if the rules in effect are those of the ignore file on the disk, or if nothing else can be
+  // expected, because that file is at fault.
+  bool obeys_own_rules() const {
+    const std::string path(kIgnoreFile);
+    const Content file = disk_state(peek(path)).content;
+    return !policy.rules || policy.rules->sources.own == source_of_rules(file) ||
+           file.size > limits::ignore_file_bytes || problems.has_problem(path);
+  }
   bool is_syncing() const { return stage == Stage::syncing; }
   bool stopped() const { return !stop_reason.empty(); }
   static std::string scanned_key(FolderId folder) { return "scanned/" + std::to_string(folder); }

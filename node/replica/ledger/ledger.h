@@ -76,10 +76,10 @@ class Ledger {
   void revive_directories(FolderId folder, const std::string& path);
   void continue_revivals(FolderId folder);
   bool has_open_revivals(FolderId folder) const { return searches_.contains(folder); }
-  // Writes this node's own version of a directory that it had to create in a send-only folder, with
-  // the attributes that the index has or remembers. Such a folder applies neither revivals nor the
-  // versions of peers. Does nothing if the live version is going to be applied anyway.
-  void restore_directory(FolderId folder, const std::string& path);
+  // Makes all directories above `path` live, with the attributes that their tombstones remember.
+  // Call it for a version of this node that no application has put on the disk, such as a restored
+  // one, because no read would publish those directories.
+  void ensure_parents(FolderId folder, const std::string& path);
   // True if `version` is a file or symlink that this node wrote in the place of a directory, while
   // paths below it are still live. That happens when this node was restored from a backup, and
   // peers send it the versions that it wrote after that backup. The deletions of those paths have

@@ -1,5 +1,6 @@
 #include "node/replica/ledger/policy.h"
 
+#include "node/replica/base/access_rules.h"
 #include "node/replica/base/missing_rules.h"
 #include "protocol/rule.h"
 #include "storage/index/codec.h"
@@ -50,6 +51,20 @@ bool Policy::lacks_cluster_rules(const PathEntry& entry) const {
 }
 
 Held Policy::hold_for(const std::string& path, const PathEntry& entry) const {
+  const Held held = hold_by_settings(path, entry);
+  return held == Held::no && keeps_rule(path, entry) ? Held::kept : held;
+}
+
+// Release 1.8.0 marks no tombstone, so the directory's own deletion counts, too.
+bool Policy::keeps_rule(const std::string& path, const PathEntry& entry) const {
+  if (!has_tombstone(entry) || !is_leaf_on_disk(entry) || !is_access_rule(path)) return false;
+  const PathEntry* directory = index_.peek(folder_, parent_path(path));
+  const bool is_going = directory && directory->live && live_kind(*directory) != Kind::directory;
+  return RULE(rule_stays_with_its_directory,
+              is_going || is_deleted_with_directory(index_, folder_, entry));
+}
+
+Held Policy::hold_by_settings(const std::string& path, const PathEntry& entry) const {
   if (entry.held == Held::unpublished) return Held::unpublished;
   // An ignored path is left alone. After its rule is removed, it stays held until the next scan,
   // because it may have been removed from the disk while it was ignored.
@@ -164,6 +179,7 @@ bool Policy::has_only_held(const std::string& directory) const {
     // An entry that is only in the index, such as a tombstone, does not make the directory
     // non-empty.
     if (RULE(absent_entry_keeps_no_directory, !is_on_disk(entry))) return false;
+    if (entry.held == Held::kept && is_leaf_on_disk(entry)) return false;  // see keeps_rule()
     has_entries = true;
     const bool only_holds_children = disk_kind(entry) == Kind::directory && !exists(entry);
     return entry.held == Held::no && !only_holds_children && !is_local_leaf(entry) &&

@@ -68,7 +68,13 @@ class Policy {
   // has_only_held() is still true of it.
   bool is_still_kept(const std::string& path, const PathEntry& entry) const;
 
+  // True if the entry is an access rule whose deletion must wait until its directory leaves the
+  // disk, because ignored, open and new files in that directory need the rule. `entry` must not
+  // point into the index.
+  bool keeps_rule(const std::string& path, const PathEntry& entry) const;
+
  private:
+  Held hold_by_settings(const std::string& path, const PathEntry& entry) const;
   bool is_by_held_writer(const PathEntry& entry) const;
   bool is_below_held_file(const std::string& path, Held held) const;
 

@@ -82,19 +82,22 @@ void Ledger::revive(FolderId folder, std::string_view path) {
   write(std::move(draft), entry);
 }
 
-void Ledger::restore_directory(FolderId folder, const std::string& path) {
-  const PathEntry entry = get(folder, path);
-  const auto directory = last_directory(*entry.live);
-  const bool is_live = live_kind(entry) == Kind::directory;
-  if (!directory || (is_live ? entry.held != Held::unapplied : exists(entry))) return;
-  Draft draft(folder, path, *directory);
-  // The version must not undo a chmod, chown or mkdir that this node has not heard of.
-  if (RULE(restored_directory_is_a_revision, is_live))
-    draft.revise(*entry.live, *directory);
-  else
-    draft.follow(*entry.live);
-  if (RULE(restored_directory_loses_to_mkdir, !is_live)) draft.written_ms = Draft::kEarliest;
-  write(std::move(draft), entry);
+void Ledger::ensure_parents(FolderId folder, const std::string& path) {
+  for (auto slash = path.find('/'); slash != path.npos; slash = path.find('/', slash + 1)) {
+    const std::string parent = path.substr(0, slash);
+    const PathEntry entry = get(folder, parent);
+    if (exists(entry) || (!entry.live && shown(entry) == Shown::unpublished)) continue;
+    // A send-only folder applies no revival, so it writes an ordinary version.
+    if (entry.live && !policy_of(folder).send_only()) {
+      revive_directories(folder, parent);
+      continue;
+    }
+    Draft draft(folder, parent, entry.live.and_then(last_directory).value_or(implicit_directory()));
+    if (entry.live) draft.follow(*entry.live);
+    // The version must not undo a mkdir that this node has not heard of.
+    if (RULE(restored_directory_loses_to_mkdir, true)) draft.written_ms = Draft::kEarliest;
+    write(std::move(draft), entry);
+  }
 }
 
 // Narrows a revived directory's permissions to those of `unseen`, a concurrent version of the

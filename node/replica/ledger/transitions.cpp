@@ -26,10 +26,15 @@ void Transitions::store_and_post(const std::string& path, PathEntry entry) {
   env_.post(folder_, path, PathChanged{});
 }
 
+static void clear_disk(PathEntry& entry) {
+  entry.disk.reset();
+  if (entry.held == Held::kept) entry.held = Held::no;
+}
+
 PathEntry Transitions::vacate(const std::string& path) {
   PathEntry entry = get(path);
   if (SHORTCUT(!entry.disk)) return entry;
-  entry.disk.reset();
+  clear_disk(entry);
   return store(path, std::move(entry));
 }
 
@@ -72,7 +77,7 @@ static void drop_local_tombstone(PathEntry& entry) {
 void Transitions::record_applied(const Record& version, const DiskState& result) {
   PathEntry entry = get(version.path);
   drop_local_tombstone(entry);
-  entry.disk.reset();
+  clear_disk(entry);
   if (version.content.kind != Kind::deleted) entry.disk = as_version(result, version);
   store_and_post(version.path, std::move(entry));
 }
@@ -80,21 +85,18 @@ void Transitions::record_applied(const Record& version, const DiskState& result)
 void Transitions::record_moved(const std::string& from, const std::string& to, OnDisk shown) {
   PathEntry source = get(from), target = get(to);
   CHECK(target.live, to);
-  source.disk.reset();
+  clear_disk(source);
   target.disk = std::move(shown);
   store_and_post(from, std::move(source));
   store_and_post(to, std::move(target));
 }
 
-void Transitions::record_implicit_directory(const std::string& path) {
+void Transitions::record_implicit_directory(const std::string& path, const DiskState& made) {
   PathEntry entry = get(path);
-  // An application had removed this directory from a receive-only folder, and a peer's upload has
-  // brought it back. Ending the hold lets the directory get its proper attributes again.
-  if (RULE(made_directory_ends_held_removal, entry.held == Held::unpublished && !is_on_disk(entry)))
-    entry.held = Held::no;
-  entry.disk = placeholder({implicit_directory(), {}});
+  entry.disk = placeholder(made);
   release_if_equal(entry);
-  if (entry.held == Held::no) entry.held = policy_.hold_for(path, entry);
+  if (entry.held == Held::no || entry.held == Held::unapplied)
+    entry.held = policy_.hold_for(path, entry);
   if (live_kind(entry) == Kind::directory) return store_and_post(path, std::move(entry));
   store(path, std::move(entry));
 }

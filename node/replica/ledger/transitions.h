@@ -42,7 +42,7 @@ class Transitions {
   void record_moved(const std::string& from, const std::string& to, OnDisk shown);
   // Records a placeholder for a directory that an apply has created as the missing parent of its
   // path.
-  void record_implicit_directory(const std::string& path);
+  void record_implicit_directory(const std::string& path, const DiskState& made);
   // Records that the disk already has the data of the pending live version, so that at most its
   // attributes remain to be applied.
   void adopt_live(const std::string& path, const DiskState& found);

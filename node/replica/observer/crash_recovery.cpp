@@ -77,7 +77,7 @@ bool CrashRecovery::adopt(PathObservation& observation, const Record& target) {
   }
   for (auto above = parent_of(observation.path()); !above.empty() && !folder_.peek(above).disk;
        above = parent_of(above))
-    folder_.paths.record_implicit_directory(above);
+    folder_.paths.record_implicit_directory(above, {implicit_directory(), {}});
   return true;
 }
 

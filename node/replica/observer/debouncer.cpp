@@ -1,6 +1,6 @@
 #include "node/replica/observer/debouncer.h"
 
-#include "node/replica/base/entries.h"
+#include "node/replica/base/access_rules.h"
 #include "protocol/rule.h"
 #include "protocol/subtree.h"
 
@@ -59,11 +59,31 @@ ReadRequest request_for(const WatchEvent& event) {
           .file_bytes = event.file_bytes};
 }
 
+// Returns the reads of a directory and of the access rules that it may have. `old_name` is where
+// the index has that directory, or "".
+std::vector<ReadRequest> reads_of_protection(const Index& index, FolderId folder,
+                                             const std::string& directory,
+                                             const std::string& old_name) {
+  std::vector<ReadRequest> reads{{.path = directory, .directory = true, .moved_from = old_name}};
+  for (const std::string_view name : kUsualRuleNames)
+    reads.push_back({.path = (directory + '/').append(name)});
+  if (old_name.empty()) return reads;
+  find_rule_in(index, folder, old_name, [&](const std::string& rule) {
+    if (const PathEntry* entry = index.peek(folder, rule); entry && is_on_disk(*entry))
+      reads.push_back({.path = directory + rule.substr(old_name.size()), .moved_from = rule});
+    return false;
+  });
+  return reads;
+}
+
 }  // namespace
 
 void Debouncer::on(const std::vector<WatchEvent>& events) {
   forget_published_moves();
   for (const WatchEvent& event : events) {
+    if (event.kind != EventKind::vanished &&
+        (!scans_.empty() || table_.is_being_scanned(event.path)))
+      read_protection_of(event.path);
     on(event);
     const bool removes_old_parent =
         event.kind == EventKind::vanished && !event.subtree && moves_.has_moved_from(event.path);
@@ -83,6 +103,25 @@ void Debouncer::on(const WatchEvent& event) {
         {.path = event.path.empty() ? std::string(kRootPath) : event.path, .directory = true});
   if (!leaves_deletion_to_scan(event)) on_entry(event);
   if (event.kind == EventKind::arrived && event.directory) recheck_below(event.path);
+}
+
+// A file may be written into a directory that has just moved here. The scan can reach that
+// directory much later, so its attributes and its access rules are read now, before the file.
+void Debouncer::read_protection_of(const std::string& path) {
+  const auto is_known = std::bind_front(&Debouncer::is_known_on_disk, this);
+  for (auto above = parent_of(path); !above.empty() && !is_known(above); above = parent_of(above)) {
+    const auto covers = [&](const Scan& scan) {
+      return !scan.directory.empty() && is_at_or_below(above, scan.directory);
+    };
+    const bool is_moved = table_.is_being_scanned(above) || std::ranges::any_of(scans_, covers);
+    if (!RULE(moved_directory_is_read_before_upload, is_moved)) return;
+    if (table_.waiting(above) || table_.read_at(above)) continue;
+    const std::vector<std::string> old_names = moves_.old_names(above);
+    const auto old = std::ranges::find_if(old_names, is_known);
+    for (ReadRequest& request :
+         reads_of_protection(env_.index, folder_, above, old == old_names.end() ? "" : *old))
+      mark(std::move(request));
+  }
 }
 
 void Debouncer::mark(ReadRequest request, std::uint64_t delay_ms) {

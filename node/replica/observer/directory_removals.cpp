@@ -65,6 +65,7 @@ bool DirectoryRemovals::begin(const std::string& directory, const RemovalTime& t
                               const std::function<OnEmptied()>& make_callback) {
   if (!folder_.index.may_have_on_disk_below(folder_.id, directory)) return true;
   Removal removal{directory, time};
+  removal.time.with_directory = true;
   if (advance(removal, prompt_budget_)) return true;
   // Otherwise a later slice would be dated now, and would win against what other servers have
   // written since the directory went.

@@ -1,6 +1,6 @@
 #include "node/replica/observer/first_contact.h"
 
-#include "node/replica/base/missing_rules.h"
+#include "node/replica/api/stored_rules.h"
 #include "protocol/rule.h"
 
 namespace syncline::core {
@@ -11,7 +11,7 @@ using Stage = FolderScope::Stage;
 // rules.
 static bool has_never_stored_rules(const FolderScope& folder) {
   return folder.policy.lacks_cluster_rules(folder.get(kIgnoreFile)) &&
-         folder.env.load(stored_rules_hash_key(folder.id)).empty();
+         StoredClusterRules::load(folder.index, folder.id).sources.cluster.is_zero();
 }
 
 static bool has_unconnected_member(const FolderScope& folder, const Peers& peers) {
@@ -37,31 +37,20 @@ bool FirstContact::has_logs() const {
 }
 
 // True if the index has an ignore file that is not in effect yet, and can be expected to be.
-bool FirstContact::lacks_rules() {
+bool FirstContact::lacks_rules() const {
   const std::string path(kIgnoreFile);
   const PathEntry entry = folder_.get(path);
   if (live_kind(entry) != Kind::file) return false;
   if (entry.held != Held::no)
     return RULE(new_sender_awaits_cluster_rules, folder_.policy.send_only()) &&
-           folder_.obeyed_rules != hash_of_missing_rules(entry);
-  const Content& file = entry.live->content;
-  const auto& rules = folder_.policy.rules;
+           folder_.awaits_cluster_rules;
+  if (!entry.pending()) return !folder_.obeys_own_rules();
   const Problems& problems = folder_.problems;
-  if (entry.pending()) {
-    if (is_on_disk(entry) && !same_bytes(entry.disk->state.content, file)) {
-      replacement_ = file.hash;
-      replaced_rules_ = rules;
-    }
-    // A server that is down may still send the file.
-    const bool is_lost =
-        problems.is_denied(path) &&
-        !RULE(absent_member_may_have_rules, has_unconnected_member(folder_, gossip_.peers));
-    return !problems.is_stuck(path) || (problems.is_unavailable(path) && !is_lost);
-  }
-  if (!rules || file.size > limits::ignore_file_bytes || problems.has_problem(path)) return false;
-  // The core never sees the file's text. The same size proves nothing if the file was replaced.
-  return rules->file_bytes() != file.size ||
-         (file.hash == replacement_ && rules == replaced_rules_);
+  // A server that is down may still send the file.
+  const bool is_lost =
+      problems.is_denied(path) &&
+      !RULE(absent_member_may_have_rules, has_unconnected_member(folder_, gossip_.peers));
+  return !problems.is_stuck(path) || (problems.is_unavailable(path) && !is_lost);
 }
 
 void FirstContact::tick() {

@@ -16,15 +16,12 @@ class FirstContact {
 
  private:
   bool has_logs() const;
-  bool lacks_rules();
+  bool lacks_rules() const;
 
   FolderScope& folder_;
   const Gossip& gossip_;
   const bool is_new_member_;
   ChangeTicket waited_upto_ = 0;  // the last change from before the folder began to sync
-  // If the cluster's ignore file replaces another one here: its hash, and the rules of the other.
-  Hash128 replacement_{};
-  std::shared_ptr<const IgnoreRules> replaced_rules_;
 };
 
 }  // namespace syncline::core

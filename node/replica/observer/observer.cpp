@@ -23,10 +23,8 @@ Observer::Observer(FolderScope& folder, const Peers& peers, const LogSender& sen
 void Observer::observe(const Observation& seen) {
   const std::string& path = seen.path;
   PathObservation observation{seen, folder_.get(path), !folder_.scanned};
-  // Nobody has confirmed the rules that a server with a key brings, so the cluster's stay. They
-  // also stay for a send-only folder, which obeys both.
-  const bool are_own_rules = path == kIgnoreFile &&
-                             (folder_.policy.send_only() || is_joining_by_key(folder_.env)) &&
+  // Nobody has confirmed the rules that a server with a key brings, so the cluster's stay.
+  const bool are_own_rules = path == kIgnoreFile && is_joining_by_key(folder_.env) &&
                              folder_.stage == FolderScope::Stage::awaits_rules;
   observation.in_old_copy = observation.offline && (are_own_rules || first_scan.reads_old_copy());
   if (power_loss.covers(path)) observation.offline = observation.may_be_torn = true;

@@ -8,10 +8,15 @@ namespace syncline::core {
 
 using ReadEnd = PathTable::ReadEnd;
 
+// How long files wait for an access rule that is open for writing. The rule's next read ends the
+// wait, at most a second later.
+constexpr std::uint64_t kOpenRuleTimeoutMs = 6'000;
+
 void PathReader::on(const PathsChanged& event) {
   const ClockReading now{folder_.ledger.clock.now(), folder_.env.now.wall_ms};
   folder_.table.begin_report(event.reported.value_or(now));
   debouncer.on(event.events);
+  for (const WatchEvent& each : event.events) vanished_rules_.on(each);
 }
 
 void PathReader::tick() {
@@ -19,6 +24,7 @@ void PathReader::tick() {
   observer_.first_scan.tick();
   first_contact_.tick();
   old_files.tick();
+  vanished_rules_.tick();
 }
 
 void PathReader::start_reads() {
@@ -56,17 +62,20 @@ bool PathReader::awaits_access_rule(const PendingRead& read) {
       request.path == kRootPath || free_directory_ == parent_path(request.path) ||
       is_access_rule(request.path))
     return false;
-  const PathTable& table = folder_.table;
   bool has_read = false;
-  const auto comes_first = [&](const PendingRead* rule) {
-    has_read |= rule != nullptr;
-    return rule && rule->busy_reads == 0 && !rule->request.missing &&
-           !rule->request.only_attributes && !rule->request.directory &&
-           rule->since_ms <= std::max(read.due_ms, read.renewed_ms);
+  const auto comes_first = [&](const PendingRead& rule) {
+    has_read = true;
+    const bool may_close =
+        RULE(file_waits_for_open_rule, folder_.now_ms() < rule.since_ms + kOpenRuleTimeoutMs);
+    return (rule.busy_reads == 0 || may_close) && !rule.request.missing &&
+           !rule.request.only_attributes && !rule.request.directory &&
+           rule.since_ms <= std::max(read.due_ms, read.renewed_ms);
   };
-  std::string rule = find_access_rule_above(request.path, [&](const std::string& path) {
-    return comes_first(table.read_at(path)) || comes_first(table.waiting(path));
-  });
+  std::string rule;
+  for (std::string_view above = request.path; rule.empty() && !above.empty();) {
+    above = parent_path(above);
+    rule = folder_.table.find_rule_read_in(above, comes_first);
+  }
   if (!has_read) free_directory_ = parent_path(request.path);
   if (rule.empty()) return false;
   awaited_rules_.insert(std::move(rule));
@@ -205,6 +214,8 @@ void PathReader::on(const Observed& event) {
     if (read.is_of_scan && folder_.recovering) observer_.observe(seen);
   } else if (event.unverified) {
     observer_.observe_unverified(seen);
+  } else if (const auto due_ms = vanished_rules_.postponement(seen)) {
+    return table.postpone_read(seen.path, *due_ms);
   } else if (seen.state != Seen::unchanged || !request.whole || read.cause != ReadCause::watcher) {
     // The condition leaves out the watcher's report of a file that this node has just put in place.
     publish(seen);

@@ -4,6 +4,7 @@
 #include "node/replica/observer/first_contact.h"
 #include "node/replica/observer/observer.h"
 #include "node/replica/observer/old_files.h"
+#include "node/replica/observer/vanished_rules.h"
 
 namespace syncline::core {
 
@@ -60,6 +61,7 @@ class PathReader {
   Observer& observer_;
   BurstPacer pacer_;
   FirstContact first_contact_;
+  VanishedRules vanished_rules_{folder_};
   // The paths that were read for a request, but could not be published yet; see FirstContact.
   std::set<std::string> postponed_;
   std::set<std::string> awaited_rules_;  // the access rules that start_reads() is to promote

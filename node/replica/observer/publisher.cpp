@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "protocol/access_rule.h"
 #include "protocol/old_copy.h"
 #include "protocol/rule.h"
 
@@ -88,12 +89,23 @@ static void follow_disk(Draft& draft, const PathObservation& observation, bool p
   }
 }
 
+// Returns a date at which a file from a backup or a server image loses to the path's current
+// version, and to such files that were found earlier. Directories have no data to lose, and all get
+// the earliest date.
+static std::uint64_t date_of_old_copy(const PathObservation& observation, std::uint64_t now_ms) {
+  if (observation.is_directory()) return Draft::kEarliest;
+  const auto& live = observation.entry.live;
+  const std::uint64_t live_ms = live ? origin_of(*live).hlc.ms() : UINT64_MAX;
+  return std::min(old_copy_ms(now_ms), std::max<std::uint64_t>(live_ms, 1) - 1);
+}
+
 void Publisher::publish(const PathObservation& observation,
                         std::optional<Entries::Attachment> attachment) {
   // A local change in a receive-only folder is listed, but never sent to the peers.
   if (RULE(receiver_holds_change, folder_.policy.receive_only()))
     return hold_unpublished(observation);
   const PathEntry& entry = observation.entry;
+  if (observation.path() == kIgnoreFile && keeps_rules_local(observation)) return;
   // The same chmod or chown has run on a peer, which has published it already.
   if (RULE(equal_change_makes_no_revision,
            is_revised_to(entry, observation.content()) && changes_only_attributes(observation)))
@@ -111,6 +123,32 @@ void Publisher::publish(const PathObservation& observation,
     publish_parents(observation.path());
   keep_signature(observation);
   folder_.ledger.write(std::move(draft), entry);
+}
+
+// A send-only folder does not get the cluster's ignore file. So a deploy that writes the folder's
+// own file has not seen the cluster's rules, and must not replace them. Returns true if that is the
+// case. The file is then kept as the loser of a conflict, unless its bytes are the same as before.
+bool Publisher::keeps_rules_local(const PathObservation& observation) {
+  const PathEntry& entry = observation.entry;
+  const Content& found = observation.content();
+  if (!folder_.policy.send_only() ||
+      folder_.policy.hold_for(observation.path(), entry) != Held::unapplied ||
+      same_bytes(entry.live->content, found))
+    return false;
+  const Content before = disk_state(entry).content;
+  if (same_bytes(before, found)) {
+    folder_.paths.refresh(observation.path(), observation.seen.disk);
+    return true;
+  }
+  if (!RULE(sender_replaces_no_unseen_rules, folder_.policy.lacks_cluster_rules(entry)))
+    return false;
+  Draft draft(folder_.id, observation.path(), found);
+  draft.written_ms = date_of_old_copy(observation, folder_.env.now.wall_ms);
+  draft.on_disk = observation.seen.disk;
+  if (shows_version(entry))  // the application has overwritten the earlier loser
+    folder_.ledger.conflicts.resolve(folder_.id, observation.path(), entry.disk->dot);
+  folder_.ledger.write(std::move(draft), entry);
+  return true;
 }
 
 // Returns a draft that says which versions the application had seen, and when it wrote.
@@ -137,16 +175,6 @@ Draft Publisher::draft_of(const PathObservation& observation) const {
   draft.date_after(*reported);
   draft.written_ms = reported->ms();
   return draft;
-}
-
-// Returns a date at which a file from a backup or a server image loses to the path's current
-// version, and to such files that were found earlier. Directories have no data to lose, and all get
-// the earliest date.
-static std::uint64_t date_of_old_copy(const PathObservation& observation, std::uint64_t now_ms) {
-  if (observation.is_directory()) return Draft::kEarliest;
-  const auto& live = observation.entry.live;
-  const std::uint64_t live_ms = live ? origin_of(*live).hlc.ms() : UINT64_MAX;
-  return std::min(old_copy_ms(now_ms), std::max<std::uint64_t>(live_ms, 1) - 1);
 }
 
 // Returns the wall-clock time of an unreported change, or nullopt for now. One that happened while
@@ -210,6 +238,16 @@ void Publisher::remove(const std::string& path, const PathEntry& entry, const Re
   const Observation absence = observation_of(path);
   PathObservation observation{.seen = absence, .entry = entry, .interrupted = interrupted};
   if (crash_.explain(observation)) return folder_.post(path, PathChanged{});
+  const bool is_rule = is_leaf_on_disk(entry) && is_access_rule(path);
+  // VanishedRules has postponed the rule's own read, for which requests may be waiting.
+  if (is_rule && folder_.table.waiting(path)) folder_.table.mark(path);
+  // An access rule that has only stayed for its directory's sake is deleted already. And if a
+  // send-only folder's own ignore file goes, the cluster's stays.
+  if (folder_.policy.keeps_rule(path, entry) ||
+      (path == kIgnoreFile && folder_.policy.lacks_cluster_rules(entry))) {
+    folder_.paths.vacate(path);
+    return folder_.post(path, PathChanged{});
+  }
   if (RULE(lost_file_is_fetched_again,
            time.may_be_lost && shows_version(entry) && entry.held == Held::no) &&
       !RULE(logged_deletion_is_believed, folder_.index.has_lost_deletion(folder_.id, path)))
@@ -235,6 +273,10 @@ void Publisher::remove(const std::string& path, const PathEntry& entry, const Re
     // event, it does not win against files that other servers write in those seconds.
     draft.written_ms = time.reported_ms;
     draft.date_after(entry.disk->hlc, Lead::watched_change);
+  }
+  if (RULE(rule_goes_with_its_directory, is_rule && time.with_directory)) {
+    const OnDisk directory = folder_.peek(parent_path(path)).disk.value_or(OnDisk{});
+    set_went_with_directory(draft.record, origin_of(directory).hlc);
   }
   draft.on_disk = DiskState{};
   folder_.ledger.write(std::move(draft), std::move(observation.entry));

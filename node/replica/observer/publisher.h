@@ -34,6 +34,7 @@ class Publisher {
   void keep_signature(const PathObservation& observation);
 
  private:
+  bool keeps_rules_local(const PathObservation& observation);
   Draft draft_of(const PathObservation& observation) const;
   std::optional<std::uint64_t> written_ms(const PathObservation& observation,
                                           bool is_preexisting) const;

@@ -181,10 +181,10 @@ void LogReceiver::take_ahead(Peer& peer, Entries& entries) {
       entries.after >= provisional_.taken_upto(entries.actor) + limits::entries_per_message;
   const auto is_taken = [&](const Entries::Item& item) {
     const auto* record = std::get_if<Record>(&item.entry);
-    if (!record || record->folder == kClusterFolder || record->content.kind == Kind::deleted)
-      return false;
-    return is_rule_to_take_ahead(*record, is_fully_synced) ||
-           (takes_uploads && !env_.index.peek(record->folder, record->path));
+    if (!record || record->folder == kClusterFolder) return false;
+    return is_rule_to_take_ahead(*record, is_fully_synced, entries.actor != peer.actor) ||
+           (takes_uploads && record->content.kind != Kind::deleted &&
+            !env_.index.peek(record->folder, record->path));
   };
   if (std::ranges::none_of(entries.items, is_taken) || !clock_.admit(peer, entries)) return;
   early.add(entries.actor);

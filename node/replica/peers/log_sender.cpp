@@ -55,7 +55,9 @@ void LogSender::send_rules_ahead(Peer& peer, const std::vector<Record>& rules, c
   for (const Record& rule : rules) {
     const Dot& dot = rule.dot;
     const bool is_in_time = dot.actor == actor && after < dot.seq && dot.seq <= upto;
-    if (is_in_time || !is_rule_to_take_ahead(rule, peer.role.fully_synced)) continue;
+    if (is_in_time ||
+        !is_rule_to_take_ahead(rule, peer.role.fully_synced, dot.actor != env_.options.actor))
+      continue;
     if (RULE(rule_is_sent_ahead, !peer.vector.covers(dot) && env_.index.vector().covers(dot) &&
                                      !clock_.is_redating(dot.actor)))
       send_out_of_order(peer, {rule, std::nullopt});

@@ -2,9 +2,15 @@
 
 #include <set>
 
-#include "protocol/access_rule.h"
+#include "node/replica/base/access_rules.h"
+#include "protocol/rule.h"
 
 namespace syncline::core {
+
+static bool is_private_directory(const Record& version) {
+  return version.content.kind == Kind::directory && (version.content.mode & 0001) == 0 &&
+         version.cause == Cause::edit;
+}
 
 std::vector<Record> rules_covering(const Index& index, std::span<const Entries::Item> items) {
   std::vector<Record> rules;
@@ -13,24 +19,31 @@ std::vector<Record> rules_covering(const Index& index, std::span<const Entries::
     const auto* record = std::get_if<Record>(&item.entry);
     if (!record || record->folder == kClusterFolder || record->content.kind == Kind::deleted)
       continue;
-    const auto add = [&](std::string_view path) {
-      const PathEntry* entry = index.peek(record->folder, path);
-      if (entry && exists(*entry)) rules.push_back(*entry->live);
+    const auto add = [&](const std::string& path) {
+      const PathEntry entry = index.get(record->folder, path).value_or(PathEntry{});
+      if (exists(entry) || is_deleted_with_directory(index, record->folder, entry))
+        rules.push_back(*entry.live);
       return false;
     };
     for (std::string_view above = record->path; !above.empty();) {
       above = parent_path(above);
       if (!directories.emplace(record->folder, above).second) break;
-      find_access_rule_in(above, add);
-      if (above.empty()) add(kIgnoreFile);
+      find_rule_in(index, record->folder, above, add);
+      if (above.empty()) add(std::string(kIgnoreFile));
+      if (const PathEntry* directory = index.peek(record->folder, above);
+          directory && directory->live && is_private_directory(*directory->live))
+        rules.push_back(*directory->live);
     }
   }
   return rules;
 }
 
-bool is_rule_to_take_ahead(const Record& version, bool is_fully_synced) {
-  return version.folder != kClusterFolder && version.content.kind != Kind::deleted &&
-         (is_access_rule(version.path) || (!is_fully_synced && version.path == kIgnoreFile));
+bool is_rule_to_take_ahead(const Record& version, bool is_fully_synced, bool is_relayed) {
+  if (version.folder == kClusterFolder) return false;
+  if (RULE(private_directory_is_sent_ahead, is_relayed && is_private_directory(version)))
+    return true;
+  if (version.content.kind == Kind::deleted) return went_with_directory(version).has_value();
+  return is_access_rule(version.path) || (!is_fully_synced && version.path == kIgnoreFile);
 }
 
 }  // namespace syncline::core

@@ -1,7 +1,6 @@
 #include "node/replica/tree/cluster_rules.h"
 
-#include "node/replica/api/cluster_rules_text.h"
-#include "node/replica/base/missing_rules.h"
+#include "protocol/rule.h"
 
 namespace syncline::core {
 
@@ -10,32 +9,45 @@ constexpr std::uint64_t kClusterRulesRetryMs = 1'000;
 constexpr unsigned kClusterRulesFailures = 7;
 
 ClusterRules::ClusterRules(FolderScope& folder, Fetcher& fetcher)
-    : folder_(folder), fetcher_(fetcher), text_(folder.env.load(cluster_rules_key(folder.id))) {
-  const Bytes hash = folder.env.load(stored_rules_hash_key(folder.id));
-  if (hash.size() == Hash128::size) stored_ = Hash128::from(hash);
+    : folder_(folder),
+      fetcher_(fetcher),
+      stored_(StoredClusterRules::load(folder.index, folder.id).sources) {}
+
+// A superseded file stays so if a deploy removes it and writes it again.
+IgnoreSources ClusterRules::sources_for(const PathEntry& entry) const {
+  if (!entry.behind() && is_on_disk(entry)) return {};
+  IgnoreSources sources{.cluster = hash_of_missing_rules(entry)};
+  if (!folder_.policy.send_only()) return sources;
+  const Hash128 own = source_of_rules(disk_state(entry).content);
+  const bool is_replaced = shows_version(entry) && entry.live->context.covers(entry.disk->dot) &&
+                           own != source_of_rules(entry.live->content);
+  sources.superseded = RULE(replaced_rules_do_not_count, is_replaced) ? own : stored_.superseded;
+  if (sources.superseded == source_of_rules(entry.live.value_or(Record{}).content))
+    sources.superseded = {};
+  return sources;
 }
 
 void ClusterRules::tick() {
-  if (!folder_.policy.send_only() && text_.empty()) return;
   const std::string path(kIgnoreFile);
+  folder_.awaits_cluster_rules = true;
+  if (folder_.stopped() ||
+      (!folder_.policy.send_only() && stored_ == IgnoreSources{} && folder_.obeys_own_rules()))
+    return;
   const PathEntry entry = folder_.get(path);
   // After a change of the folder's mode, the stored rules apply until the file has arrived.
-  const bool is_coming = entry.pending() || (!folder_.policy.send_only() && entry.behind());
-  if (is_coming || folder_.stopped()) return;
-  const Hash128 hash = hash_of_missing_rules(entry);
-  if (std::exchange(wanted_, hash) != hash) attempts_ = {};
-  if (hash.is_zero() && stored_ != hash) store(hash, "");
-  const bool is_stored = stored_ == hash;
-  if (is_stored && (folder_.obeyed_rules == stored_ || is_in_effect())) {
-    folder_.obeyed_rules = stored_;
-    return;
-  }
-  folder_.obeyed_rules = attempts_.is_denied ? std::optional(hash) : std::nullopt;
-  if (folder_.now_ms() < attempts_.retry_ms) return;
+  if (entry.pending() || (!folder_.policy.send_only() && entry.behind())) return;
+  const IgnoreSources sources = sources_for(entry);
+  if (std::exchange(wanted_, sources) != sources) attempts_ = {};
+  if (wanted_.cluster.is_zero() && stored_ != wanted_) store({}, "");
+  const bool is_stored = stored_ == wanted_;
+  const bool is_obeyed = is_stored && is_in_effect();
+  folder_.awaits_cluster_rules = !(is_obeyed && folder_.policy.rules) && !attempts_.is_denied;
+  if (is_obeyed || folder_.now_ms() < attempts_.retry_ms) return;
   attempts_.retry_ms = folder_.now_ms() + (attempts_.problem ? kMaxRetryMs : kClusterRulesRetryMs);
   if (!is_stored) return fetch(*entry.live);
   // Each read of the ignore file makes IgnoreFollower load the rules, as does opening the folder.
-  if (folder_.policy.rules) folder_.table.mark(path);
+  // The read also finds out if the file has bit rot.
+  folder_.table.mark(path);
 }
 
 void ClusterRules::fetch(const Record& version) {
@@ -51,7 +63,7 @@ void ClusterRules::fetch(const Record& version) {
 
 void ClusterRules::on_fetched(const Content& file, const FetchResult& result) {
   fetcher_.forget_denials(file.hash);
-  if (file.hash != wanted_) return fetcher_.drop_staged(file.hash);
+  if (file.hash != wanted_.cluster) return fetcher_.drop_staged(file.hash);
   if (result.disk_error)
     return on_failure(result.disk_error->message, problem_kind_of(*result.disk_error));
   if (!result.ok) {
@@ -67,7 +79,7 @@ void ClusterRules::on_fetched(const Content& file, const FetchResult& result) {
                           bytes = *result.bytes](const Result<Staged>& staged) {
     fetcher_.drop_staged(hash);
     if (!staged) return on_failure(staged.error().message, problem_kind_of(staged.error()));
-    store(hash, cluster_rules_text(IgnoreRules::parse(bytes)));
+    store(hash, BytesView(bytes).substr(0, limits::ignore_file_bytes + 1));
   };
   folder_.jobs.start<Result<Staged>>(content_strand(file.hash), Priority::ordinary,
                                      StageBytesJob{file.hash, file.size, *result.bytes}, on_staged);
@@ -78,7 +90,7 @@ void ClusterRules::read_staged(const Content& file) {
   const auto on_read = [this, hash = file.hash](const Result<SharedBytes>& bytes) {
     fetcher_.drop_staged(hash);
     if (!bytes) return on_failure(bytes.error().message, problem_kind_of(bytes.error()));
-    store(hash, cluster_rules_text(IgnoreRules::parse(*bytes)));
+    store(hash, *bytes);
   };
   const ReadJob job{
       .version = file.hash, .size = limits::ignore_file_bytes + 1, .from_staging = true};
@@ -95,16 +107,13 @@ void ClusterRules::on_failure(std::string why, ProblemKind kind) {
   attempts_.problem = ProblemView{folder_.id, path, std::move(why), folder_.env.now.wall_ms, kind};
 }
 
-void ClusterRules::store(const Hash128& hash, std::string text) {
-  if (hash != wanted_) return;
-  if (stored_.value_or(Hash128{}) != hash)
-    folder_.env.save(stored_rules_hash_key(folder_.id), hash.is_zero() ? "" : hash.view());
-  stored_ = hash;
+void ClusterRules::store(const Hash128& hash, BytesView text) {
+  if (hash != wanted_.cluster) return;
+  stored_ = wanted_;
   attempts_ = {};
-  if (text == text_) return;
-  text_ = std::move(text);
-  folder_.obeyed_rules.reset();
-  folder_.env.save(cluster_rules_key(folder_.id), text_);
+  folder_.env.save(StoredClusterRules::text_key(folder_.id), Bytes(text));
+  folder_.env.save(StoredClusterRules::hashes_key(folder_.id),
+                   Bytes(stored_.cluster.view()).append(stored_.superseded.view()));
 }
 
 void ClusterRules::append_to(std::vector<ProblemView>& views) const {
@@ -119,14 +128,11 @@ void ClusterRules::append_to(std::vector<ProblemView>& views) const {
   views.push_back({folder_.id, path, text, folder_.env.now.wall_ms, ProblemKind::ignore_rules});
 }
 
-// Also true if nothing can be expected any more, because the folder's own file is at fault.
 bool ClusterRules::is_in_effect() const {
   const auto& rules = folder_.policy.rules;
-  if (!rules) return false;
-  if (folder_.problems.has_problem(std::string(kIgnoreFile))) return true;
-  const std::size_t bytes = rules->file_bytes();
-  return bytes > limits::ignore_file_bytes ||
-         RulesText(std::string_view(rules->text()).substr(0, bytes)).of_cluster == text_;
+  if (!rules || folder_.problems.has_problem(std::string(kIgnoreFile))) return true;
+  return folder_.obeys_own_rules() && rules->sources.cluster == stored_.cluster &&
+         rules->sources.superseded == stored_.superseded;
 }
 
 }  // namespace syncline::core

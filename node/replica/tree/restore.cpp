@@ -51,6 +51,7 @@ Status restore_conflict(const Index& index, Ledger& ledger, Tree* tree, const Co
   if (target == loser.path) draft.follow(loser);
   if (tree && loser.content.kind == Kind::file) tree->contents().kept.pin(loser.content.hash);
   ledger.write(std::move(draft), entry);
+  ledger.ensure_parents(loser.folder, target);
   ledger.conflicts.resolve(loser.folder, loser.path, loser.dot);
   return {};
 }

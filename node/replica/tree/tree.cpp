@@ -16,6 +16,7 @@ Tree::Tree(Env& env, Ledger& ledger, const Gossip& gossip, TreeResources& shared
                shared.durability, gossip.peers),
       scheduler_(folder_, tasks_, shared.budget, transfers_, contents_.locks, observer_, applier_,
                  gossip.peers),
+      kept_rules_(folder_, tasks_, gossip.peers),
       changes_(folder_, gossip.peers, tasks_, applier_.retries, applier_.renames) {
   contents_.kept.recheck();
 }
@@ -33,12 +34,18 @@ void Tree::deliver(InternalEvent& event) {
   const Overloaded handlers{
       [&](PathChanged&) {
         scheduler_.on_changed(path);
+        kept_rules_.on_entry(path);
         changes_.on_entry(path);
         observer_.holds.release_below(path);
         blocked_.update(path);
       },
       [&](VersionArrived& arrival) {
+        // The directory may only have been waiting for the deletion of its access rule.
+        if (arrival.kind == Kind::deleted && folder_.peek(path).held == Held::kept &&
+            is_access_rule(path))
+          folder_.post(parent_of(path), ChildRemoved{});
         scheduler_.on(path, std::move(arrival));
+        kept_rules_.on_entry(path);
         changes_.on_entry(path);
         observer_.holds.release_below(path);
         blocked_.update(path);
@@ -48,7 +55,10 @@ void Tree::deliver(InternalEvent& event) {
         observer_.publisher.discard_if_unused(path);
         folder_.paths.release(path, Held::kept);
       },
-      [&](PathInspected& body) { scheduler_.on(path, body); },
+      [&](PathInspected& body) {
+        scheduler_.on(path, body);
+        kept_rules_.on_entry(path);
+      },
       [&](TaskEnded& body) {
         scheduler_.on(path, body);
         changes_.on_entry(path);
@@ -66,7 +76,7 @@ void Tree::deliver(InternalEvent& event) {
       [&](ConflictChanged& body) { contents_.kept.on(body); },
       [&](LoserArrived& body) { contents_.kept.on(body); },
       [](LagChanged&) {},
-      [](VersionReplaced&) {},
+      [&](VersionReplaced& body) { kept_rules_.on_version(body.versions->second); },
   };
   std::visit(handlers, event.body);
 }
@@ -179,6 +189,7 @@ void Tree::tick() {
   applier_.tick();
   applier_.space.tick();
   scheduler_.tick();
+  if (!is_out_of_service()) kept_rules_.tick();
   applier_.renames.tick();
   changes_.tick();
 }
@@ -188,7 +199,8 @@ std::uint64_t Tree::next_tick_ms() const {
   return std::min({folder_.problems.next_tick_ms(), transfers_.next_tick_ms(),
                    applier_.retries.next_tick_ms(), applier_.backlog.next_tick_ms(),
                    applier_.renames.next_tick_ms(), reader_.next_tick_ms(),
-                   observer_.removals.next_tick_ms(), applier_.next_tick_ms()});
+                   observer_.removals.next_tick_ms(), applier_.next_tick_ms(),
+                   is_out_of_service() ? kNever : kept_rules_.next_tick_ms()});
 }
 
 Status Tree::repair(const std::string& path, const DiskState& known, const Hash128& found) {
@@ -250,18 +262,11 @@ bool Tree::has_pending(const VersionVector& vector) const {
   return false;
 }
 
-// The core never sees the file's text, so it compares sizes. An edit that keeps the size takes
-// effect within milliseconds.
 bool Tree::has_current_rules() const {
-  const Policy& policy = folder_.policy;
-  if (policy.awaits_scan || !observer_.holds.idle()) return false;
+  if (folder_.policy.awaits_scan || !observer_.holds.idle()) return false;
   const std::string path(kIgnoreFile);
-  const PathEntry entry = folder_.get(path);
-  if (entry.pending() && !folder_.problems.is_stuck(path)) return false;
-  if (cluster_rules_.has_rules()) return true;  // the size is that of two files
-  const std::uint64_t bytes = disk_kind(entry) == Kind::file ? entry.disk->state.content.size : 0;
-  return !policy.rules || bytes == policy.rules->file_bytes() ||
-         bytes > limits::ignore_file_bytes || folder_.problems.has_problem(path);
+  if (folder_.peek(path).pending() && !folder_.problems.is_stuck(path)) return false;
+  return cluster_rules_.is_in_effect();
 }
 
 std::uint64_t Tree::measure_delay_ms() {

@@ -1,6 +1,7 @@
 #pragma once
 #include <map>
 
+#include "node/replica/applier/kept_rules.h"
 #include "node/replica/applier/scheduler.h"
 #include "node/replica/observer/blocked_paths.h"
 #include "node/replica/observer/path_reader.h"
@@ -133,6 +134,7 @@ class Tree {
   PathReader reader_;
   Applier applier_;
   Scheduler scheduler_;
+  KeptRules kept_rules_;
   OutstandingChanges changes_;
   BlockedPaths blocked_{folder_};
   ClusterRules cluster_rules_{folder_, contents_.fetcher};

@@ -74,11 +74,24 @@ TEST_F(AccessRuleTest, OnlyTheFilesBelowARuleAreReadAfterIt) {
   EXPECT_EQ(farm_.shown(1, "d/sub/a.pdf"), "d/sub/a.pdf");
 }
 
-TEST_F(AccessRuleTest, ARuleThatStaysOpenHoldsNoFileBack) {
+TEST_F(AccessRuleTest, ARuleThatStaysOpenHoldsFilesBackForSomeSeconds) {
   close_together({"d/.htaccess", "d/a.pdf"});
   const auto writer = disk(0).app_open("d/.htaccess");
-  settle();
+  settle(25);
+  EXPECT_EQ(farm_.shown(1, "d/a.pdf"), "(nothing)");
+  settle(10);
   EXPECT_EQ(farm_.shown(1, "d/a.pdf"), "d/a.pdf");
+}
+
+TEST_F(AccessRuleTest, AWebConfigCountsInAnyCase) {
+  const std::vector<std::string> first{"d/wEb.coNFig"};
+  EXPECT_EQ(close_together({"d/Wa.pdf", "d/wEb.coNFig", "d/web.pdf"}), first);
+  settle();
+  farm_.held = [](const ReplicaFarm::Packet& packet) { return packet.is<Piece>(); };
+  farm_.upload(0, "d/wEb.coNFig", std::string(300'000, '#'));
+  farm_.upload(0, "d/wE.pdf", "secret");
+  settle();
+  EXPECT_EQ(farm_.shown(1, "d/wE.pdf"), "(nothing)");
 }
 
 TEST_F(AccessRuleTest, ARuleIsReadHoweverManyFilesWaitForIt) {
@@ -175,7 +188,7 @@ TEST_F(AccessRuleTest, ARuleIsDeletedAfterItsFiles) {
     disk(0).app_remove(path);
     farm_.observe(0, path);
   }
-  settle(1);
+  settle();
   EXPECT_EQ(farm_.machines[1].stalled_applies.size(), 1u);
   farm_.machines[1].stalls = false;
   settle();
@@ -213,6 +226,7 @@ TEST_F(OpenFileBesideRuleTest, MakesNoNodeUnready) {
   remove({"d/log", "d/.htaccess", "d"});
   expect_ready_for(20'000);
   EXPECT_TRUE(disk(1).app_stat("d/log"));
+  EXPECT_TRUE(disk(1).app_stat("d/.htaccess"));
 }
 
 TEST_F(OpenFileBesideRuleTest, MakesNoNodeUnreadyInASubdirectory) {
@@ -238,6 +252,27 @@ TEST_F(OpenFileBesideRuleTest, MakesNoNodeUnreadyIfAnotherFileGoesLate) {
   settle(50);
   EXPECT_FALSE(disk(1).app_stat("d"));
   EXPECT_TRUE(farm_.machines[1].replica->problems().empty());
+}
+
+// The tombstone is not marked, as with release 1.8.0, so the rule's deletion waits for the files.
+TEST_F(OpenFileBesideRuleTest, MakesNoNodeUnreadyIfTheRuleGoesOnItsOwn) {
+  upload({"d/.htaccess", "d/log", "d/other"});
+  auto writer = disk(1).app_open("d/log", false);
+  auto brief_writer = disk(1).app_open("d/other", false);
+  for (const char* path : {"d/log", "d/other", "d/.htaccess"}) {
+    disk(0).app_remove(path);
+    farm_.observe(0, path);
+  }
+  const auto rule = [this] { return *farm_.machines[0].index->get(1, "d/.htaccess")->live; };
+  for (int ms = 0; ms < 10'000 && rule().content.kind != Kind::deleted; ms += 10) farm_.advance(10);
+  remove({"d"});
+  expect_ready_for(1'000);
+  brief_writer.reset();
+  expect_ready_for(20'000);
+  EXPECT_TRUE(disk(1).app_stat("d/.htaccess"));
+  writer.reset();
+  settle(50);
+  EXPECT_FALSE(disk(1).app_stat("d"));
 }
 
 }  // namespace

@@ -1,8 +1,7 @@
 // What a new member keeps to itself: excluded files, and those that may have been deleted.
 #include <gmock/gmock.h>
 
-#include "node/replica/api/cluster_rules_text.h"
-#include "node/replica/base/missing_rules.h"
+#include "node/replica/api/stored_rules.h"
 #include "tests/unit/node/replica/farm.h"
 
 namespace syncline::testing::joining_cases {
@@ -43,12 +42,17 @@ class JoiningTest : public ::testing::Test {
     farm_.replace(1);
     set_rules("");
   }
-  void set_rules(std::string_view text) {
-    farm_.feed(1, IgnoreChanged{1, std::make_shared<IgnoreRules>(IgnoreRules::parse(text))});
+  // Does what IgnoreFollower does.
+  void set_rules(std::string_view own, const StoredClusterRules& cluster = {}) {
+    IgnoreSources sources = cluster.sources;
+    if (!own.empty()) sources.own = HashKey(Key32{}).hash(own);
+    IgnoreRules rules = IgnoreRules::parse(sources.own == sources.superseded ? "" : own)
+                            .followed_by(IgnoreRules::parse(cluster.text));
+    rules.sources = sources;
+    farm_.feed(1, IgnoreChanged{1, std::make_shared<IgnoreRules>(std::move(rules))});
   }
-  // Does what IgnoreFollower does in a send-only folder.
   void follow_rules(const std::string& own) {
-    set_rules(own + farm_.machines[1].index->meta(cluster_rules_key(1)).value_or(""));
+    set_rules(own, StoredClusterRules::load(*farm_.machines[1].index, 1));
     settle();
   }
   void scan(const std::vector<std::string>& paths) {
@@ -203,7 +207,8 @@ TEST_F(SenderRulesTest, TheAuthorOfTheClustersFileChangesIt) {
 TEST_F(SenderRulesTest, AfterTheUpgradeItAwaitsTheRules) {
   farm_.upload(0, kFile, "/local\n");
   join();
-  for (const std::string& key : {cluster_rules_key(1), core::stored_rules_hash_key(1)})
+  for (const std::string& key :
+       {StoredClusterRules::text_key(1), StoredClusterRules::hashes_key(1)})
     farm_.machines[1].index->drop_meta(key);
   farm_.restart(1);
   set_rules("");
@@ -264,17 +269,30 @@ TEST_F(SenderRulesTest, RulesThatNoMemberHasAreReportedAndObeyedOnceTheyArrive) 
   EXPECT_EQ(problem_texts(), "");
 }
 
-TEST(RulesTextTest, EitherPartMayBeCutShort) {
-  const std::string cluster = cluster_rules_text(IgnoreRules::parse("/a\n/b\n"));
-  const std::string whole = "/own\n" + cluster;
-  const auto is_cut = [&](const std::string& text) {
-    return RulesText(text).is_beginning_of(RulesText(whole));
-  };
-  EXPECT_TRUE(is_cut(cluster));
-  EXPECT_TRUE(is_cut("/own\n"));
-  EXPECT_TRUE(is_cut("/own\n" + cluster_rules_text(IgnoreRules::parse("/a\n"))));
-  EXPECT_FALSE(is_cut("/own\n/more\n"));
-  EXPECT_FALSE(is_cut("/own\n" + cluster_rules_text(IgnoreRules::parse("/b\n"))));
+TEST_F(SenderRulesTest, ADeployDoesNotReplaceTheClustersFile) {
+  farm_.upload(0, kFile, "/local\n");
+  join();
+  for (const char* rules : {"/own\n", "/own\n", "/other\n"}) {
+    write_own(rules);
+    EXPECT_EQ(farm_.shown(0, kFile), "/local\n");
+    EXPECT_EQ(farm_.shown(1, kFile), rules);
+    EXPECT_EQ(farm_.machines[0].index->counts(1).open_conflicts, 1u);
+  }
+  remove_own();
+  EXPECT_EQ(farm_.shown(0, kFile), "/local\n");
+}
+
+TEST_F(SenderRulesTest, ItsOwnFileDoesNotCountOnceTheClusterHasReplacedIt) {
+  join();
+  write_own("/shared\n");
+  farm_.upload(0, kFile, "/local\n");
+  settle();
+  remove_own();
+  write_own("/shared\n");
+  farm_.feed(1, ScanFinished{1});
+  bring_files();
+  EXPECT_TRUE(is_published("shared"));
+  EXPECT_FALSE(is_published("local"));
 }
 
 TEST_F(JoiningTest, ItsOwnRulesOfTheSameSizeDoNotPassForTheClusters) {

@@ -184,7 +184,9 @@ TEST_P(FolderTest, AnEmptyFileAppears) {
 TEST_P(FolderTest, MissingParentsAreMade) {
   const ApplyResult made = put("x/y/z", "hello");
   ASSERT_EQ(made.outcome, Outcome::applied) << made.problem;
-  EXPECT_EQ(made.made_parents, (std::vector<std::string>{"x", "x/y"}));
+  ASSERT_EQ(made.made_parents.size(), 2u);
+  EXPECT_EQ(made.made_parents[0].path, "x");
+  EXPECT_EQ(made.made_parents[1].path, "x/y");
   EXPECT_EQ(folder->observe("x/y", {}).disk.content.mode, 0755u);
   EXPECT_EQ(put("x/y/z/below-a-file", "no").outcome, Outcome::blocked);
   world->symlink("link", "x");

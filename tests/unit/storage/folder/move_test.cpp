@@ -39,7 +39,8 @@ INSTANTIATE_TEST_SUITE_P(Disks, FolderTakeTest,
 TEST_P(FolderTakeTest, TheFileMovesAndKeepsItsInode) {
   const ApplyResult result = take("made/new");
   ASSERT_EQ(result.outcome, Outcome::applied) << result.problem;
-  EXPECT_EQ(result.made_parents, std::vector<std::string>{"made"});
+  ASSERT_EQ(result.made_parents.size(), 1u);
+  EXPECT_EQ(result.made_parents[0].path, "made");
   EXPECT_EQ(world->read("made/new"), "bytes");
   EXPECT_FALSE(world->read("old"));
   EXPECT_EQ(result.disk.fingerprint.inode, was_.fingerprint.inode);

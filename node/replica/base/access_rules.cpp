@@ -1,0 +1,47 @@
+#include "node/replica/base/access_rules.h"
+
+#include "protocol/rule.h"
+#include "storage/index/codec.h"
+
+namespace syncline::core {
+
+std::string find_rule_in(const Index& index, FolderId folder, std::string_view directory,
+                         const RuleTest& test) {
+  const std::size_t name_at = directory.empty() ? 0 : directory.size() + 1;
+  // The index does not keep the entries of a directory with a very long path in order.
+  if (name_at + web_config_spellings().front().size() >= kPathHeadBytes) {
+    for (const std::string_view name : kUsualRuleNames) {
+      if (std::string rule = (std::string(directory) + '/').append(name); test(rule)) return rule;
+    }
+    return "";
+  }
+  const auto name_after = [&](const std::string& rule) -> std::optional<std::string> {
+    const auto next = index.below(folder, directory, rule, 1);
+    if (next.empty()) return std::nullopt;
+    const std::string& path = next.front().first;
+    return path.substr(name_at, path.find('/', name_at) - name_at);
+  };
+  return find_access_rule_in(directory, test, name_after);
+}
+
+std::string find_rule_above(const Index& index, FolderId folder, std::string_view path,
+                            const RuleTest& test) {
+  std::string rule;
+  while (rule.empty() && !path.empty()) {
+    path = parent_path(path);
+    rule = find_rule_in(index, folder, path, test);
+  }
+  return rule;
+}
+
+bool is_deleted_with_directory(const Index& index, FolderId folder, const PathEntry& rule) {
+  const auto went_with = rule.live ? went_with_directory(*rule.live) : std::nullopt;
+  if (!went_with) return false;
+  const std::string path = parent_of(rule.live->path);
+  const PathEntry* directory = index.peek(folder, path);
+  if (!directory || live_kind(*directory) != Kind::directory) return !path.empty();
+  return !RULE(new_directory_voids_the_mark, directory->live->cause != Cause::revival &&
+                                                 origin_of(*directory->live).hlc > *went_with);
+}
+
+}  // namespace syncline::core
