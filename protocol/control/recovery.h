@@ -19,6 +19,10 @@ struct PlanWarning {
 // because the plan is no longer the one that was shown. That reply is a dry run with the new plan.
 inline constexpr const char* kPlanChanged = "plan_changed";
 inline constexpr const char *kNoSpaceWarning = "no_space", *kRulesChangeWarning = "rules_change";
+// About the protection of files: it is lost, an access rule comes back for it, or a rule stays.
+inline constexpr const char *kLessProtectionWarning = "less_protection",
+                            *kRuleReturnsWarning = "rule_returns",
+                            *kRuleStaysWarning = "rule_stays";
 
 // The value of `what` in a line of RewindReply::changes that counts as `restored`. Programs go by
 // this value, so it is part of the control protocol, and not a message that may be reworded.

@@ -97,10 +97,11 @@ class Conflicts(e2e_case.ClusterTest):
         ):
             self.edit_apart("private/offer.txt", f"loses {number}", f"wins {number}")
             (conflict,) = self.wait_conflicts(1)
+            consent = [] if expected.startswith("private/") else ["--yes"]
             self.assertEqual(
                 f"restored {expected}\n",
                 second.command(
-                    "conflicts", "restore", conflict["id"], "--as", typed, cwd=directory
+                    "conflicts", "restore", conflict["id"], "--as", typed, *consent, cwd=directory
                 ),
             )
             self.wait_conflicts(0)

@@ -63,7 +63,7 @@ class HistoryTest(e2e_case.ClusterTest):
         one.command("restore", "*.txt")
         self.expect({"private/a.txt": "second"})
         self.assertEqual(0o40700, (two.folder / "private").stat().st_mode)
-        two.command("restore", "private/a.txt", "--at", then, "--as", "old/a.txt")
+        two.command("restore", "private/a.txt", "--at", then, "--as", "old/a.txt", "--yes")
         three.command("restore", "private/a.txt", "--version", first["id"][:8])
         self.expect({"private/a.txt": "first", "old/a.txt": "first"})
         self.assert_refused(one.cli("restore", "b.jpg", "--version", "zz"), 1, "syncline history")

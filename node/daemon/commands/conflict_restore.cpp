@@ -2,6 +2,8 @@
 
 #include "node/daemon/commands/losses.h"
 #include "node/daemon/commands/plan_token.h"
+#include "node/daemon/commands/recovery_reply.h"
+#include "protocol/arrival.h"
 #include "protocol/codec.h"
 #include "protocol/limits.h"
 #include "storage/folder/version_files.h"
@@ -19,7 +21,8 @@ static std::string name_of_kept_loser(const Record& loser) {
   return name.substr(0, stem) + tail;
 }
 
-// One request: plan, keep the file that is replaced, write, and wait for the verdict.
+// One request: plan, keep the file that is replaced, bring back the access rules that the loser was
+// written under, write, and wait for the verdict.
 class ConflictCommands::Restore : public std::enable_shared_from_this<Restore> {
  public:
   Restore(ConflictCommands& commands, ConflictRestoreRequest request, Conflict conflict,
@@ -36,6 +39,7 @@ class ConflictCommands::Restore : public std::enable_shared_from_this<Restore> {
   Result<std::string> choose_path() const;
   Status check_possible() const;
   std::string token() const;
+  void protect(bool dry_run, std::function<void()> then);
   void plan();
   void on_surveyed(const Result<ControlReply>& losses);
   void write_loser();
@@ -49,6 +53,7 @@ class ConflictCommands::Restore : public std::enable_shared_from_this<Restore> {
   const Hlc began_ = plan_began(request_.plan, current_time().wall_ms)
                          .value_or(Hlc::at_ms(current_time().wall_ms));
   RestoreReply reply_;
+  HistoryView protection_;  // the result of the last protect()
 };
 
 Result<std::string> ConflictCommands::Restore::choose_path() const {
@@ -79,7 +84,36 @@ std::string ConflictCommands::Restore::token() const {
   write(facts, commands_.winner_of(key_of_conflict(conflict_)));
   facts.u8(commands_.has_history(folder()) ? 1 : 0);
   facts.raw(reply_.path);
+  facts.id(protection_.digest);
   return plan_token(began_, facts.data());
+}
+
+// Calls `then` when the run has succeeded, and otherwise answers the request.
+void ConflictCommands::Restore::protect(bool dry_run, std::function<void()> then) {
+  const Record& loser = conflict_.loser;
+  const HistoryOrder order{.what = HistoryOrder::What::protect,
+                           .folder = folder(),
+                           .path = loser.path,
+                           .at_ms = arrival_ms(loser, current_time().wall_ms),
+                           .as = reply_.path == loser.path ? "" : reply_.path,
+                           .dry_run = dry_run};
+  const auto run = commands_.driver_.replica().start_history(order, current_time());
+  if (!run) return answer_(std::unexpected(run.error()));
+  commands_.driver_.post(Tick{});
+  commands_.work_.add([self = shared_from_this(), id = *run,
+                       then = std::move(then)]() -> std::optional<Clock::duration> {
+    const HistoryView* view = self->commands_.driver_.replica().history_state(id);
+    if (view && !view->over) return std::chrono::milliseconds(2);
+    if (!view || view->error || view->failed > 0) {
+      self->answer_(fail(Error::Code::busy,
+                         "the file was not restored, because its access rule is not back yet; try "
+                         "again"));
+    } else {
+      self->protection_ = *view;
+      then();
+    }
+    return std::nullopt;
+  });
 }
 
 void ConflictCommands::Restore::plan() {
@@ -88,6 +122,19 @@ void ConflictCommands::Restore::plan() {
   const bool is_outdated = !request_.plan.empty() && request_.plan != reply_.plan.token;
   if (is_outdated) reply_.plan.warnings.push_back(plan_changed_warning());
   reply_.dry_run = request_.dry_run || is_outdated;
+  const auto shown = [this](const std::string& path) {
+    return commands_.driver_.replica().shown(folder(), path);
+  };
+  add_protection(reply_.plan, protection_, shown, reply_.conflict.folder);
+  if (reply_.path != conflict_.loser.path || reply_.conflict.winner.kind == Kind::directory)
+    return on_surveyed(LossesReply{});
+  const LossesRequest losses{.command = LossesRequest::Command::overwrite,
+                             .folder = reply_.conflict.folder,
+                             .path = "./" + reply_.path,
+                             .keep = !reply_.dry_run};
+  survey_losses(
+      losses, commands_.folders_, commands_.driver_, commands_.scheduler_,
+      [self = shared_from_this()](const Result<ControlReply>& reply) { self->on_surveyed(reply); });
 }
 
 void ConflictCommands::Restore::start() {
@@ -95,16 +142,7 @@ void ConflictCommands::Restore::start() {
   if (!path) return answer_(std::unexpected(path.error()));
   if (const Status can = check_possible(); !can) return answer_(std::unexpected(can.error()));
   reply_.path = *path;
-  plan();
-  if (*path != conflict_.loser.path || reply_.conflict.winner.kind == Kind::directory)
-    return on_surveyed(LossesReply{});
-  const LossesRequest losses{.command = LossesRequest::Command::overwrite,
-                             .folder = reply_.conflict.folder,
-                             .path = "./" + *path,
-                             .keep = !reply_.dry_run};
-  survey_losses(
-      losses, commands_.folders_, commands_.driver_, commands_.scheduler_,
-      [self = shared_from_this()](const Result<ControlReply>& reply) { self->on_surveyed(reply); });
+  protect(/*dry_run=*/true, std::bind_front(&Restore::plan, this));
 }
 
 void ConflictCommands::Restore::on_surveyed(const Result<ControlReply>& losses) {
@@ -121,6 +159,8 @@ void ConflictCommands::Restore::on_surveyed(const Result<ControlReply>& losses) 
     reply_.plan.warnings.push_back(
         {"history_off",
          "the history is off, so the replaced file is kept only as a copy on this server"});
+  if (!reply_.dry_run && protection_.restored + protection_.directories > 0)
+    return protect(/*dry_run=*/false, std::bind_front(&Restore::write_loser, this));
   if (!reply_.dry_run) return write_loser();
   reply_.verdict.servers = commands_.arrivals_.servers_in_trouble(folder());
   answer_(reply_);

@@ -3,6 +3,7 @@
 #include "node/daemon/commands/chunk_detector.h"
 #include "node/daemon/folders/chosen_folders.h"
 #include "node/daemon/folders/command_paths.h"
+#include "protocol/access_rule.h"
 #include "protocol/ignore.h"
 
 namespace syncline {
@@ -28,7 +29,7 @@ UsageEntry PastSurveys::entry_of(const UsageTally::Sum& sum, const LocalFolder& 
   UsageEntry entry{folder.home.name, sum.path, sum.is_directory, sum.bytes, sum.versions};
   Replica& replica = driver_.replica();
   const Kind kind = sum.is_directory ? Kind::directory : Kind::file;
-  if (sum.path != kIgnoreFile &&
+  if (sum.path != kIgnoreFile && !is_access_rule(sum.path) &&
       replica.explain(sum.folder, sum.path, kind, current_time()).reason != PathReason::ignored)
     entry.rule = literal_pattern(sum.path) + (sum.is_directory ? "/" : "");
   // A purge could erase the way back from an attack.

@@ -97,7 +97,7 @@ void RecentDeletions::take(const HistoryTable& table, const HistoryRow& row) {
   if (row.replaced_by != Kind::deleted || file.content.kind == Kind::directory ||
       row.until_ms < since_ms_ || !matches(file.path, false) || !is_gone_from(index_, file))
     return;
-  const bool is_renamed = was_renamed(row);
+  const bool is_renamed = rename_targets_.was_renamed(row, index_, now_ms_);
   Removal* removal = known_removal_of(row);
   if (!removal && found_.size() < kMaxListed) removal = begin_removal(table, row);
   if (removal) {
@@ -149,19 +149,6 @@ RecentDeletions::Removal* RecentDeletions::begin_removal(const HistoryTable& tab
   Removal& removal = removals_[highest->directory.record.path];
   removal = {*highest, file.until_ms, next_key_++};
   return &removal;
-}
-
-bool RecentDeletions::was_renamed(const HistoryRow& row) {
-  constexpr std::size_t kCopiesSearched = 64;
-  const Content& content = row.record.content;
-  if (!needs_bytes(content)) return false;
-  if (looked_up_.insert(content.hash).second) {
-    for (const std::string& path : index_.paths_with(folder_, content.hash, kCopiesSearched)) {
-      const auto live = index_.get(folder_, path).value_or(PathEntry{}).live;
-      if (live) rename_targets_.add(live->content, live->dot.actor, arrival_ms(*live, now_ms_));
-    }
-  }
-  return rename_targets_.has_target_of(row);
 }
 
 std::vector<RecentDeletions::Deletion> RecentDeletions::result() const {

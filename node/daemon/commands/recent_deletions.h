@@ -1,7 +1,7 @@
 #pragma once
 #include <map>
 
-#include "node/replica/rename_targets.h"
+#include "node/replica/base/rename_targets.h"
 #include "protocol/ignore.h"
 #include "storage/index/history_table.h"
 
@@ -51,7 +51,6 @@ class RecentDeletions {
   };
   std::vector<HistoryRow> next_rows(const HistoryTable& table);
   void take(const HistoryTable& table, const HistoryRow& row);
-  bool was_renamed(const HistoryRow& row);
   Removal* known_removal_of(const HistoryRow& file);
   Removal* begin_removal(const HistoryTable& table, const HistoryRow& file);
   void count(const HistoryRow& file, const Removal* removal);
@@ -70,7 +69,6 @@ class RecentDeletions {
   Bytes after_;  // within one millisecond that has more rows than a slice
   std::size_t examined_ = 0;
   RenameTargets rename_targets_;
-  std::set<Hash128> looked_up_;  // the contents whose current files are in `rename_targets_`
   std::map<std::string, Removal> removals_;
   std::map<std::size_t, Deletion> found_;  // in the order in which they were found
   std::size_t next_key_ = 0;

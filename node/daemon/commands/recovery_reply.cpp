@@ -3,7 +3,10 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <ranges>
+
 #include "protocol/ignore.h"
+#include "protocol/text/plural.h"
 
 namespace syncline {
 
@@ -89,6 +92,35 @@ static void add_guidance(RewindReply& reply, const HistoryView& view, const std:
                     reply.server, shell_word(folder), shell_word(reply.server)));
 }
 
+// A few lines of each kind must do, or they would push the plan's other warnings out of its list.
+static void add_some_warnings(Plan& plan, const char* code, const std::vector<std::string>& texts) {
+  for (const std::string& text : texts | std::views::take(Plan::kFewLines))
+    add_warning(plan, code, text);
+  if (texts.size() > Plan::kFewLines)
+    add_warning(plan, code,
+                fmt::format("and at least {} more like that", texts.size() - Plan::kFewLines));
+}
+
+void add_protection(Plan& plan, const HistoryView& view, const ShownPath& shown,
+                    const std::string& folder) {
+  plan.asks |= view.order.dry_run && (!view.exposures.empty() || view.undoes_rule_deletion);
+  std::vector<std::string> exposures, returning, staying;
+  for (const auto& [path, why] : view.exposures)
+    exposures.push_back(fmt::format("private files may become public: {} {}", shown(path), why));
+  for (const auto& [path, what] : view.returning_rules)
+    returning.push_back(fmt::format(
+        "{} {}, because it protected the restored files; check it if you suspect a break-in",
+        shown(path), what));
+  for (const std::string& path : view.kept_rules)
+    staying.push_back(fmt::format(
+        "{} is newer, but stays, because it protects files that stay; check it if you suspect a "
+        "break-in, and to remove it, run: syncline rewind {} --to {} --remove-new",
+        shown(path), shell_word(folder + '/' + path), iso8601({view.order.at_ms})));
+  add_some_warnings(plan, kLessProtectionWarning, exposures);
+  add_some_warnings(plan, kRuleReturnsWarning, returning);
+  add_some_warnings(plan, kRuleStaysWarning, staying);
+}
+
 void add_result(RewindReply& reply, const HistoryView& view, const ShownPath& shown,
                 const Members& members, const Folders& folders) {
   add_counts(reply, view);
@@ -103,6 +135,12 @@ void add_result(RewindReply& reply, const HistoryView& view, const ShownPath& sh
   for (const NodeId& member : view.writers) add_member_name(reply.writers, members.name_of(member));
   if (view.order.dry_run && view.order.what != HistoryOrder::What::check)
     add_space(reply, view, members);
+  add_protection(reply.plan, view, shown, folders.name_of(view.order.folder));
+  if (view.renamed > 0)
+    add_warning(reply.plan, "narrower_selection",
+                fmt::format("not restored: {} that had only been renamed or moved; to get a copy "
+                            "under the old name, restore that path",
+                            counted(view.renamed, "file")));
   add_guidance(reply, view, folders.name_of(view.order.folder));
 }
 

@@ -26,4 +26,9 @@ void add_servers(RewindReply& reply, const std::vector<ServerState>& servers);
 // Returns what to do so that the server gets the result.
 std::string advice_for(const ServerState& server, const std::string& folder);
 
+// Adds the run's warnings about access rules and private directories, and makes the plan ask if
+// files would lose protection. `folder` is the name of the run's folder.
+void add_protection(Plan& plan, const HistoryView& view, const ShownPath& shown,
+                    const std::string& folder);
+
 }  // namespace syncline

@@ -21,6 +21,7 @@ struct HistoryOrder {
     reject,    // undoes the changes of `writer` since `at_ms`, and ends its MassChange alarm
     past,      // lists the folder's versions that were replaced after `at_ms`
     check,     // finds the paths at and below `path` whose version of `at_ms` no member knows
+    protect,   // brings back the protection that a file at `path` had at `at_ms`, but not the file
   };
   What what = What::list;
   FolderId folder = kFirstFolder;
@@ -121,6 +122,12 @@ struct HistoryView {
   // The restored paths, including those that needed no change. A directory stands for all below it.
   // The list is incomplete if it is longer than limits::history_listed.
   std::vector<std::string> results;
+  // The access rules that come back because files need them, and the places where files will have
+  // less protection than they had. The first limits::history_listed of each.
+  std::vector<Line> returning_rules, exposures;
+  std::vector<std::string> kept_rules;  // which stay despite `remove_new`; as many at most
+  bool undoes_rule_deletion = false;    // one of `returning_rules` was deleted on purpose
+  std::uint64_t renamed = 0;  // files that a pattern leaves out, as they were only renamed
   // The order replaces the ignore rules; and those rules are newer than `at_ms`.
   bool changes_rules = false, has_newer_rules = false;
 

@@ -42,11 +42,12 @@ Result<std::uint64_t> Histories::start(HistoryOrder order) {
     return fail(Error::Code::refused, "the folder is not in service here; see: syncline status");
   if (order.writes() && writing_ != 0)
     return fail(Error::Code::busy, "this server is still restoring other files; try again later");
-  if (!order.as.empty() && is_at_or_below(order.as, order.path))
+  const bool copies = !order.as.empty() && order.what != HistoryOrder::What::protect;
+  if (copies && is_at_or_below(order.as, order.path))
     return fail(Error::Code::invalid, "--as must name a path outside of what is restored");
   // The target of --as, the option that restores to another path, must be new, so that the files of
   // a private directory cannot end up in an existing public one.
-  if (!order.as.empty() && exists(folder.peek(order.as)))
+  if (copies && exists(folder.peek(order.as)))
     return fail(Error::Code::exists, order.as + " already exists; choose another path");
   if (runs_.size() >= kMaxRuns) {
     const auto old = std::ranges::find_if(runs_, [](auto& run) { return run.second.view().over; });

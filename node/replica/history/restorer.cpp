@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "node/replica/base/access_rules.h"
 #include "protocol/arrival.h"
 #include "protocol/content_hash.h"
 #include "protocol/control/recovery.h"
@@ -9,6 +10,10 @@
 #include "storage/index/codec.h"
 
 namespace syncline::core {
+
+static std::size_t deferral_rank(std::string_view directory, bool is_its_rule) {
+  return 2 * directory.size() + (is_its_rule ? 1 : 0);
+}
 
 void Restorer::restore(FoundVersion version) {
   std::string& path = version.record.path;
@@ -23,6 +28,7 @@ void Restorer::restore(FoundVersion version) {
       (path == kRootPath && content.kind != Kind::directory))
     return report_failure(path.substr(0, limits::path_bytes), "not a path inside the folder");
   leave_directories(path);
+  if (restored_rules_.contains(path)) return;
   const Content live = folder_.get(path).live.value_or(Record{}).content;
   const bool is_directory = live.kind == Kind::directory;
   if (live == content) {
@@ -32,10 +38,45 @@ void Restorer::restore(FoundVersion version) {
   } else if (RULE(restore_defers_file_over_directory,
                   is_directory && content.kind != Kind::directory)) {
     // A directory can be removed or replaced only after its entries, which come later in preorder.
-    deferred_.emplace(path.size(), std::move(version));
+    deferred_.emplace(deferral_rank(path, false), std::move(version));
+  } else if (RULE(restore_removes_rule_last,
+                  content.kind == Kind::deleted && is_access_rule(path) && path != order_.path)) {
+    deferred_.emplace(deferral_rank(parent_path(path), true), std::move(version));
   } else {
     carry_out(version);
   }
+}
+
+void Restorer::pass(const std::string& path) {
+  if (!order_.remove_new || !order_.as.empty()) return;
+  const Kind kind = live_kind(folder_.peek(path));
+  if (kind == Kind::deleted || kind == Kind::directory || path == last_removed_ ||
+      is_access_rule(path))
+    return;
+  leave_directories(path);
+  last_staying_ = path;
+}
+
+std::string Restorer::restore_ahead(const FoundVersion& version, bool was_lifted) {
+  const std::string& path = version.record.path;
+  const PathEntry entry = folder_.get(path);
+  if (exists(entry) || restored_rules_.contains(path)) return "";
+  if (std::string why = find_obstacle(version, entry); !why.empty()) return why;
+  carry_out(version);
+  if (version.record.content.kind == Kind::directory) return "";
+  view_.undoes_rule_deletion |= was_lifted;
+  if (view_.returning_rules.size() < limits::history_listed)
+    view_.returning_rules.push_back(
+        {path, was_lifted ? "was deleted on its own, but comes back" : "comes back"});
+  return "";
+}
+
+// Call when all paths in the rule's directory have been passed.
+bool Restorer::keeps_rule(const std::string& rule) {
+  if (!is_below(last_staying_, parent_path(rule))) return false;
+  view_.add_kept(rule);
+  if (view_.kept_rules.size() < limits::history_listed) view_.kept_rules.push_back(rule);
+  return true;
 }
 
 void Restorer::note_result(const std::string& path) {
@@ -59,9 +100,12 @@ void Restorer::finish() {
 // that share this prefix.
 void Restorer::leave_directories(const std::string& next) {
   for (; !deferred_.empty(); deferred_.erase(deferred_.begin())) {
-    const FoundVersion& deepest = deferred_.begin()->second;
-    if (next.starts_with((deepest.record.path + '/').substr(0, kPathHeadBytes))) return;
-    carry_out(deepest);
+    const auto& [rank, deepest] = *deferred_.begin();
+    const std::string& path = deepest.record.path;
+    const bool is_rule = rank == deferral_rank(parent_path(path), true);
+    const std::string prefix = is_rule ? path.substr(0, path.rfind('/') + 1) : path + '/';
+    if (!next.empty() && next.starts_with(prefix.substr(0, kPathHeadBytes))) return;
+    if (!is_rule || !keeps_rule(path)) carry_out(deepest);
   }
 }
 
@@ -75,10 +119,12 @@ void Restorer::carry_out(const FoundVersion& version) {
       view_.add_unverified(record.path, "an ignore rule keeps it from being removed");
     return view_.add_kept(record.path);
   }
-  if (!order_.dry_run && record.content.kind != Kind::deleted && !restore_parents(record.path))
-    return report_failure(record.path,
-                          "this server never saw its directory; use another one, or run `syncline "
-                          "restore` with --as");
+  if (record.content.kind == Kind::deleted)
+    last_removed_ = record.path;
+  else if (is_access_rule(record.path))
+    restored_rules_.insert(record.path);
+  else if (record.content.kind != Kind::directory)
+    last_staying_ = record.path;
   count(version, entry);
   add_to_digest(record, entry);
   view_.changes_rules |= record.path == kIgnoreFile;
@@ -101,6 +147,15 @@ std::string Restorer::find_obstacle(const FoundVersion& version, const PathEntry
       (live_kind(entry) != Kind::directory ||
        (content.kind == Kind::deleted && version.until_ms > began_.ms())))
     return "it has changed again meanwhile";
+  const auto has_just_gone = [this](const std::string& above) {
+    const PathEntry rule = folder_.get(above);
+    return is_deleted_with_directory(folder_.index, folder_.id, rule) && rule.live->hlc > began_ &&
+           rule.live->cause != Cause::restore;
+  };
+  if (RULE(restore_yields_to_removed_rule,
+           content.kind == Kind::file && !order_.dry_run &&
+               !find_rule_above(folder_.index, folder_.id, path, has_just_gone).empty()))
+    return "its directory has been deleted meanwhile, with its access rule";
   if (!version.is_restorable() && folder_.path_with(content.hash).empty())
     return "no server that answered has its content";
   if (content.kind != Kind::directory && !(order_.dry_run && order_.remove_new) &&
@@ -114,31 +169,18 @@ std::string Restorer::find_obstacle(const FoundVersion& version, const PathEntry
   return {};
 }
 
-// Restores the missing parent directories of `path` from the history. Returns false if a deleted
-// parent's permissions are unknown, because a private directory must not come back with the default
-// mode.
-bool Restorer::restore_parents(const std::string& path) {
-  constexpr std::size_t kRowsSearched = 16;
-  std::vector<Record> missing;
-  for (auto above = parent_of(path); !above.empty() && !exists(folder_.peek(above));
-       above = parent_of(above)) {
-    Record& parent = missing.emplace_back(Record{.path = above, .content = implicit_directory()});
-    for (const HistoryRow& row : history_.store.table.list(above, false, "", kRowsSearched)) {
-      if (row.record.content.kind != Kind::directory) continue;
-      parent = row.record;
-      break;
-    }
-    if (parent.dot.seq == 0 && order_.as.empty() && has_tombstone(folder_.peek(above)))
-      return false;
-  }
-  for (; !missing.empty(); missing.pop_back()) write(missing.back());
-  return true;
-}
-
 void Restorer::write(const Record& version) {
   const PathEntry entry = folder_.get(version.path);
   Draft draft(folder_.id, version.path, version.content);
   draft.record.extensions = version.extensions;
+  // A rule that goes with its directory stays on each disk for as long as that directory does.
+  const std::string directory = parent_of(version.path);
+  const bool goes_with_directory = version.content.kind == Kind::deleted &&
+                                   is_access_rule(version.path) &&
+                                   deferred_.contains(deferral_rank(directory, false));
+  const auto going = goes_with_directory ? folder_.get(directory).live : std::nullopt;
+  set_went_with_directory(draft.record,
+                          going.transform([](const Record& live) { return origin_of(live).hlc; }));
   draft.record.cause = Cause::restore;
   // Date the version at the start of the restore, so that any later write wins against it, even one
   // that this node has not received yet.
@@ -147,6 +189,8 @@ void Restorer::write(const Record& version) {
   if (shows_version(entry)) draft.follow(*entry.disk);
   draft.defers_signature = true;
   folder_.ledger.write(std::move(draft), entry);
+  if (version.content.kind != Kind::deleted)
+    folder_.ledger.ensure_parents(folder_.id, version.path);
   pacer_.on_written(*folder_.peek(version.path).live);
   if (order_.what == HistoryOrder::What::version)
     folder_.ledger.conflicts.resolve(folder_.id, order_.path, version.dot);
@@ -219,6 +263,13 @@ void Restorer::count_permissions(const Record& directory, const Content& live) {
                                        : fmt::format("mode {:o} reverted to {:o}", live.mode, mode);
   if (view_.changes.size() == limits::history_listed) view_.changes.pop_back();
   view_.changes.insert(view_.changes.begin(), {directory.path + '/', std::move(what)});
+}
+
+// A plan with another exposure has to be confirmed anew.
+void Restorer::report_exposure(const std::string& path, std::string why) {
+  add_to_digest({.path = path}, {});
+  if (view_.exposures.size() < limits::history_listed)
+    view_.exposures.push_back({path, std::move(why)});
 }
 
 void Restorer::report_failure(const std::string& path, std::string why) {

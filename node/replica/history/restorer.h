@@ -24,11 +24,18 @@ class Restorer {
   // The new versions have no cryptographic signature yet, so call OwnLog::sign_deferred() before
   // internal events are delivered.
   void restore(FoundVersion version);
+  // Call for each path of the survey, after restore() if that was called for it.
+  void pass(const std::string& path);
+  // Restores an access rule or a directory that a later path needs, unless the run has done so.
+  // `was_lifted`: the rule was deleted on purpose. Returns what is in the way, or "".
+  std::string restore_ahead(const FoundVersion& version, bool was_lifted = false);
   void finish();
   // Adds to a member's `space` the most that the restored versions can need on its disk, and puts
   // the result into the view.
   void report_estimate(const HistoryView::SpaceEstimate& space);
   void report_failure(const std::string& path, std::string why);
+  // Reports that files will have less protection than the directory or rule at `path` gave them.
+  void report_exposure(const std::string& path, std::string why);
   // Returns how many of the written versions may not be on this disk yet.
   std::size_t poll_unapplied();
 
@@ -36,7 +43,7 @@ class Restorer {
   void leave_directories(const std::string& next);
   void carry_out(const FoundVersion& version);
   std::string find_obstacle(const FoundVersion& version, const PathEntry& entry) const;
-  bool restore_parents(const std::string& path);
+  bool keeps_rule(const std::string& rule);
   void write(const Record& version);
   void note_result(const std::string& path);
   void add_to_digest(const Record& version, const PathEntry& entry);
@@ -51,9 +58,12 @@ class Restorer {
   HistoryView& view_;
   Pacer& pacer_;
   Surprises surprises_;
-  // Versions that replace a directory, and so must wait until its entries have been handled. The
-  // key is the length of the path, so the deepest comes first.
+  // Versions that replace a directory or remove its access rule, and so must wait until its entries
+  // have been handled. The key is deferral_rank(), so the deepest comes first.
   std::multimap<std::size_t, FoundVersion, std::greater<>> deferred_;
+  std::set<std::string> restored_rules_;
+  // The latest file that the run removes, and the latest that exists after it, apart from rules.
+  std::string last_removed_, last_staying_;
   // In a dry run, the last existing path that a real run would have turned into a directory.
   std::string planned_directory_;
   std::uint64_t coming_bytes_ = 0, going_bytes_ = 0, largest_bytes_ = 0;

@@ -59,11 +59,12 @@ HistoryQuery query_of(const HistoryOrder& order) {
 Run::Run(FolderHistory& history, const Peers& peers, Requests& requests, Survey::Ask ask,
          HistoryOrder what, Hlc began, bool resumed)
     : order(std::move(what)),
-      survey(history.folder, peers, query_of(order), std::move(ask),
+      survey(history.folder, peers, query_of(order), ask,
              order.writes() ? kWriteTimeoutMs : kReadTimeoutMs, resumed),
       pacer(history.folder, peers, requests),
       history_(history),
       restorer_(history, order, began, view_, pacer),
+      protector_(history.folder, peers, survey, std::move(ask), order, restorer_),
       await_until_ms_(history.folder.now_ms() + kRequestTimeoutMs) {
   view_.order = order;
   view_.began = began;
@@ -72,12 +73,20 @@ Run::Run(FolderHistory& history, const Peers& peers, Requests& requests, Survey:
     survey.live = Survey::Live::none;
   if (order.what == Action::check) survey.live = Survey::Live::with_tombstones;
   for (const auto& [node, peer] : peers) awaited_.merge(peer.vector);
+  if (selection_.has_patterns() && order.what != Action::check)
+    renames_after_ = age_position(order.at_ms);
+  if (order.what == Action::protect) {
+    const Record file{.folder = order.folder, .path = order.path, .content = {.kind = Kind::file}};
+    ended_.emplace(order.path, FoundVersion{{file, order.at_ms, order.at_ms, {}, Kind::file}});
+    is_drained_ = true;
+  }
   if (!selection_.problem().empty())
     end(Error{Error::Code::invalid, "bad pattern: " + selection_.problem()});
 }
 
 void Run::on_link_up(const Peer& peer) {
   survey.on_link_up(peer.node);
+  protector_.on_link_up(peer.node);
   if (++link_ups_[peer.node] > kMaxAwaitedLinkUps) return;
   awaited_.merge(peer.vector);
   await_until_ms_ = history_.folder.now_ms() + kWriteTimeoutMs;
@@ -96,27 +105,73 @@ bool Run::may_go_on() {
 void Run::tick() {
   has_more_ = false;
   if (view_.over || (!surveyed_ && !pacer.begin_batch()) || !may_go_on()) return;
+  if (!collect_rename_targets()) return void(has_more_ = true);
   take_slice();
   history_.folder.ledger.log.sign_deferred();
+}
+
+// A renamed file may have been renamed again, or deleted, so its new name may be a past version.
+// Returns true once all have been read.
+bool Run::collect_rename_targets() {
+  constexpr std::size_t kMaxRenameTargets = 500'000;  // about 50 MB
+  if (!renames_after_) return true;
+  const auto rows = history_.store.table.oldest(*renames_after_, kPageEntries);
+  for (const HistoryRow& row : rows) {
+    if (needs_bytes(row.record.content))
+      rename_targets_.add(row.record.content, row.record.dot.actor, row.from_ms, row.until_ms);
+  }
+  if (rows.size() < kPageEntries || rename_targets_.size() >= kMaxRenameTargets)
+    renames_after_.reset();
+  else
+    renames_after_ = age_position(rows.back());
+  return !renames_after_;
+}
+
+// Gives the Restorer the path that has ended. Returns false while its protection is looked up.
+bool Run::hand_over() {
+  if (!ended_) return true;
+  auto& [path, version] = *ended_;
+  if (version && !protector_.protect(*version)) return false;
+  if (version && order.what != Action::protect) restorer_.restore(*std::move(version));
+  restorer_.pass(path);
+  ended_.reset();
+  return true;
+}
+
+// Returns false if the run has to wait, or has ended.
+bool Run::take_step() {
+  if (!hand_over()) {
+    has_more_ = protector_.has_local_work();
+    return false;
+  }
+  if (is_drained_) {
+    end_survey();
+    return true;
+  }
+  if (!survey.fill()) {
+    has_more_ = survey.has_local_work();
+    return false;
+  }
+  if (!std::exchange(checked_reach_, true) && !check_reach()) return false;
+  auto version = survey.next();
+  is_drained_ = !version;
+  view_.examined += version.has_value();
+  if (!version) {
+    end_path();
+  } else if (order.lists()) {
+    list(*std::move(version));
+  } else if (order.what != Action::check) {
+    consider(*std::move(version));
+  } else if (selection_.has(*version)) {
+    gaps_.take(*version, is_checked(version->record));
+  }
+  return true;
 }
 
 void Run::take_slice() {
   for (std::size_t n = 0;
        n < kVersionsPerTick && !pacer.is_batch_full() && !surveyed_ && !view_.over; ++n) {
-    if (!survey.fill()) return void(has_more_ = survey.has_local_work());
-    if (!std::exchange(checked_reach_, true) && !check_reach()) return;
-    if (auto version = survey.next()) {
-      ++view_.examined;
-      if (order.lists()) {
-        list(*std::move(version));
-      } else if (order.what == Action::check) {
-        if (selection_.has(*version)) gaps_.take(*version, is_checked(version->record));
-      } else {
-        consider(*std::move(version));
-      }
-    } else {
-      end_survey();
-    }
+    if (!take_step()) return;
   }
   has_more_ = !surveyed_;
   if (!surveyed_ || view_.over || restorer_.poll_unapplied() > 0) return;
@@ -239,8 +294,8 @@ bool Run::undeletes(const FoundVersion& version) const {
       content.kind == Kind::directory && live_kind(entry) == Kind::directory)
     return !choice_ && fits;
   if (exists(entry))
-    return !choice_ && fits && entry.live->cause == Cause::restore &&
-           entry.live->content == content;
+    return !choice_ && fits && entry.live->content == content &&
+           (entry.live->cause == Cause::restore || entry.live->cause == Cause::revival);
   return choice_ ? !choice_->is_restorable() : fits || !has_filter;
 }
 
@@ -264,11 +319,25 @@ bool Run::may_have_gap(const std::string& path) const {
 
 void Run::end_path() {
   if (order.what == Action::reject) rejection_.end_path(choice_);
-  if (choice_) restore_choice();
+  if (!path_.empty()) ended_.emplace(path_, take_choice());
 }
 
-void Run::restore_choice() {
+// The file may have been moved into a private directory, and a copy would make it public again.
+bool Run::was_only_renamed(const FoundVersion& version) {
+  const FolderScope& folder = history_.folder;
+  return version.replaced_by == Kind::deleted && !version.is_live() &&
+         selection_.has_by_pattern_only(version) && !exists(folder.peek(version.record.path)) &&
+         rename_targets_.was_renamed(version, folder.index, folder.env.now.wall_ms);
+}
+
+// Returns the version that the current path has to be restored to, if any.
+std::optional<FoundVersion> Run::take_choice() {
+  if (!choice_) return std::nullopt;
   FoundVersion version = *std::exchange(choice_, std::nullopt);
+  if (RULE(pattern_skips_renamed_file, was_only_renamed(version))) {
+    ++view_.renamed;
+    return std::nullopt;
+  }
   const bool is_lost = !version.is_restorable() && survey.absent().empty() &&
                        history_.folder.path_with(version.record.content.hash).empty();
   if (leads_burst(order, version, is_lost) && rejection_.is_writer(version.record.dot.actor) &&
@@ -280,25 +349,27 @@ void Run::restore_choice() {
   // The history is allowed to drop short-lived versions, and trying again would not bring this one
   // back. So it is not counted as a failure, which would keep the alarm open.
   if (order.what == Action::reject && is_lost && existed &&
-      version.until_ms < version.from_ms + history_.store.policy.protect_after_seconds * 1000)
-    return rejection_.spare(version.record,
-                            "it existed only briefly, and no server has kept its content");
+      version.until_ms < version.from_ms + history_.store.policy.protect_after_seconds * 1000) {
+    rejection_.spare(version.record, "it existed only briefly, and no server has kept its content");
+    return std::nullopt;
+  }
   if (version.is_live() && !existed && (order.what == Action::rewind || order.remove_new) &&
-      may_have_gap(version.record.path))
-    return restorer_.report_failure(
-        version.record.path, "its history was purged, or is on a server that does not answer");
-  if (!version.is_live() || !existed || !order.as.empty() || !order.targets.empty() ||
-      order.what == Action::version)
-    restorer_.restore(std::move(version));
+      may_have_gap(version.record.path)) {
+    restorer_.report_failure(version.record.path,
+                             "its history was purged, or is on a server that does not answer");
+    return std::nullopt;
+  }
+  const bool is_needed = !version.is_live() || !existed || !order.as.empty() ||
+                         !order.targets.empty() || order.what == Action::version;
+  return is_needed ? std::optional(std::move(version)) : std::nullopt;
 }
 
 void Run::end_survey() {
   surveyed_ = true;
-  end_path();
   restorer_.finish();
   gaps_.finish();
   for (const auto& [member, space] : survey.estimates()) restorer_.report_estimate(space);
-  if (order.lists() || order.what == Action::check) return;
+  if (order.lists() || order.what == Action::check || order.what == Action::protect) return;
   if (order.what == Action::reject) view_.mass_change_end_ms = rejection_.end_of_mass_change();
   selection_.finish(view_);
   if (order.targets.empty() && !view_.targets.front().miss.empty())

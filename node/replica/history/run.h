@@ -1,5 +1,7 @@
 #pragma once
+#include "node/replica/base/rename_targets.h"
 #include "node/replica/history/gap_finder.h"
+#include "node/replica/history/protector.h"
 #include "node/replica/history/rejection.h"
 #include "node/replica/history/restorer.h"
 #include "node/replica/history/selection.h"
@@ -29,7 +31,10 @@ class Run {
 
  private:
   bool may_go_on();
+  bool collect_rename_targets();
   void take_slice();
+  bool take_step();
+  bool hand_over();
   bool check_reach();
   void check_ignore_rules();
   void list(FoundVersion version);
@@ -39,13 +44,15 @@ class Run {
   bool undeletes(const FoundVersion& version) const;
   bool may_have_gap(const std::string& path) const;
   void end_path();
-  void restore_choice();
+  std::optional<FoundVersion> take_choice();
+  bool was_only_renamed(const FoundVersion& version);
   void end_survey();
   void end(std::optional<Error> error = std::nullopt);
 
   FolderHistory& history_;
   HistoryView view_;
   Restorer restorer_;
+  Protector protector_;
   GapFinder gaps_{order.at_ms, history_.purges, view_};
   Selection selection_{order};
   Rejection rejection_{history_.folder, order, view_};
@@ -56,6 +63,12 @@ class Run {
   std::map<NodeId, unsigned> link_ups_;
   std::string path_;                    // the current one
   std::optional<FoundVersion> choice_;  // the best version so far of the current path
+  // The previous path and the version that it gets, until the Restorer has had them.
+  std::optional<std::pair<std::string, std::optional<FoundVersion>>> ended_;
+  RenameTargets rename_targets_;
+  // How far this node's history has been searched for those; nullopt when that is done or needless.
+  std::optional<Bytes> renames_after_;
+  bool is_drained_ = false;  // the survey has no further version
   bool checked_reach_ = false, surveyed_ = false, has_more_ = true;
 };
 

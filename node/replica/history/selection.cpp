@@ -38,6 +38,12 @@ std::vector<std::size_t> Selection::targets_of(const PastVersion& version) const
   return found;
 }
 
+bool Selection::has_by_pattern_only(const PastVersion& version) const {
+  return has_patterns() && std::ranges::none_of(targets_of(version), [this](std::size_t position) {
+           return tallies_[position].target.pattern.empty();
+         });
+}
+
 void Selection::note_choice(const PastVersion& version, const Content& live) {
   const Content& content = version.record.content;
   for (const std::size_t position : targets_of(version)) {

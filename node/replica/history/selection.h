@@ -14,6 +14,9 @@ class Selection {
   // Returns what is wrong with a pattern, or "".
   const std::string& problem() const { return problem_; }
   bool has(const PastVersion& version) const { return !targets_of(version).empty(); }
+  bool has_patterns() const { return !by_pattern_.empty(); }
+  // True if the version is selected, but no target names its path or a directory above it.
+  bool has_by_pattern_only(const PastVersion& version) const;
   // Call this with the version that is chosen for each path, in preorder. `live` is the path's
   // present content.
   void note_choice(const PastVersion& version, const Content& live);

@@ -49,6 +49,12 @@ void Survey::limit_to(const std::vector<HistoryOrder::Target>& targets) {
   for (auto& [member, source] : members_) skip_to_scope(source);
 }
 
+void Survey::leave_out(const std::vector<NodeId>& members) {
+  for (const NodeId& member : members) {
+    if (members_.erase(member) > 0) absent_.push_back(member);
+  }
+}
+
 void Survey::skip_to_scope(Source& source) const {
   const auto next = scopes_.upper_bound(source.after);
   if (next != scopes_.begin() && source.after.starts_with(std::prev(next)->first)) return;

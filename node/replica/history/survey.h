@@ -30,6 +30,9 @@ class Survey {
   // cost little. Call it before the first fill().
   void limit_to(const std::vector<HistoryOrder::Target>& targets);
 
+  // Does not ask these members. Call it before the first fill().
+  void leave_out(const std::vector<NodeId>& members);
+
   void on_link_up(const NodeId& member);
 
   // Asks for the pages that are missing. Returns whether next() may be called.
