@@ -450,10 +450,9 @@ void ChangeDetector::flush(const FlushChanges& order) {
 void ChangeDetector::applied(const ApplyRequest& request) {
   --applies_running_;
   const bool moves_rules = request.moved() && request.moved()->path == kIgnoreFile;
-  // The node's own change of the ignore file may cause no event. The new rules must take effect at
-  // once all the same, or this node would publish files that its peers ignore.
-  if (RULE(ignore_file_is_reread, request.path == kIgnoreFile || moves_rules))
-    ignore_file_.reread();
+  // The node's own change of the ignore file may cause no event. ClusterRules would notice it in
+  // its next tick.
+  if (SHORTCUT(request.path == kIgnoreFile || moves_rules)) ignore_file_.reread();
   if (const auto folder = open(); folder && folder->folder->retired_count() > 0) check_up_soon();
 }
 

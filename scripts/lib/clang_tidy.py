@@ -12,7 +12,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 @functools.cache
 def _library_flags(compiler: str) -> list[str]:
     """By itself, clang would read Debian's libstdc++, which lacks much of C++23."""
-    listed = subprocess.run([compiler, "-xc++", "-Ev", os.devnull], capture_output=True, text=True)
+    command = [compiler, "-xc++", "-E", "-v", os.devnull]
+    listed = subprocess.run(command, capture_output=True, text=True)
     searched = re.findall(r"(?m)^ (/\S+)$", listed.stderr)
     flags = ["-nostdinc++", *(f"-isystem{path}" for path in searched if "/c++" in path)]
     if "mingw" not in compiler:

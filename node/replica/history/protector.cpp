@@ -140,17 +140,24 @@ bool Protector::settle_rule(const Level& level, const std::string& rule, const P
       entry.live ? arrival_ms(*entry.live, folder_.env.now.wall_ms) : 0;
   if (!version && !(past.empty() && changed_ms + Bursts::kPauseMs > at_ms)) return false;
   if (level.place == Place::left) {
-    const auto has_rule = [this](std::string_view directory) {
-      const auto is_live = [this](const std::string& path) { return exists(folder_.peek(path)); };
-      return !find_rule_in(folder_.index, folder_.id, directory, is_live).empty();
+    // Most rules deny nothing, so only one with the same bytes can take its place.
+    const auto is_same = [&](const std::string& path) {
+      const PathEntry& other = folder_.peek(path);
+      return exists(other) && version && same_bytes(other.live->content, version->record.content);
+    };
+    const auto has_rule = [&](std::string_view directory) {
+      return !find_rule_in(folder_.index, folder_.id, directory, is_same).empty();
     };
     if (!any_directory_of_copy(has_rule))
       restorer_.report_exposure(rule, "does not protect the copy");
     return true;
   }
+  const bool directory_stayed =
+      level.directory.empty() || (level.live && (level.live->content.kind == Kind::directory ||
+                                                 arrival_ms(*level.live, folder_.env.now.wall_ms) >=
+                                                     changed_ms + Bursts::kPauseMs));
   const bool was_lifted = has_tombstone(entry) && !went_with_directory(*entry.live) &&
-                          changed_ms >= at_ms + Bursts::kPauseMs && level.live &&
-                          level.live->content.kind == Kind::directory;
+                          changed_ms >= at_ms + Bursts::kPauseMs && directory_stayed;
   const bool is_reject = order_.what == HistoryOrder::What::reject;
   if (version && (is_reject || order_.what == HistoryOrder::What::rewind)) {
     // A rule that was written since may be a part of the damage that is being undone.

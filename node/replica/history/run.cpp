@@ -163,7 +163,12 @@ bool Run::take_step() {
   } else if (order.what != Action::check) {
     consider(*std::move(version));
   } else if (selection_.has(*version)) {
-    gaps_.take(*version, is_checked(version->record));
+    // Such a folder is skipped if the request covers several, but its files may be damaged, too.
+    const bool is_too_young = order.writer.is_zero() && order.at_ms < view_.since_ms;
+    if (is_too_young && version->is_live() && version->record.content.kind == Kind::file)
+      view_.add_unverified(version->record.path, "the history does not reach back that far");
+    else
+      gaps_.take(*version, is_checked(version->record));
   }
   return true;
 }
@@ -372,6 +377,10 @@ void Run::end_survey() {
   if (order.lists() || order.what == Action::check || order.what == Action::protect) return;
   if (order.what == Action::reject) view_.mass_change_end_ms = rejection_.end_of_mass_change();
   selection_.finish(view_);
+  for (std::size_t n = 0; view_.renamed > 0 && n < order.targets.size(); ++n) {
+    if (std::string& miss = view_.targets[n].miss; !miss.empty() && selection_.has_patterns())
+      miss += " (a pattern skips renamed files; to get a copy under an old name, give that path)";
+  }
   if (order.targets.empty() && !view_.targets.front().miss.empty())
     end(Error{Error::Code::not_found, view_.targets.front().miss});
 }

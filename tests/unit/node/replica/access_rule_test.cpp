@@ -259,6 +259,7 @@ TEST_F(OpenFileBesideRuleTest, MakesNoNodeUnreadyIfTheRuleGoesOnItsOwn) {
   upload({"d/.htaccess", "d/log", "d/other"});
   auto writer = disk(1).app_open("d/log", false);
   auto brief_writer = disk(1).app_open("d/other", false);
+  farm_.held = [](const ReplicaFarm::Packet& packet) { return packet.is<Entries>(); };
   for (const char* path : {"d/log", "d/other", "d/.htaccess"}) {
     disk(0).app_remove(path);
     farm_.observe(0, path);
@@ -266,6 +267,7 @@ TEST_F(OpenFileBesideRuleTest, MakesNoNodeUnreadyIfTheRuleGoesOnItsOwn) {
   const auto rule = [this] { return *farm_.machines[0].index->get(1, "d/.htaccess")->live; };
   for (int ms = 0; ms < 10'000 && rule().content.kind != Kind::deleted; ms += 10) farm_.advance(10);
   remove({"d"});
+  farm_.held = nullptr;
   expect_ready_for(1'000);
   brief_writer.reset();
   expect_ready_for(20'000);

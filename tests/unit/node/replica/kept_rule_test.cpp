@@ -418,6 +418,47 @@ TEST_F(RestoredProtectionTest, ACopyOutsideTheDirectoryIsReported) {
   EXPECT_EQ(run(1, order).exposures.at(0).path, "d/.htaccess");
 }
 
+TEST_F(RestoredProtectionTest, OnlyTheSameRuleProtectsACopy) {
+  make_directory(0, "other");
+  upload(0, "other/.htaccess", "no listings");
+  HistoryOrder order{.what = What::rewind, .path = "d/old.pdf", .at_ms = mark(), .as = "other/a"};
+  order.dry_run = true;
+  EXPECT_EQ(run(1, order).exposures.size(), 1u);
+  upload(0, "other/.htaccess", "deny");
+  EXPECT_TRUE(run(1, order).exposures.empty());
+}
+
+TEST_F(RestoredProtectionTest, ADeliberateDeletionIsNamedInTheRootAndInADeletedDirectory) {
+  is_private_ = false;
+  upload(0, ".htaccess", "redirect");
+  upload(0, "a.jpg", "picture");
+  mark();
+  for (const char* path : {"a.jpg", "d/old.pdf"}) remove(0, path);
+  mark();
+  remove(0, ".htaccess");
+  settle();
+  HistoryOrder order = undelete("a.jpg");
+  order.dry_run = true;
+  EXPECT_TRUE(run(1, order).undoes_rule_deletion);
+  upload(0, ".htaccess", "redirect");
+  remove(0, "d/.htaccess");
+  mark();
+  remove(0, "d");
+  settle();
+  order = undelete("d/old.pdf");
+  order.dry_run = true;
+  EXPECT_TRUE(run(1, order).undoes_rule_deletion);
+}
+
+TEST_F(RestoredProtectionTest, APatternThatMatchesOnlyRenamedFilesSaysSo) {
+  upload(0, "moved.pdf", "moved");
+  mark();
+  disk(0).app_rename("moved.pdf", "d/moved.pdf");
+  for (const char* path : {"d/moved.pdf", "moved.pdf"}) farm_.observe(0, path);
+  settle();
+  EXPECT_TRUE(run(1, undelete("", "*.pdf")).targets.at(0).miss.contains("renamed"));
+}
+
 TEST_F(RestoredProtectionTest, ARewindRemovesANewRuleOnlyWithAllItsFiles) {
   make_directory(0, "open");
   upload(0, "open/a", "stays");
