@@ -97,9 +97,15 @@ class Conflicts(e2e_case.ClusterTest):
         ):
             self.edit_apart("private/offer.txt", f"loses {number}", f"wins {number}")
             (conflict,) = self.wait_conflicts(1)
-            consent = [] if expected.startswith("private/") else ["--yes"]
+            consent, warning = [], ""
+            if not expected.startswith("private/"):
+                consent = ["--yes"]
+                warning = (
+                    "private files may become public: "
+                    "private/ has mode 700, which does not protect the copy\n"
+                )
             self.assertEqual(
-                f"restored {expected}\n",
+                f"{warning}restored {expected}\n",
                 second.command(
                     "conflicts", "restore", conflict["id"], "--as", typed, *consent, cwd=directory
                 ),

@@ -254,26 +254,22 @@ TEST_F(OpenFileBesideRuleTest, MakesNoNodeUnreadyIfAnotherFileGoesLate) {
   EXPECT_TRUE(farm_.machines[1].replica->problems().empty());
 }
 
-// The tombstone is not marked, as with release 1.8.0, so the rule's deletion waits for the files.
-TEST_F(OpenFileBesideRuleTest, MakesNoNodeUnreadyIfTheRuleGoesOnItsOwn) {
-  upload({"d/.htaccess", "d/log", "d/other"});
+// Each deleted file makes the directory's deletion begin anew.
+TEST_F(OpenFileBesideRuleTest, MakesNoNodeUnreadyIfOtherFilesGoOneByOne) {
+  const auto others = {"d/1", "d/2", "d/3", "d/4", "d/5", "d/6", "d/7", "d/8", "d/9"};
+  upload({"d/.htaccess", "d/log"});
+  upload(others);
   auto writer = disk(1).app_open("d/log", false);
-  auto brief_writer = disk(1).app_open("d/other", false);
-  farm_.held = [](const ReplicaFarm::Packet& packet) { return packet.is<Entries>(); };
-  for (const char* path : {"d/log", "d/other", "d/.htaccess"}) {
+  std::vector<decltype(writer)> brief_writers;
+  for (const char* path : others) {
+    brief_writers.push_back(disk(1).app_open(path, false));
     disk(0).app_remove(path);
-    farm_.observe(0, path);
   }
-  const auto rule = [this] { return *farm_.machines[0].index->get(1, "d/.htaccess")->live; };
-  for (int ms = 0; ms < 10'000 && rule().content.kind != Kind::deleted; ms += 10) farm_.advance(10);
-  remove({"d"});
-  farm_.held = nullptr;
-  expect_ready_for(1'000);
-  brief_writer.reset();
-  expect_ready_for(20'000);
-  EXPECT_TRUE(disk(1).app_stat("d/.htaccess"));
+  remove({"d/log", "d/.htaccess", "d"});
+  for (; !brief_writers.empty(); brief_writers.pop_back()) expect_ready_for(1'500);
+  expect_ready_for(5'000);
   writer.reset();
-  settle(50);
+  settle(100);
   EXPECT_FALSE(disk(1).app_stat("d"));
 }
 

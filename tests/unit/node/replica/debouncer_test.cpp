@@ -306,6 +306,18 @@ TEST_F(SmallTableTest, TooManyPathsBecomeOneScanThatFlushesWaitFor) {
   EXPECT_EQ(flush(ClientRole::uploader), Obstacle::Kind::none);
 }
 
+// The running read may enter the file in the index after the scan has looked for missing files.
+TEST_F(SmallTableTest, AFileThatVanishesDuringItsReadIsReadAgainDespiteAnOverflow) {
+  hear({closed("gone")});
+  ASSERT_THAT(begin_reads(), ElementsAre("gone"));
+  hear({file(EventKind::vanished, "gone")});
+  for (int i = 0; i < 12; ++i) hear({closed(std::to_string(i))});
+  ASSERT_THAT(scans(), ElementsAre(""));
+  end_read("gone");
+  pass(10'000);
+  EXPECT_THAT(read_all(), ::testing::Contains("gone"));
+}
+
 class LargeTableTest : public PathTableFixture {
  protected:
   static constexpr std::size_t kPaths = QueueLimits{}.collapsed_at_once + 100;
