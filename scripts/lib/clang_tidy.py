@@ -19,7 +19,7 @@ def _library_flags(compiler: str) -> list[str]:
     if "mingw" not in compiler:
         return flags
     system = [f"-idirafter{path}" for path in searched if "/sysroot/" in path]
-    return [*flags, *system, "--target=x86_64-w64-mingw32"]
+    return [*flags, "-nostdlibinc", *system, "--target=x86_64-w64-mingw32"]
 
 
 def flags_of(unit: dict[str, str]) -> list[str]:
