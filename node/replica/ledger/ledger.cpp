@@ -257,10 +257,11 @@ bool Ledger::merge_into(PathEntry& entry, const Record& record) {
     env_.post(record.folder, record.path, ContentSuperseded{entry.live->content.hash});
   if (record.folder != kClusterFolder && (entry.live || record.content.kind != Kind::deleted)) {
     if (entry.live) log.sign(*entry.live);  // a new local version may not have been signed yet
-    auto versions =
+    VersionReplaced replaced;
+    replaced.folder_bytes = index_.counts(record.folder).bytes;
+    replaced.versions =
         std::make_shared<std::pair<std::optional<Record>, Record>>(std::move(entry.live), record);
-    env_.post(record.folder, record.path,
-              VersionReplaced{std::move(versions), index_.counts(record.folder).bytes});
+    env_.post(record.folder, record.path, std::move(replaced));
   }
   entry.live = record;
   return true;
