@@ -44,7 +44,7 @@ class RuleWaits {
   // The wait of one server's files for a rule that went with its directory.
   struct Return {
     Dot tombstone{};
-    ActorId run{};  // of the writer, while it is connected
+    ActorId run{};               // of the writer, while it is connected
     std::uint64_t since_ms = 0;  // monotonic; reset when `run` or `is_known_to_writer` changes
     bool is_known_to_writer = false, is_given_up = false;
     std::optional<std::uint64_t> announces{};  // Peer::announces when the time had run out
