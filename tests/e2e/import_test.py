@@ -64,8 +64,8 @@ WORDS_AND_RULES = {
     ),
     "only pictures": (
         "",
-        "rsync -a --exclude=a.jpg --exclude='!' --include='*/' --include='*.jpg' "
-        "--include=.htaccess --exclude='*' {a}/up/ web2:{b}/up/",
+        "rsync -a --exclude=a.jpg --exclude='!' --include='*/' --include='*.jpg' --exclude='*' "
+        "{a}/up/ web2:{b}/up/",
     ),
     "rules from above": (
         "",
@@ -195,7 +195,7 @@ class Oracle(e2e_case.ClusterTest):
                 node.wait_ready(self.deadline(30))
         return source, copy
 
-    def check(self, module, line):
+    def check(self, module, line, omitted_rules):
         self.conf.write_text(
             f"use chroot = no\nmunge symlinks = no\n{self.daemon_user}[www]\n{module}\n",
             errors="surrogateescape",
@@ -204,6 +204,9 @@ class Oracle(e2e_case.ClusterTest):
         self.run_job(line)
         expected = files_below(self.a), files_below(self.b)
         self.assertGreater(len(expected[1]), 3, "the job has copied something")
+        for rule in omitted_rules:
+            self.assertNotIn(rule, expected[1], "rsync leaves the access rule out")
+            expected[1][rule] = expected[0][rule]
 
         self.write_trees()
         done = self.farm.syncline(
@@ -247,7 +250,8 @@ class Oracle(e2e_case.ClusterTest):
         }
         for name, (module, line) in forms.items():
             self.say(name)
-            self.check(module.format(**values), line.format(**values))
+            omitted_rules = ["up/.htaccess"] if name == "only pictures" else []
+            self.check(module.format(**values), line.format(**values), omitted_rules)
 
     def test_the_two_directories(self):
         self.check_all(PAIRS)
