@@ -68,6 +68,8 @@ ApplyResult PathWriter::run() {
     set(Outcome::unsupported, "it is a copy of the folder's marker file; remove it");
   } else if (!request_.rules.empty()) {
     apply_with_rules();
+  } else if (request_.stays_for_ignored) {
+    remove_unneeded_rule();
   } else if (request_.expect.present()) {
     apply_present();
   } else {

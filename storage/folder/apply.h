@@ -68,6 +68,7 @@ class PathWriter {
 
   void apply_present();
   void apply_with_rules();
+  void remove_unneeded_rule();
   void apply_absent();
   void remove_directory();
   void change_attributes();

@@ -1,12 +1,30 @@
-// The step of Folder::apply() that removes or replaces a directory together with its access rules.
-// A rule must not leave a directory that stays, because ignored and open files in it would be
-// public.
+// The steps of Folder::apply() that remove access rules which another server has deleted with their
+// directory. A rule must not leave files behind, because ignored and open ones would be public.
 #include <algorithm>
 #include <deque>
 
+#include "protocol/ignore.h"
 #include "storage/folder/apply.h"
 
 namespace syncline {
+
+void PathWriter::remove_unneeded_rule() {
+  for (std::vector<std::string> open{std::string(parent_path(request_.path))}; !open.empty();) {
+    const std::string directory = std::move(open.back());
+    open.pop_back();
+    const auto items = folder_.fs.list(directory);
+    if (!items && items.error().code == Error::Code::not_found) continue;
+    if (!items) return fail_with(items.error());
+    for (const DirectoryItem& item : *items) {
+      std::string path = directory + '/' + item.name;
+      if (item.type == FileType::directory)
+        open.push_back(std::move(path));
+      else if (request_.stays_for_ignored->ignores(path, false))
+        return set(Outcome::not_empty);
+    }
+  }
+  apply_present();
+}
 
 void PathWriter::apply_with_rules() {
   out_.rules.resize(request_.rules.size());

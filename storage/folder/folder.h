@@ -16,6 +16,7 @@
 namespace syncline {
 
 class HistoryFiles;
+class IgnoreRules;
 class Staging;
 class VersionFiles;
 
@@ -36,7 +37,8 @@ struct Observation {
   FileType type = FileType::other;
   // Set by the caller: the type is unknown because the path's directory lacks search permission.
   bool is_in_closed_directory = false;
-  // For an absent access rule (see protocol/access_rule.h): its directory is gone, too.
+  // For an absent access rule (see protocol/access_rule.h): its directory has gone, too. The caller
+  // also sets this if that directory has been made anew.
   bool is_directory_gone = false;
   // Set by the caller: an application closed the file after writing.
   bool written = false;
@@ -121,6 +123,9 @@ struct ApplyRequest {
   // For a directory that is removed or replaced: the removals of the access rules in it. They are
   // carried out only if nothing else is left in the directory, and only if the directory goes.
   std::vector<ApplyRequest> rules{};
+  // For the removal of an access rule from a directory that stays. If these rules exclude a file
+  // below that directory, the access rule stays, and the outcome is Outcome::not_empty.
+  std::shared_ptr<const IgnoreRules> stays_for_ignored{};
 
   bool moves_directory() const { return std::holds_alternative<MovedDirectory>(source); }
   // Returns the old path of a rename and its state; null for any other request.
@@ -140,7 +145,7 @@ struct ApplyResult {
     applied,      // `disk` is the new state
     changed,      // the path differs from `expect` and was not touched: observe it
     busy,         // the file is being written and was not touched
-    not_empty,    // a directory with entries cannot be removed or replaced
+    not_empty,    // a directory, or an access rule, must stay for the entries in it
     blocked,      // the parent is missing or is not a directory
     no_content,   // the bytes are not staged, or have another hash
     full,         // the disk has no space

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "protocol/access_rule.h"
+
 namespace syncline::sim {
 
 Exemptions::Exemptions(World& world, const NodeView& reference)
@@ -58,6 +60,14 @@ bool Exemptions::is_exempt(const std::string& path, const NodeView& node) const 
         const auto* record = std::get_if<Record>(&item);
         return record && record->path == directory && record->content.kind == Kind::directory;
       }))
+    return true;
+  // It also stays with them if the directory has been made anew.
+  const auto is_marked = [&](const LogItem& item) {
+    const auto* record = std::get_if<Record>(&item);
+    return record && record->path == path && went_with_directory(*record);
+  };
+  if (is_rule_name(path) && is_exempt(std::string(parent_path(path)), node) &&
+      std::ranges::any_of(reference_.log, is_marked))
     return true;
   if (last_.ignores_either(path) || has_ignored(last_, node.tree, path) ||
       has_ignored(last_, reference_.tree, path))

@@ -7,6 +7,7 @@
 
 #include "node/folder/file_jobs.h"
 #include "node/replica/base/path_table.h"
+#include "protocol/access_rule.h"
 #include "storage/disk/attributes.h"
 #include "storage/folder/marker.h"
 #include "storage/folder/version_files.h"
@@ -265,7 +266,12 @@ void Node::run_application(const Step& step) {
     const std::string parent(parent_path(step.verb == Verb::rename ? step.to : step.path));
     if (parent.empty() || earlier.contains(parent))
       notice(application_->run(step, world_.queue.now_us()));
-    world_.protection.on_application(number_, earlier, tree());
+    const auto interrupts = [this](const Step& other) {
+      return other.node == number_ && (other.verb == Verb::crash || other.verb == Verb::stop);
+    };
+    const bool is_watched =
+        process_ && process_->scanned && std::ranges::none_of(world_.schedule.steps, interrupts);
+    world_.protection.on_application(number_, earlier, tree(), is_watched);
   }
   const auto after = disk_->app_stat(step.path);
   // inotify reports an overflow to whoever reads its queue to the end. The simulator is harsher,
@@ -405,7 +411,12 @@ std::set<std::string> Node::unsupported() const {
 }
 
 std::uint64_t Node::pending() const {
-  const auto problems = is_windows() ? process_->replica->problems() : std::vector<ProblemView>{};
+  const auto problems = process_->replica->problems();
+  // check_quiet_status() demands that such a rule has ignored files below it.
+  const auto is_needed_rule = [&](const ProblemView& problem) {
+    const auto entry = index().get(1, problem.path);
+    return entry && entry->pending() && went_with_directory(*entry->live);
+  };
   // A search for a path's content is still work. It has to end before the cluster is at rest.
   const auto is_named = [&](const std::string& path) {
     return std::ranges::any_of(problems, [&](const ProblemView& problem) {
@@ -413,7 +424,8 @@ std::uint64_t Node::pending() const {
     });
   };
   return index().counts(1).pending + index().counts(kSessionFolder).pending -
-         static_cast<std::uint64_t>(std::ranges::count_if(unsupported(), is_named));
+         static_cast<std::uint64_t>(std::ranges::count_if(unsupported(), is_named) +
+                                    std::ranges::count_if(problems, is_needed_rule));
 }
 
 const VersionVector& Node::vector() const { return process_->index->vector(); }

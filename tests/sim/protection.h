@@ -14,8 +14,9 @@ class Protection {
  public:
   static constexpr const char* kChecker = "a file keeps its protection";
 
-  // Call with a node's tree before and after each step of its application.
-  void on_application(std::size_t node, const Tree& before, const Tree& after);
+  // Call with a node's tree before and after each step of its application. `is_watched` is false if
+  // the node may miss the step's events, so that it takes a new directory for the old one.
+  void on_application(std::size_t node, const Tree& before, const Tree& after, bool is_watched);
   // While `rm -r` is at work, the node's own application is to blame for what its disk shows.
   void begin_erosion(std::size_t node, const std::string& path) { eroding_.emplace(node, path); }
   void end_erosion(std::size_t node, const std::string& path) { eroding_.erase({node, path}); }
@@ -34,7 +35,7 @@ class Protection {
   };
 
   std::map<std::string, std::vector<Guard>> guards_;  // by file
-  std::set<std::string> made_, lifted_;               // directories
+  std::set<std::string> made_, made_anew_, lifted_;   // directories
   std::set<std::pair<std::size_t, std::string>> eroding_;
   std::uint64_t checked_ = 0;
 };

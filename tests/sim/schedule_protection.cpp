@@ -53,6 +53,12 @@ struct ProtectionMaker {
       if (is_at_or_below(path, from)) directories.push_back(to + path.substr(from.size()));
     }
   }
+  void replace(std::size_t node) {
+    const std::string directory = recent(directories);
+    add(node, random.chance(700) ? Verb::remove : Verb::move_out, directory);
+    if (random.chance(500)) at_ms += random.below(3'000);
+    add(node, Verb::mkdir, directory);
+  }
   void disturb(std::size_t node) {
     const std::uint64_t peer = (node + random.between(1, out.nodes - 1)) % out.nodes;
     static const std::vector<Verb> verbs{Verb::cut,   Verb::cut,   Verb::mend,  Verb::mend,
@@ -68,7 +74,8 @@ struct ProtectionMaker {
     const std::uint64_t k = random.below(100);
     if (k < 15 || files.empty()) return make_directory(node);
     if (k < 48) return upload(node, recent(directories));
-    if (k < 58) return add(node, Verb::remove, recent(directories));
+    if (k < 55) return add(node, Verb::remove, recent(directories));
+    if (k < 58) return replace(node);
     if (k < 63) return add(node, Verb::erode, recent(directories), "", random.below(450));
     if (k < 67) return add(node, Verb::move_out, recent(directories));
     if (k < 74) return rename(node);

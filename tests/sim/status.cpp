@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "protocol/access_rule.h"
 #include "protocol/ignore.h"
 
 namespace syncline::sim {
@@ -54,13 +55,19 @@ std::map<std::string, State> synced_files(const World& world, Node& node) {
 }
 
 // True if the node shows another kind of entry than the cluster's, and has a reason to keep it.
+// That includes the access rule of a directory that was made anew, if ignored files are below it.
 bool is_blocked(const World& world, Node& node, const std::string& path) {
   const auto entry = node.index().get(1, path);
   const auto shown = node.shown(path);
+  const IgnoreRules rules = rules_on(world, node);
+  if (entry && entry->live && went_with_directory(*entry->live)) {
+    return std::ranges::any_of(node.tree(), [&](const auto& at) {
+      return is_below(at.first, parent_path(path)) && rules.ignores(at.first, false);
+    });
+  }
   if (!shown || !entry || !entry->live || entry->live->content.kind == Kind::deleted) return false;
   const bool is_directory = shown->state.type == FileType::directory;
   if (is_directory == (entry->live->content.kind == Kind::directory)) return false;
-  const IgnoreRules rules = rules_on(world, node);
   return node.mode() != FolderMode::send_receive ||
          std::ranges::any_of(node.tree(), [&](const auto& at) {
            return is_at_or_below(at.first, path) && rules.ignores_either(at.first);

@@ -104,10 +104,12 @@ void ConflictCommands::Restore::protect(bool dry_run, std::function<void()> then
                        then = std::move(then)]() -> std::optional<Clock::duration> {
     const HistoryView* view = self->commands_.driver_.replica().history_state(id);
     if (view && !view->over) return std::chrono::milliseconds(2);
-    if (!view || view->error || view->failed > 0) {
+    if (view && view->error) {
+      self->answer_(std::unexpected(*view->error));
+    } else if (!view || view->failed > 0) {
       self->answer_(fail(Error::Code::busy,
-                         "the file was not restored, because its access rule is not back yet; try "
-                         "again"));
+                         "the file was not restored, because its access rule could not be brought "
+                         "back first; see: syncline status"));
     } else {
       self->protection_ = *view;
       then();

@@ -31,8 +31,8 @@ Applier::Applier(FolderScope& folder, Tasks& tasks, Budget& budget, Contents& co
     : backlog(folder, budget),
       retries(folder, tasks, backlog),
       space(folder, tasks, contents, backlog, retries),
-      renames(folder, tasks, observer.crash, intents, durability),
       rules(folder, *this, peers),
+      renames(folder, tasks, observer.crash, intents, durability, rules),
       folder_(folder),
       tasks_(tasks),
       budget_(budget),
@@ -453,6 +453,10 @@ void Applier::start_job(Task& task, const PathEntry& entry) {
   if (disk_kind(entry) == Kind::directory && target.content.kind != Kind::directory &&
       live_kind(entry) != Kind::directory)
     add_rules(task, request);
+  // The rule's directory has been made anew elsewhere, but here it is still the old one.
+  if (RULE(ignored_file_keeps_rule_of_replaced_directory,
+           folder_.policy.has_rules() && is_leaf_on_disk(entry) && went_with_directory(target)))
+    request.stays_for_ignored = folder_.policy.rules;
   if (!task.moved_from.empty()) {
     request.source = MovedFile{{task.moved_from, tasks_.at(task.moved_from).expected}};
   } else if (const auto& bytes = task.payload.bytes) {

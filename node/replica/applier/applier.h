@@ -30,8 +30,8 @@ class Applier {
   Backlog backlog;
   Retries retries;
   DiskSpace space;
-  Renames renames;
   RuleWaits rules;
+  Renames renames;
 
   // Begins a task for the version's path, which must not have one. `since_ms` is the time since
   // which the path has been *pending*, that is, waiting for a version to be applied.

@@ -33,8 +33,13 @@ void Applier::on_outcome(const Task& task, const ApplyResult& result) {
       on_obstacle(path, "the local file cannot be replaced yet: " + result.problem);
       break;
     case Outcome::not_empty:
-      on_not_empty(path);
-      break;
+      if (task.expected.content.kind == Kind::directory) return on_not_empty(path);
+      folder_.problems.report_stuck(
+          path,
+          "another server has deleted this rule's directory and made it anew, but here the rule "
+          "still protects ignored files; delete those files on this server, or move them away",
+          ProblemKind::stuck_path);
+      return retries.add(path, kMaxRetryMs);
     case Outcome::blocked:
       on_blocked(path, result.lacks_parent);
       break;

@@ -107,15 +107,6 @@ static bool gains_rule(const FolderScope& folder, const std::string& from, const
   return !find_rule_in(folder.index, folder.id, to, is_new).empty();
 }
 
-// True if a rule above the directory is not on the disk, though it protects what arrives there.
-static bool misses_rule_above(const FolderScope& folder, const std::string& directory) {
-  const auto is_missing = [&](const std::string& path) {
-    const PathEntry rule = folder.get(path);
-    return !is_on_disk(rule) && is_deleted_with_directory(folder.index, folder.id, rule);
-  };
-  return !find_rule_above(folder.index, folder.id, directory, is_missing).empty();
-}
-
 // True if the records say that what is on disk at `source` has moved to `target` unchanged.
 bool Renames::has_moved(const PathEntry& source, const PathEntry& target) const {
   // The old path must await its deletion, and the new one its creation. That is not so for an
@@ -176,7 +167,7 @@ bool Renames::start_job(Rename& rename) {
   if (!durability_.is_durable(rename.sync)) return true;
   const PathEntry source = folder_.get(rename.from), target = folder_.get(rename.to);
   if (!has_moved(source, target)) return false;
-  if (RULE(lost_rule_stops_rename, misses_rule_above(folder_, rename.to))) return false;
+  if (RULE(lost_rule_stops_rename, rules_.lacks_rule_above(rename.to))) return false;
   rename.phase = Phase::moving;
   if (!folder_.table.begin_apply(rename.to, rename.from, false)) return true;
   ApplyJob job{{.path = rename.to,

@@ -2,6 +2,7 @@
 #include <deque>
 #include <list>
 
+#include "node/replica/applier/rule_waits.h"
 #include "node/replica/base/durability.h"
 #include "node/replica/base/tasks.h"
 #include "node/replica/observer/crash_recovery.h"
@@ -19,8 +20,13 @@ namespace syncline::core {
 class Renames {
  public:
   Renames(FolderScope& folder, const Tasks& tasks, const CrashRecovery& crash, IntentLog& intents,
-          Durability& durability)
-      : folder_(folder), tasks_(tasks), crash_(crash), intents_(intents), durability_(durability) {}
+          Durability& durability, const RuleWaits& rules)
+      : folder_(folder),
+        tasks_(tasks),
+        crash_(crash),
+        intents_(intents),
+        durability_(durability),
+        rules_(rules) {}
 
   void on(const std::string& path, const VersionArrived& arrival);
   void on_task_ended(const std::string& path);
@@ -96,6 +102,7 @@ class Renames {
   const CrashRecovery& crash_;
   IntentLog& intents_;
   Durability& durability_;
+  const RuleWaits& rules_;
   std::list<Rename> renames_;  // their directories never overlap
 };
 

@@ -245,9 +245,6 @@ void Scheduler::on(const std::string& path, VersionArrived arrival) {
   if (awaits_logs_ && arrival.kind == Kind::directory && folder_.has_live_child(path))
     applier_.backlog.request_pass();
   applier_.rules.on_changed(path);
-  // Its files have to wait for that rule one by one.
-  if (!arrival.renamed_from.empty() && applier_.rules.lacks_rule_above(path))
-    arrival.renamed_from.clear();
   applier_.renames.on(path, arrival);
   arrived_.emplace_back(path, std::move(arrival));
 }

@@ -40,8 +40,9 @@ bool is_deleted_with_directory(const Index& index, FolderId folder, const PathEn
   const std::string path = parent_of(rule.live->path);
   const PathEntry* directory = index.peek(folder, path);
   if (!directory || live_kind(*directory) != Kind::directory) return !path.empty();
-  return !RULE(new_directory_voids_the_mark, directory->live->cause != Cause::revival &&
-                                                 origin_of(*directory->live).hlc > *went_with);
+  const bool is_newer =
+      directory->live->cause != Cause::revival && origin_of(*directory->live).hlc > *went_with;
+  return !RULE(new_directory_voids_the_mark, is_newer || went_with == kDirectoryMadeAnew);
 }
 
 }  // namespace syncline::core

@@ -14,7 +14,8 @@ struct RemovalTime {
   bool offline = false;  // the first scan has found it, so the time is unknown
   std::optional<std::uint64_t> reported_ms{};  // when the watcher reported it, in ms since 1970
   bool may_be_lost = false;  // perhaps no application has removed it; see PowerLoss::may_be_lost()
-  bool with_directory = false;  // the path has gone because a directory above it has
+  bool with_directory = false;    // the path has gone because a directory above it has
+  bool in_new_directory = false;  // likewise, but an application has made that directory anew
 };
 
 // The result of reading a path, together with the path's entry in the index. The steps of the

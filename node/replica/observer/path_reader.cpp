@@ -232,6 +232,8 @@ void PathReader::publish(const Observation& found) {
     // absence is not published as a change.
     if (RULE(read_inherits_attributes, content != found.disk.content))
       completed.emplace(found).disk.content = std::move(content);
+  } else if (is_access_rule(found.path) && vanished_rules_.has_lost_directory(found.path)) {
+    completed.emplace(found).is_directory_gone = true;
   }
   const Observation& seen = completed ? *completed : found;
   if (old_files.withholds(seen)) return;

@@ -277,6 +277,8 @@ void Publisher::remove(const std::string& path, const PathEntry& entry, const Re
   if (RULE(rule_goes_with_its_directory, is_rule && time.with_directory)) {
     const OnDisk directory = folder_.peek(parent_path(path)).disk.value_or(OnDisk{});
     set_went_with_directory(draft.record, origin_of(directory).hlc);
+  } else if (RULE(rule_goes_with_a_replaced_directory, is_rule && time.in_new_directory)) {
+    set_went_with_directory(draft.record, kDirectoryMadeAnew);
   }
   draft.on_disk = DiskState{};
   folder_.ledger.write(std::move(draft), std::move(observation.entry));
@@ -295,6 +297,7 @@ void Publisher::fetch_again(const std::string& path, const PathEntry& entry) {
 RemovalTime Publisher::removal_time(const PathObservation& observation) const {
   if (observation.emptied) return *observation.emptied;
   RemovalTime time{observation.offline, std::nullopt, power_loss_.may_be_lost(observation)};
+  time.in_new_directory = observation.seen.is_directory_gone;
   if (observation.is_absent() && observation.seen.removed_ms)
     time.reported_ms = observation.seen.removed_ms;
   else if (const auto reported = time_of_report(folder_, observation))

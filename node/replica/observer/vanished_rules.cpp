@@ -10,8 +10,35 @@ constexpr std::uint64_t kDirectoryQuietMs = 500;
 // In a cache or a directory of sessions, the deletions never pause.
 constexpr std::uint64_t kMaxRuleDelayMs = 60'000;
 
+VanishedRules::Wait& VanishedRules::wait_in(const std::string& directory) {
+  const std::uint64_t now_ms = folder_.now_ms();
+  Wait& wait = waits_.try_emplace(directory, now_ms, now_ms).first->second;
+  wait.last_read_ms = now_ms;
+  return wait;
+}
+
+// A read cannot tell a directory from an earlier one of that name, because inodes are reused.
+void VanishedRules::note_departure(const WatchEvent& event) {
+  const std::string& path = event.kind == WatchEvent::Kind::moved ? event.from : event.path;
+  if (event.directory) {
+    if (event.subtree || waits_.contains(path)) wait_in(path).has_gone = true;
+  } else if (is_access_rule(path) && is_leaf_on_disk(folder_.peek(path))) {
+    wait_in(parent_of(path));
+  }
+}
+
+bool VanishedRules::has_lost_directory(const std::string& rule) const {
+  for (auto above = parent_path(rule); !above.empty(); above = parent_path(above)) {
+    if (const auto wait = waits_.find(above); wait != waits_.end() && wait->second.has_gone)
+      return true;
+  }
+  return false;
+}
+
 void VanishedRules::on(const WatchEvent& event) {
-  if (waits_.empty() || event.kind != WatchEvent::Kind::vanished) return;
+  const bool has_vanished = event.kind == WatchEvent::Kind::vanished;
+  if (has_vanished || event.kind == WatchEvent::Kind::moved) note_departure(event);
+  if (waits_.empty() || !has_vanished) return;
   for (auto above = parent_path(event.path); !above.empty(); above = parent_path(above)) {
     if (const auto wait = waits_.find(above); wait != waits_.end())
       wait->second.last_deletion_ms = folder_.now_ms();
@@ -29,8 +56,7 @@ std::optional<std::uint64_t> VanishedRules::postponement(const Observation& seen
   if (!seen.is_directory_gone && (!folder_.scanned || folder_.recovering)) return std::nullopt;
   PathTable& table = folder_.table;
   const std::uint64_t now_ms = folder_.now_ms();
-  Wait& wait = waits_.try_emplace(directory, now_ms, now_ms).first->second;
-  wait.last_read_ms = now_ms;
+  const Wait& wait = wait_in(directory);
   if (now_ms >= wait.since_ms + kMaxRuleDelayMs) return std::nullopt;
   const std::uint64_t quiet_ms = wait.last_deletion_ms + kDirectoryQuietMs;
   if (RULE(rule_waits_for_quiet_directory, now_ms < quiet_ms)) return quiet_ms;
@@ -49,7 +75,8 @@ void VanishedRules::tick() {
   if (waits_.empty() || now_ms < swept_ms_ + kForgottenAfterMs) return;
   swept_ms_ = now_ms;
   std::erase_if(waits_, [&](const auto& wait) {
-    return now_ms >= wait.second.last_read_ms + kForgottenAfterMs;
+    return now_ms >= wait.second.last_read_ms + kForgottenAfterMs &&
+           !(wait.second.has_gone && folder_.table.may_find_deletions(wait.first));
   });
 }
 

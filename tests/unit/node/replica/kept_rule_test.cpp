@@ -290,6 +290,53 @@ TEST_F(KeptRuleTest, ADirectoryThatIsMadeAnewHasNoOldRule) {
   expect_everywhere("d/new.jpg", "public");
 }
 
+// Node 1 has an ignored file in d, and node 0 removes d and makes it anew.
+class ReplacedDirectoryTest : public KeptRuleTest {
+ protected:
+  ReplacedDirectoryTest() {
+    farm_.feed(1, IgnoreChanged{1, std::make_shared<IgnoreRules>(IgnoreRules::parse("*log*\n"))});
+    farm_.feed(1, ScanFinished{1});
+    make_directory(0, "d/e");
+    disk(1).app_write("d/e/log.pdf", "private");
+  }
+  void expect_rule_until_log_goes() {
+    settle(100);
+    EXPECT_EQ(farm_.shown(0, "d/.htaccess"), kNothing);
+    EXPECT_EQ(farm_.shown(2, "d/.htaccess"), kNothing);
+    EXPECT_EQ(farm_.machines[1].replica->problems().at(0).path, "d/.htaccess");
+    disk(1).app_remove("d/e/log.pdf");
+    farm_.observe(1, "d/e");
+    settle(60);
+    expect_everywhere("d/.htaccess", kNothing);
+  }
+};
+
+TEST_F(ReplacedDirectoryTest, AnIgnoredFileKeepsTheOldRule) {
+  remove_tree(0);
+  settle(100);
+  make_directory(0, "d");
+  expect_rule_until_log_goes();
+}
+
+TEST_F(ReplacedDirectoryTest, AlsoIfTheDirectoryIsBackBeforeItIsRead) {
+  std::vector<WatchEvent> events;
+  for (const std::string path : {"d/old.pdf", "d/.htaccess", "d/e", "d"}) {
+    events.push_back({WatchEvent::Kind::vanished, path, {}, !path.contains('.'), false, {}});
+    disk(0).app_remove(path);
+  }
+  disk(0).app_make_directory("d", 0755);
+  events.push_back({WatchEvent::Kind::created, "d", {}, true, false, {}});
+  farm_.feed(0, PathsChanged{1, events});
+  expect_rule_until_log_goes();
+}
+
+TEST_F(ReplacedDirectoryTest, AnIgnoredFileDoesNotStopADeliberateDeletion) {
+  is_private_ = false;
+  remove(0, "d/.htaccess");
+  settle(4);
+  expect_everywhere("d/.htaccess", kNothing);
+}
+
 TEST_F(KeptRuleTest, APrivateDirectoryNeverHasTheDefaultModeOnABusyNode) {
   disk(0).app_chmod("d", 0750);
   farm_.observe(0, "d");
