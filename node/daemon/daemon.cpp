@@ -172,8 +172,8 @@ Status Daemon::start_servers() {
   options.hand_over = std::bind_front(&SiteHandovers::add, &site_handovers_);
   options.on_ready_check = [this] { availability_.note_balancer(); };
   auto http = HttpServer::start(
-      options, *this, [this](std::function<void()> fn) { loop_.post(std::move(fn)); }, &clients_,
-      &barriers_);
+      options, *this, [this](std::function<void()> fn) { loop_.post_urgent(std::move(fn)); },
+      &clients_, &barriers_);
   if (!http) return std::unexpected(http.error());
   http_ = std::move(*http);
   return {};

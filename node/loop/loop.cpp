@@ -32,6 +32,14 @@ void Loop::post(std::function<void()> fn) {
   uv_async_send(&wake_);
 }
 
+void Loop::post_urgent(std::function<void()> fn) {
+  {
+    const std::lock_guard lock(mutex_);
+    urgent_.push_back(std::move(fn));
+  }
+  uv_async_send(&wake_);
+}
+
 // Each result of a worker makes work for the turn that follows, so thousands take several turns.
 void Loop::run_posted() {
   constexpr std::ptrdiff_t kPostedPerTurn = 256;
@@ -39,7 +47,8 @@ void Loop::run_posted() {
   {
     const std::lock_guard lock(mutex_);
     const auto end = posted_.begin() + std::min(std::ssize(posted_), kPostedPerTurn);
-    now.assign(std::make_move_iterator(posted_.begin()), std::make_move_iterator(end));
+    now.swap(urgent_);
+    now.insert(now.end(), std::make_move_iterator(posted_.begin()), std::make_move_iterator(end));
     posted_.erase(posted_.begin(), end);
     if (!posted_.empty()) uv_async_send(&wake_);
   }

@@ -18,8 +18,11 @@ class Loop {
   ~Loop();
   Loop(const Loop&) = delete;
 
-  // Runs `fn` on the loop's thread, soon. The only thread-safe method.
+  // Runs `fn` on the loop's thread, soon. These two are the only thread-safe methods.
   void post(std::function<void()> fn);
+  // Runs `fn` in the next turn, however much post() has queued. It is for the questions of health
+  // checks and barriers. The caller must limit how many are open.
+  void post_urgent(std::function<void()> fn);
 
   // Calls `fn` whenever `fd` is readable, until the loop ends. On Windows `fd` must be a socket.
   void watch(int fd, std::function<void()> fn);
@@ -60,7 +63,7 @@ class Loop {
   uv_loop_t loop_{};
   uv_async_t wake_{};
   std::mutex mutex_;
-  std::vector<std::function<void()>> posted_;
+  std::vector<std::function<void()>> posted_, urgent_;
   std::vector<std::unique_ptr<Holder<uv_poll_t>>> polls_;
   std::vector<std::unique_ptr<Holder<uv_prepare_t>>> prepares_;
   std::vector<std::unique_ptr<Holder<uv_signal_t>>> signals_;

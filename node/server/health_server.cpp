@@ -27,7 +27,7 @@ struct HealthServer::Impl final : HttpListener::Site {
         node(handler),
         web_server(probe),
         listener(
-            *this, [&loop](std::function<void()> fn) { loop.post(std::move(fn)); },
+            *this, [&loop](std::function<void()> fn) { loop.post_urgent(std::move(fn)); },
             health_port_limits()) {}
 
   bool is_own_machine(const std::string&) const override { return false; }

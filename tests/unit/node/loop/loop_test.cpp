@@ -30,6 +30,17 @@ TEST(Loop, ThousandsOfResultsRunInOrderOverSeveralTurns) {
   EXPECT_LE(std::ranges::max(turns), 500);
 }
 
+TEST(Loop, AnUrgentQuestionOvertakesThousandsOfResults) {
+  Loop loop;
+  int ran = 0;
+  for (int number = 0; number < 10'000; ++number) loop.post([&] { ++ran; });
+  loop.post_urgent([&] {
+    EXPECT_EQ(ran, 0);
+    loop.stop();
+  });
+  loop.run();
+}
+
 TEST(Loop, AFewResultsRunInOneTurn) { EXPECT_EQ(posted_per_turn(100), std::vector{100}); }
 
 }  // namespace
