@@ -296,6 +296,17 @@ class Oracle(e2e_case.ClusterTest):
                 self.imported(conf, "--client", batch),
             )
 
+    def test_nightly_backups_are_left_out_and_named(self):
+        table = self.farm.directory / "table"
+        backups = "0 3 * * * rsync -a /srv/up/ vault:/backup/\n@weekly rsync -a /etc/ vault:/etc/\n"
+        table.write_text(backups + "0 * * * * rsync -a /srv/up/ web2:/srv/up/\n")
+        said = self.farm.syncline("import", "--client", table).stdout
+        self.assertRegex(said, "(?s)table:1 was left out.*table:2 was left out")
+        self.assertNotIn("/backup", said)
+        self.assertEqual([("/srv/up", [])], self.imported("--client", table))
+        table.write_text(backups)
+        self.assertIn("once a day", self.farm.syncline("import", "--client", table).stderr)
+
     def test_a_file_from_cron_d(self):
         table = self.farm.directory / "cron.d/uploads"
         table.parent.mkdir()

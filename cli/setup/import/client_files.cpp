@@ -16,6 +16,16 @@
 namespace syncline {
 namespace {
 
+// `fields` begins with a crontab's schedule.
+bool runs_daily_at_most(const ShellCommand& fields) {
+  const auto is_number = [](const ShellWord& field) {
+    return field.text.find_first_not_of("0123456789") == std::string::npos;
+  };
+  const std::string& first = fields[0].text;
+  if (first.starts_with('@')) return first != "@hourly" && first != "@reboot";
+  return is_number(fields[0]) && is_number(fields[1]);
+}
+
 // Most crontabs also have jobs that do not mention rsync. Those are no reason to refuse.
 Result<std::vector<ClientLine>> rsync_lines_of_crontab(const std::string& text,
                                                        const std::string& file) {
@@ -34,7 +44,8 @@ Result<std::vector<ClientLine>> rsync_lines_of_crontab(const std::string& text,
     if (cron_fields(fields) == 0)
       return fail(Error::Code::invalid,
                   where + " is no line of a crontab; of a script, give --client the rsync command");
-    jobs.push_back({line, Shell::sh, where, !ascii_lower(line).contains("rsync")});
+    jobs.push_back(
+        {line, Shell::sh, where, !ascii_lower(line).contains("rsync"), runs_daily_at_most(fields)});
   }
   return jobs;
 }
@@ -74,6 +85,12 @@ Result<std::vector<ClientLine>> client_lines(const std::vector<std::string>& val
     if (std::ranges::all_of(*lines, &ClientLine::is_other_job))
       return fail(Error::Code::invalid,
                   printable(value) + " has no rsync command; give the command itself to --client");
+    if (std::ranges::all_of(*lines,
+                            [](const auto& line) { return line.is_other_job || line.is_backup; }))
+      return fail(Error::Code::invalid,
+                  printable(value) +
+                      " runs rsync only once a day or less often, as for a backup; if such a job "
+                      "copies between web servers, give its command to --client");
     all.insert(all.end(), lines->begin(), lines->end());
   }
   return all;

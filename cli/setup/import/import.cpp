@@ -132,6 +132,11 @@ void read_line(const ClientLine& line, const std::string& where, const ImportCon
   if (line.is_other_job)
     return result.notes.push_back(where +
                                   " was left out; if it runs rsync, give that command to --client");
+  if (line.is_backup)
+    return result.notes.push_back(
+        where +
+        " was left out, because it runs once a day or less often, as a backup does; if it copies "
+        "between web servers, give its command to --client");
   const auto commands = line.text.size() <= limits::import_line_bytes
                             ? rsync_commands(line.text, line.shell)
                             : not_understood("it is too long");

@@ -60,6 +60,7 @@ struct ClientLine {
   Shell shell = Shell::sh;
   std::string where{};        // "pull.bat:7"; empty for a line that was typed
   bool is_other_job = false;  // of a crontab; it is named, because it may hide an rsync
+  bool is_backup = false;     // a crontab runs it once a day at most, so it keeps no farm in step
 };
 
 // `conf` is the text of the file named `file`. `files` reads the lists of rules that a job names.
