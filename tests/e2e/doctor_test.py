@@ -227,7 +227,7 @@ class Machine(DoctorTest):
         (folder / "link").symlink_to(outside)
         self.assertRegex(line(":"), "^note .* belongs to root.*--user NAME")
         self.assertRegex(line(":", "--json --user daemon"), "^bad daemon cannot write")
-        self.assertRegex(finding := line(), f"^bad nobody cannot write to {folder} ")
+        self.assertRegex(finding := line(), f"^note nobody cannot write to {folder} .which is")
         fix(finding)
         self.assertEqual((f"ok nobody can write to {folder}", 0), (line(), outside.stat().st_uid))
         self.assertRegex(

@@ -66,7 +66,13 @@ bool is_denied(const std::string& directory, int rights) {
 
 // What keeps one user from writing.
 struct Obstacle {
-  enum class Kind : std::uint8_t { none, below, folder, above };  // from harmless to worst
+  enum class Kind : std::uint8_t {
+    none,
+    below,
+    read_only,
+    folder,
+    above
+  };  // from harmless to worst
   Kind kind = Kind::none;
   std::string directory{};
 };
@@ -101,8 +107,13 @@ std::optional<Obstacle> find_obstacle(const std::string& folder, uid_t uid) {
     above /= name;
     if (is_denied(above, X_OK)) return Obstacle{Obstacle::Kind::above, above};
   }
-  if (is_denied(folder, W_OK | X_OK)) return Obstacle{Obstacle::Kind::folder, folder};
-  return find_obstacle_below(folder);
+  if (!is_denied(folder, W_OK | X_OK)) return find_obstacle_below(folder);
+  // Code that root deploys is meant to be only read.
+  struct stat root{};
+  const bool is_roots = ::stat(folder.c_str(), &root) == 0 && root.st_uid == 0;
+  return Obstacle{
+      is_roots && !is_denied(folder, X_OK) ? Obstacle::Kind::read_only : Obstacle::Kind::folder,
+      folder};
 }
 
 // Where PHP has workers of its own, the web server only reads. nginx never runs the application
@@ -138,7 +149,10 @@ Diagnostic describe_obstacle(const Obstacle& obstacle, const std::string& folder
       shell_word(user));
   return {obstacle.kind == Obstacle::Kind::folder ? bad : note,
           kSiteUser,
-          fmt::format("{} cannot write to {}", user, obstacle.directory),
+          fmt::format("{} cannot write to {}{}", user, obstacle.directory,
+                      obstacle.kind == Obstacle::Kind::read_only
+                          ? " (which is right for code; change that only if the site uploads there)"
+                          : ""),
           {command_in(folder, give + " && " + allow),
            "this leaves out what only root may read, because a hacked site may have moved it "
            "there"}};
