@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <ranges>
 #include <utility>
 #include <vector>
 
@@ -212,6 +213,16 @@ std::string offer_of_rules(const std::string& sign, const std::vector<std::strin
 
 }  // namespace
 
+// Splits "*.log *.tmp" and "cache/ logs/". Returns nothing for a name with spaces.
+static std::vector<std::string> patterns_in_one_line(std::string_view text) {
+  auto words = text | std::views::split(' ') | std::ranges::to<std::vector<std::string>>();
+  std::erase(words, "");
+  const auto is_pattern = [](const std::string& word) {
+    return word.size() > 2 && (word.starts_with("*.") || word.ends_with('/'));
+  };
+  return std::ranges::all_of(words, is_pattern) ? words : std::vector<std::string>{};
+}
+
 std::string rule_mistake(std::string_view rule, std::string_view folder_path) {
   if (rule.size() > 2 * limits::ignore_pattern_bytes || rule.contains('\0') ||
       without_outer_spaces(rule).empty())
@@ -242,8 +253,13 @@ std::string rule_mistake(std::string_view rule, std::string_view folder_path) {
            "a path must begin at the top of the folder, and not include the folder's own path");
   if (fix.text.starts_with("./")) fix.step(fix.text.substr(1), "no path begins with \"./\"");
   if (ignores_case) fix.text = in_both_cases(fix.text);
-  const std::vector<std::string> patterns = brace_alternatives(fix.text);
-  if (patterns.size() != 1) fix.step("", "{a,b} is part of the name, so each needs its own rule");
+  std::vector<std::string> patterns = brace_alternatives(fix.text);
+  if (patterns.size() != 1) {
+    fix.step("", "{a,b} is part of the name, so each needs its own rule");
+  } else if (auto words = patterns_in_one_line(fix.text); words.size() > 1) {
+    patterns = std::move(words);
+    fix.step("", "the space is part of the name, so each pattern needs its own rule");
+  }
   return fix.why.empty() ? "" : std::string(fix.why) + offer_of_rules(sign, patterns);
 }
 

@@ -161,6 +161,19 @@ class OneServer(IgnoreTest):
         write(node.folder, f"{node.folder.relative_to('/')}/a")
         node.command("ignore", "add", node.folder / "b")
 
+    def test_a_path_through_the_sites_symlink_or_the_folders_name_is_no_rule(self):
+        (node,) = self.farm.nodes
+        link = self.farm.directory / "html/files"
+        link.parent.mkdir()
+        link.symlink_to(node.folder)
+        for rule in (f"{link}/backups/", "uploads/backups/"):
+            self.assert_refused(node.cli("ignore", "add", rule), 1, "write `/backups/`")
+        node.command("ignore", "add", "/backups/", "other/backups/", "uploads/")
+        node.command("ignore", "remove", "uploads/")
+        write(node.folder, "uploads/a")
+        node.command("wait", node.folder)
+        node.command("ignore", "add", "uploads/backups/")
+
     def test_the_file_is_read_as_editors_save_it(self):
         (node,) = self.farm.nodes
         for n, (encoding, end) in enumerate(

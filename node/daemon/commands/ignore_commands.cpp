@@ -8,6 +8,7 @@
 #include "node/home/ignore_editor.h"
 #include "node/replica/base/entries.h"
 #include "node/replica/base/missing_rules.h"
+#include "protocol/ignore_mistake.h"
 #include "protocol/text/native_path.h"
 
 namespace syncline {
@@ -74,6 +75,25 @@ Status check_may_edit_rules(const LocalFolder& folder, ReplicaDriver& driver) {
                 "this server does not have the cluster's ignore rules yet; try again in a moment, "
                 "or on another server");
   return {};
+}
+
+// A rule is no path, so one that `ignore check` would resolve through the site's symlink, or by the
+// folder's name, matches nothing. rule_mistake() knows the folder's own path.
+Status check_is_no_path(const std::string& rule, LocalFolder& folder, const CommandPaths& paths) {
+  const std::size_t sign = rule.starts_with("+ ") || rule.starts_with("- ") ? 2 : 0;
+  const std::string text = rule.substr(sign);
+  const std::string inside = text.substr(text.starts_with('/') ? 1 : 0);
+  if (!inside.contains('/') || !rule_mistake(rule, folder.path()).empty() ||
+      paths.is_known({&folder, inside.substr(0, inside.find('/'))}))
+    return {};
+  const auto place = paths.locate(folder.home.name, text);
+  if (!place || place->path.empty() || inside.starts_with(place->path) ||
+      !inside.contains('/' + place->path))
+    return {};
+  return fail(Error::Code::invalid,
+              fmt::format("{}: a path must begin at the top of the folder, and not include the way "
+                          "to the folder; write `{}/{}{}`",
+                          rule, rule.substr(0, sign), place->path, text.ends_with('/') ? "/" : ""));
 }
 
 // Counts the replicated files that each added rule excludes. Its tasks keep it alive.
@@ -173,12 +193,17 @@ void change_ignore_rules(const IgnoreEditRequest& request, const Folders& folder
   const LocalFolder& folder = **named;
   if (const Status may = check_may_edit_rules(folder, driver); !may)
     return answer(std::unexpected(may.error()));
+  const bool counts = request.action == IgnoreEditRequest::Action::add;
+  for (const IgnoreLine& rule : request.rules) {
+    const CommandPaths paths(driver, folders);
+    if (const Status fits = counts ? check_is_no_path(rule.text, **named, paths) : Status{}; !fits)
+      return answer(std::unexpected(fits.error()));
+  }
   const auto open = folder.runner->open();
   const auto edit = [open, path = folder.path(), request] {
     return open->fs->check_root().and_then(
         [&] { return edit_ignore_rules(*open->fs, path, request); });
   };
-  const bool counts = request.action == IgnoreEditRequest::Action::add;
   const auto finish = [&folders, &driver, &scheduler, open, id = folder.id(),
                        name = folder.home.name, counts,
                        answer = std::move(answer)](Result<EditedRules> edited) {

@@ -43,6 +43,8 @@ TEST(RuleMistake, EachHabitGetsTheRightForm) {
       {"(?i)/tmp1", "`/[Tt][Mm][Pp]1`"},
       {"(?d)(?i)*.[ch]", "`*.[ch]`"},
       {"(?d).DS_Store", "`.DS_Store`"},
+      {"*.log *.tmp", "`*.log` and `*.tmp`"},
+      {"- cache/  /logs/", "`- cache/` and `- /logs/`"},
       {"*.{zip,sql}", "`*.zip` and `*.sql`"},
       {"/{a,b}/{c,d}", "`/a/c` and `/a/d` and `/b/c` and `/b/d`"},
       {"/cache/ # rebuilt", "`/cache/`"},
@@ -72,6 +74,8 @@ TEST(RuleMistake, SomeHaveOnlyAReason) {
 
 TEST(RuleMistake, OrdinaryNamesAreNoMistake) {
   for (const char* rule : {"/Invoice #12.pdf",
+                           "* copy*",
+                           "My Files/",
                            "- #draft#",
                            "/{3F2504E0-4F89}/",
                            "/it's \"new\".jpg",
