@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "protocol/text/text.h"
+#include "cli/parse_time.h"
 
 // How a command declares its options. Only parser/ includes CLI11, which is slow to compile.
 namespace CLI {
@@ -79,7 +79,7 @@ class Command {
   // Takes all remaining words.
   Option arguments(const char* name, std::vector<std::string>& values, const char* help);
   // These take the forms of parse_time.h. `usual` is the default, such as "5s".
-  Option time(const char* name, WallTime& value);
+  Option time(const char* name, WallTime& value, TimeUse use = TimeUse::moment);
   Option duration(const char* name, std::uint64_t& ms, const char* usual, std::uint64_t most_ms,
                   const char* help);
 

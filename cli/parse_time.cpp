@@ -82,10 +82,16 @@ bool is_period(std::string_view text) {
   return !(is_iso || has_seconds) || std::ranges::count(end, ':') > 1;
 }
 
-static std::optional<WallTime> time_on(std::string_view date, std::string_view clock,
-                                       std::optional<std::int64_t> offset_ms) {
-  auto ms = utc_ms(date, clock);
+// Without a `clock`, it is the whole day that was typed.
+static std::optional<WallTime> time_on(std::string_view date, std::optional<std::string_view> clock,
+                                       std::optional<std::int64_t> offset_ms, TimeUse use) {
+  auto ms = utc_ms(date, clock.value_or("00:00"));
   if (!ms) return std::nullopt;
+  if (use == TimeUse::end_of_period && !clock.value_or("").contains('.'))
+    *ms += (!clock                                 ? std::int64_t{kMsPerDay}
+            : std::ranges::count(*clock, ':') == 1 ? 60'000
+                                                   : 1'000) -
+           1;
   ms = offset_ms ? *ms - *offset_ms : as_local_time(*ms);
   return *ms > 0 ? std::optional(WallTime{static_cast<std::uint64_t>(*ms)}) : std::nullopt;
 }
@@ -100,8 +106,8 @@ static std::optional<std::uint64_t> age_ms(std::string_view text) {
   return parse_duration_ms(text);
 }
 
-std::optional<WallTime> parse_time(std::string_view typed, WallTime now) {
-  if (const auto ms = age_ms(typed))
+std::optional<WallTime> parse_time(std::string_view typed, WallTime now, TimeUse use) {
+  if (const auto ms = age_ms(typed); ms && (use == TimeUse::moment || typed != "yesterday"))
     return *ms < now.ms ? std::optional(WallTime{now.ms - *ms}) : std::nullopt;
   if (is_period(typed)) return std::nullopt;
   std::string text = ascii_lower(std::string(typed));
@@ -117,15 +123,16 @@ std::optional<WallTime> parse_time(std::string_view typed, WallTime now) {
     if (typed.starts_with(word))
       text.replace(0, std::string_view(word).size(), date_in_zone(now, offset, days_back));
   const std::size_t date_size = kEpochDate.size();
-  if (text.size() == date_size && text[4] == '-') return time_on(text, "00:00", offset);
+  if (text.size() == date_size && text[4] == '-') return time_on(text, std::nullopt, offset, use);
   if (text.find_first_of("t ") == date_size)
-    return time_on(text.substr(0, date_size), text.substr(date_size + 1), offset);
-  return time_on(date_in_zone(now, offset, 0), text, offset);
+    return time_on(text.substr(0, date_size), std::string_view(text).substr(date_size + 1), offset,
+                   use);
+  return time_on(date_in_zone(now, offset, 0), text, offset, use);
 }
 
-std::optional<WallTime> parse_time(std::string_view text) {
+std::optional<WallTime> parse_time(std::string_view text, TimeUse use) {
   const auto now = std::chrono::system_clock::now().time_since_epoch();
-  return parse_time(text, {static_cast<std::uint64_t>(now / std::chrono::milliseconds(1))});
+  return parse_time(text, {static_cast<std::uint64_t>(now / std::chrono::milliseconds(1))}, use);
 }
 
 }  // namespace syncline

@@ -63,7 +63,7 @@ int run_events(const Context& context, ShowEvents show, const std::string& since
     const char* const last = since.data() + since.size();
     std::uint64_t cursor = 0;
     const auto [end, error] = std::from_chars(since.data(), last, cursor);
-    const auto time = parse_time(since);
+    const auto time = parse_time(since, TimeUse::start_of_period);
     if (!time && (error != std::errc{} || end != last))
       return usage_error(
           fmt::format("--since: {} is neither a cursor nor a time like {}", since, kTimeForms));

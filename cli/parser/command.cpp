@@ -118,12 +118,12 @@ Option Command::arguments(const char* name, std::vector<std::string>& values, co
   return {*parser_, *option->expected(kEndless, 2 * kEndless)->allow_extra_args(false)};
 }
 
-Option Command::time(const char* name, WallTime& value) {
-  const auto take = [name, &value](const std::string& text) {
+Option Command::time(const char* name, WallTime& value, TimeUse use) {
+  const auto take = [name, &value, use](const std::string& text) {
     if (is_period(text))
       throw CLI::ValidationError(
           name, text + " looks like a period; give one time, and write a zone as UTC or -0500");
-    const auto parsed = parse_time(text);
+    const auto parsed = parse_time(text, use);
     if (!parsed) throw CLI::ValidationError(name, text + " is not a time like " + kTimeForms);
     value = *parsed;
   };

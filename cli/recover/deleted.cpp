@@ -85,7 +85,7 @@ void add_deleted_command(Command above) {
   auto& request = command.values<DeletedRequest>();
   command.option("--folder", request.folder, kFolderHelp);
   command.option("PATTERN", request.pattern, kPatternHelp);
-  command.time("--since", request.since);
+  command.time("--since", request.since, TimeUse::start_of_period);
   command.runs(
       [&request](const Context& context) { return exit_status(show_deleted(context, request)); });
 }

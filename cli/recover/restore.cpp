@@ -43,8 +43,9 @@ void add_restore_command(Command above) {
   command.arguments("PATH", options.paths, "files, directories, or quoted patterns like '*.jpg'")
       .required();
   const Option at = command.time("--at", request.to);
-  const Option from = command.time("--deleted-from", options.deleted_from).excludes(at);
-  command.time("--deleted-until", request.until).needs(from);
+  const Option from =
+      command.time("--deleted-from", options.deleted_from, TimeUse::start_of_period).excludes(at);
+  command.time("--deleted-until", request.until, TimeUse::end_of_period).needs(from);
   command.option("--deleted-on", request.server, "restore only what this server has deleted")
       .value_name("SERVER")
       .needs(from);

@@ -57,13 +57,17 @@ Result<RewindReply> follow_rewind(const Context& context, RewindRequest request,
 }
 
 int show_rewind(const Context& context, const RewindRequest& request, const RewindReply& reply) {
-  std::string heading;
+  std::string heading, period;
   if (reply.dry_run && request.action == RewindRequest::Action::rewind)
     heading = target_text(reply.folder, reply.path) + ' ';
   if (!heading.empty() ||
       (reply.dry_run && request.action == RewindRequest::Action::restore && request.to.ms != 0))
     heading += "as it was at " + exact_local_time(request.to) + ":\n";
-  return tell(context, reply, heading + render_rewind(reply, request.all));
+  if (request.action == RewindRequest::Action::undelete && request.to.ms != 0)
+    period = fmt::format("searched: the deletions from {} until {}\n",
+                         exact_local_time({request.to.ms + 1}),
+                         request.until.ms == 0 ? "now" : exact_local_time(request.until));
+  return tell(context, reply, heading + render_rewind(reply, request.all) + period);
 }
 
 int report_refused(const RewindReply& reply) {

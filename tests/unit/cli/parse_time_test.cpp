@@ -33,6 +33,19 @@ TEST(ParseTime, AcceptsTheZonesThatLogsAndPeopleWrite) {
   EXPECT_EQ(parsed("2026-05-01 UTC"), "2026-05-01T00:00:00.000Z");
 }
 
+TEST(ParseTime, APeriodIncludesTheWholeUnitThatWasTyped) {
+  const auto end_of = [](const char* text) {
+    return iso8601(
+        *parse_time(text, *parse_iso8601("2026-05-04T12:00:00.000Z"), TimeUse::end_of_period));
+  };
+  EXPECT_EQ(end_of("yesterday UTC"), "2026-05-03T23:59:59.999Z");
+  EXPECT_EQ(end_of("10:42 UTC"), "2026-05-04T10:42:59.999Z");
+  EXPECT_EQ(end_of("10:42:07 UTC"), "2026-05-04T10:42:07.999Z");
+  EXPECT_EQ(end_of("2026-05-04T10:42:07.120Z"), "2026-05-04T10:42:07.120Z");
+  EXPECT_EQ(end_of("10m"), "2026-05-04T11:50:00.000Z");
+  EXPECT_EQ(parse_time("yesterday", TimeUse::start_of_period), parse_time("yesterday 0:00"));
+}
+
 TEST(ParseTime, ATimeWithAZoneIsOnThatZonesDate) {
   EXPECT_EQ(parsed("00:30 +1300"), "2026-05-04T11:30:00.000Z");
   EXPECT_EQ(parsed("yesterday 23:30 +1300"), "2026-05-04T10:30:00.000Z");
