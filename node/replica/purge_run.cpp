@@ -46,6 +46,7 @@ bool PurgeRun::catch_up(Now now) {
     if (now.mono_ms < entered_ms_ + kPurgeStallMs) return false;
     waits_.end();
   }
+  if (!is_confirmed_) planned_at_ = replica_.timestamp(now);
   enter(PurgePhase::selecting, now);
   return true;
 }
@@ -84,7 +85,7 @@ bool PurgeRun::give_orders(Now now) {
   host_.wake();
   for (std::size_t n = 0; n < kPurgeOrdersPerStep && orders_.size() < planned_.size(); ++n) {
     const auto& [path, written_before] = planned_[orders_.size()];
-    const auto ordered = replica_.purge_history(folder, path, now, written_before);
+    const auto ordered = replica_.purge_history(folder, path, now, written_before, planned_at_);
     if (!ordered) return end(ordered.error());
     orders_.push_back({folder, path, *ordered});
   }

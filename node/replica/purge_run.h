@@ -73,6 +73,7 @@ class PurgeRun {
   PurgeSelection selection_;
   WaitGroup waits_;
   bool is_confirmed_;
+  std::optional<Hlc> planned_at_;  // set if the plan is shown first, which then must stay true
   PurgePhase phase_ = PurgePhase::catching_up;
   std::uint64_t entered_ms_;  // when the phase began
   std::uint64_t page_ = 0;    // the running Replica::start_history(), or 0

@@ -34,7 +34,7 @@ PurgeSelection::PurgeSelection(const Index& index, PurgeTarget target)
 
 bool PurgeSelection::is_selected(const std::string& path) const {
   return is_at_or_below(path, target_.path) &&
-         (target_.pattern.empty() || pattern_.ignores(path, false));
+         (target_.pattern.empty() || purge_matches(pattern_, target_.pattern, path));
 }
 
 void PurgeSelection::select(const std::string& path) {
@@ -138,6 +138,9 @@ void PurgeSelection::take_other(const FoundVersion& version) {
   }
   if (found.renamed && !found.is_shared && found.arrivals.size() < kMaxTracedArrivals)
     found.arrivals.push_back({record.content, record.dot.actor, version.from_ms});
+  found.keeps_copy |= has_bytes && past_contents_.contains(record.content.hash);
+  found.keeps_earlier_contents |=
+      has_bytes && needs_bytes(record.content) && found.renamed && !found.is_shared;
   if (found.renamed || !has_bytes) return;
   if (past_contents_.contains(record.content.hash))
     found.relation = Relation::past_copy;
@@ -147,13 +150,13 @@ void PurgeSelection::take_other(const FoundVersion& version) {
 
 void PurgeSelection::close_candidate() {
   Candidate found = std::exchange(candidate_, {});
+  // An editor renames a file to make its backup, and writes it anew. That is still one file.
+  const bool is_in_use =
+      found.renamed && core::exists(index_.get(target_.folder, found.path).value_or(PathEntry{}));
   if (found.renamed) {
     for (const Arrival& arrival : found.arrivals) add_arrival(arrival);
     const bool fits = found.path.size() + kPurgeOrderBytes <= limits::value_bytes &&
                       (earlier_names_.size() < kMaxPaths || earlier_names_.contains(found.path));
-    // An editor renames a file to make its backup, and writes it anew. That is still one file.
-    const bool is_in_use =
-        core::exists(index_.get(target_.folder, found.path).value_or(PathEntry{}));
     // An order has no beginning, so it would erase the files that had the name before, too.
     if (found.is_shared)
       found.relation = Relation::shared_name;
@@ -162,8 +165,10 @@ void PurgeSelection::close_candidate() {
     else
       earlier_names_[found.path] = std::max(earlier_names_[found.path], found.renamed->next());
   }
-  if (found.relation && !current_copies_.contains(found.path))
-    add_related(*found.relation, found.path);
+  if (!found.relation || current_copies_.contains(found.path)) return;
+  add_related(*found.relation, found.path);
+  const bool is_left = found.keeps_copy || (found.keeps_earlier_contents && !is_in_use);
+  if (is_left && left_over_.size() < limits::history_listed) left_over_.insert(found.path);
 }
 
 void PurgeSelection::add_related(Relation relation, const std::string& path) {
@@ -180,6 +185,7 @@ void PurgeSelection::end_pass() {
   if (goes_on && passes_++ < kMaxTracingPasses) {
     step_ = Step::other_paths;
     related_.clear();
+    left_over_.clear();
     related_count_ = 0;
     return;
   }
@@ -191,6 +197,9 @@ void PurgeSelection::end_pass() {
 
 // What has related them is erased by now, so they count for as long as they have any contents.
 void PurgeSelection::add_named_before() {
+  for (const std::string& path : target_.left_before) {
+    if (still_kept_.contains(path) && !earlier_names_.contains(path)) left_over_.insert(path);
+  }
   std::set<std::string> paths = target_.named_before;
   for (const auto& [relation, path] : related_) paths.erase(path);
   for (const std::string& path : paths) {

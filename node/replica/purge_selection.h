@@ -12,14 +12,23 @@ namespace syncline {
 // What an administrator wants to purge.
 struct PurgeTarget {
   FolderId folder = 0;
-  std::string path{};     // "" for the whole folder
-  std::string pattern{};  // if not empty, selects only the matching paths at and below `path`
+  std::string path{};  // "" for the whole folder
+  std::string
+      pattern{};  // if not empty, selects only the paths at and below `path` that purge_matches()
   // False if a rename may be an attacker's, who wants the purge to erase the original, too.
   bool trusts_renames = true;
   // What an earlier purge of this target has found related; at most limits::history_listed.
   std::set<std::string> named_before{};
-  bool never_renamed = false;  // as in PurgeRequest
+  std::set<std::string> left_before{};  // those of them that it has left over
+  bool never_renamed = false;           // as in PurgeRequest
 };
+
+// True if a purge's pattern, which `rules` exclude, selects the file. Only a pattern that ends in a
+// slash takes whole directories.
+inline bool purge_matches(const IgnoreRules& rules, std::string_view pattern,
+                          std::string_view file) {
+  return pattern.ends_with('/') ? rules.ignores(file, false) : rules.excludes(file, false);
+}
 
 // Finds the paths that a purge must cover, in this node's index and all members' histories. It
 // works a page at a time, and does no I/O. `index` must outlive it.
@@ -57,6 +66,8 @@ class PurgeSelection {
   const std::map<std::string, Hlc>& earlier_names() const { return earlier_names_; }
   // The first limits::history_listed.
   const std::set<std::pair<Relation, std::string>>& related() const { return related_; }
+  // The related paths whose old versions have, for certain, some of the contents; as many at most.
+  const std::set<std::string>& left_over() const { return left_over_; }
   std::uint64_t related_count() const { return related_count_; }
   // The selected files that are not deleted. Ignored ones do not count: only the disks know that.
   std::uint64_t current() const { return current_; }
@@ -79,6 +90,8 @@ class PurgeSelection {
     std::vector<Arrival> arrivals{};
     std::optional<Relation> relation{};
     bool is_shared = false, was_deleted_beside = false;
+    // Whether a server keeps an old version with the same contents, and one from before the rename.
+    bool keeps_copy = false, keeps_earlier_contents = false;
     bool may_be_victim = false;  // an old file that was renamed, and then overwritten
   };
   bool is_selected(const std::string& path) const;
@@ -101,6 +114,7 @@ class PurgeSelection {
   std::set<std::string> paths_;
   std::map<std::string, Hlc> earlier_names_;
   std::set<std::pair<Relation, std::string>> related_;
+  std::set<std::string> left_over_;
   std::set<std::string> current_copies_;  // at most limits::history_listed
   std::set<std::string> still_kept_;      // of PurgeTarget::named_before, with a past version
   // The arrivals by their contents, and the size of the largest one at each moment.

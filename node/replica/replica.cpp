@@ -208,12 +208,14 @@ void Replica::take_history_lines(std::uint64_t id) {
 }
 
 Result<Hlc> Replica::purge_history(FolderId folder, const std::string& path, Now now,
-                                   std::optional<Hlc> written_before) {
+                                   std::optional<Hlc> written_before, std::optional<Hlc> planned) {
   core::FolderHistory* history = at(now).histories.find(folder);
   if (const core::ClockGuard& clock = core_->gossip.clock; clock.is_disputed())
     return fail(Error::Code::refused, clock.disagreement());
-  return history ? history->purges.order(path, written_before) : no_such_folder();
+  return history ? history->purges.order(path, written_before, planned) : no_such_folder();
 }
+
+Hlc Replica::timestamp(Now now) { return at(now).ledger.clock.tick(); }
 
 Remainder Replica::purge_remainder(const ErasureQuery& purge) const {
   const core::FolderHistory* history = core_->histories.find(purge.folder);

@@ -146,9 +146,13 @@ class Replica {
   void take_history_lines(std::uint64_t id);
   // Erases the past versions and conflicts at and below `path` ("": everywhere) on all members,
   // except on archives other than this node. With `written_before`, it spares the later versions.
-  // Returns the time of the order.
+  // With `planned`, a timestamp(), it spares what was still current then. Returns the time of the
+  // order.
   Result<Hlc> purge_history(FolderId folder, const std::string& path, Now now,
-                            std::optional<Hlc> written_before = {});
+                            std::optional<Hlc> written_before = {},
+                            std::optional<Hlc> planned = {});
+  // Returns a time that is later than that of every version which this node has.
+  Hlc timestamp(Now now);
   // Returns what this node may still have of the contents that the purge of that time covers.
   // Recovery copies and retired files are unknown to the replica, so the caller must look for them.
   Remainder purge_remainder(const ErasureQuery& purge) const;

@@ -49,6 +49,46 @@ class Purge(e2e_case.ClusterTest):
         self.assertTrue(done.stdout.startswith(ERASED), done.stdout)
         return done.stdout
 
+    def assert_left_over(self, path, left):
+        """Returns what the command has printed."""
+        done = self.purge(path)
+        self.assert_refused(done, 1, f"remain in the history of {left}")
+        return done
+
+    def test_a_file_that_is_deleted_during_the_question_is_not_erased(self):
+        for target in ("d", "d/*", "d/current"):
+            self.write({"d/current": SECRET})
+            self.write({"d/current": target.encode()})
+            terminal = Terminal(self, self.one, "history", "purge", target)
+            self.assertIn("NOT erased: 1 current file", terminal.await_question())
+            self.delete("d/current")
+            self.assertEqual(0, terminal.answer("y").returncode)
+            self.assertEqual(set(), self.copies())
+            self.two.command("restore", "d/current")
+            self.assertEqual(target, (self.folder / "d/current").read_text())
+
+    def test_a_copy_under_a_later_name_fails_the_purge_until_its_advice_is_followed(self):
+        self.write({"passport.jpg": SECRET, "trash/other": b"other"})
+        self.rename("passport.jpg", "trash/1")
+        time.sleep(2.2)  # or the second name would pass for an earlier one, which is erased at once
+        self.delete("trash/1")
+        for _ in range(2):
+            done = self.assert_left_over("passport.jpg", "trash/1")
+        self.assert_erased(re.search("`syncline history purge (.*?)`", done.stderr)[1])
+        self.assert_erased("passport.jpg")
+        self.assertEqual(set(), self.copies())
+
+    def test_a_pattern_with_a_slash_counts_from_the_top_and_takes_no_directory(self):
+        (self.folder / "a/d").mkdir(parents=True)
+        (self.folder / "d/photos").mkdir(parents=True)
+        files = {name: name.encode() for name in ("d/photo", "a/d/photo", "d/photos/cat")}
+        self.write(files)
+        self.delete(*files)
+        self.assert_erased("d/photo*")
+        self.assertEqual({"a/d/photo", "d/photos/cat"}, self.past_paths())
+        self.assert_erased("d/photo*/")
+        self.assertEqual({"a/d/photo"}, self.past_paths())
+
     def test_a_file_that_is_restored_during_the_question_is_not_called_erased(self):
         self.write({"passport.jpg": SECRET})
         self.delete("passport.jpg")
@@ -175,7 +215,7 @@ class Purge(e2e_case.ClusterTest):
         self.write({"prices": b"new prices", "purged/alice.png": b"a default picture"})
         self.delete("bob.png")
         shutil.rmtree(self.folder / "purged")
-        self.assertIn("prices: was renamed", self.assert_erased("purged"))
+        self.assertIn("prices: was renamed", self.assert_left_over("purged", "bob.png").stdout)
         for contents in (b"the first prices", b"his photo", b"a draft"):
             self.assertTrue(self.copies(contents), contents)
 
@@ -186,7 +226,7 @@ class Purge(e2e_case.ClusterTest):
         (self.folder / "chunks").unlink()
         self.rename("upload.tmp", "passport.jpg")
         self.delete("passport.jpg")
-        said = self.assert_erased("passport.jpg")
+        said = self.assert_left_over("passport.jpg", "upload.tmp").stdout
         self.assertRegex(said, "upload.tmp: was renamed .* other files have had this name")
         self.assertIn("copy.jpg: exists, and has the same contents", said)
         self.assertRegex(said, "chunks: was deleted .* may be a part")
@@ -197,7 +237,7 @@ class Purge(e2e_case.ClusterTest):
         self.one.stop()
         self.one.start()
         self.farm.wait_linked(self.deadline(60))
-        said = self.assert_erased("passport.jpg")
+        said = self.assert_left_over("passport.jpg", "upload.tmp").stdout
         self.assertEqual(["copy.jpg", "upload.tmp"], re.findall(r"(?m)^  (.*?): ", said))
 
     def test_the_files_of_ransomware_do_not_take_the_originals_along(self):

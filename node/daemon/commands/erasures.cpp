@@ -3,11 +3,14 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <ranges>
+
 #include "node/daemon/monitoring/folder_copies.h"
 #include "node/replica/base/entries.h"
 #include "protocol/codec.h"
 #include "protocol/content_hash.h"
 #include "protocol/text/native_path.h"
+#include "protocol/text/plural.h"
 
 namespace syncline {
 namespace {
@@ -123,26 +126,48 @@ void add_purge_plan(const PurgeSelection& found, PurgeReply& reply) {
   reply.untraced = found.is_untraced();
 }
 
-std::string related_paths_key(const PurgeTarget& target) {
+std::string saved_paths_key(std::string_view list, const PurgeTarget& target) {
   const Hash128 hash = HashKey(Key32{}).hash(target.path + '\0' + target.pattern);
-  return fmt::format("related/{}/{}", target.folder, to_hex(hash));
+  return fmt::format("{}/{}/{}", list, target.folder, to_hex(hash));
 }
 
 // A purge erases what has shown that these paths are related, but is often run a second time.
 void save_related_paths(Index& index, const PurgeSelection& selection) {
-  const std::string key = related_paths_key(selection.target());
-  if (selection.related().empty()) return index.drop_meta(key);
-  Writer paths;
-  for (const auto& [relation, path] : selection.related()) paths.bytes(path);
-  index.put_meta(key, paths.data());
+  const auto save = [&](std::string_view list, const auto& paths) {
+    const std::string key = saved_paths_key(list, selection.target());
+    if (paths.empty()) return index.drop_meta(key);
+    Writer out;
+    for (const std::string& path : paths) out.bytes(path);
+    index.put_meta(key, out.data());
+  };
+  save("related", selection.related() | std::views::values);
+  save("left over", selection.left_over());
 }
 
-std::set<std::string> load_related_paths(const Index& index, const PurgeTarget& target) {
-  const Bytes saved = index.meta(related_paths_key(target)).value_or("");
+std::set<std::string> load_saved_paths(const Index& index, std::string_view list,
+                                       const PurgeTarget& target) {
+  const Bytes saved = index.meta(saved_paths_key(list, target)).value_or("");
   std::set<std::string> paths;
   for (Reader in(saved); in.ok() && in.left() > 0;) paths.emplace(in.bytes(limits::path_bytes));
   paths.erase("");
   return paths;
+}
+
+std::string left_over_text(const std::set<std::string>& paths, const std::string& root) {
+  return fmt::format(
+      "some of the contents remain in the history of {}{}; if that is the same file, run `syncline "
+      "history purge {}`, "
+      "and then this command again",
+      *paths.begin(), paths.size() > 1 ? " and " + counted(paths.size() - 1, "other path") : "",
+      shell_word(root + '/' + *paths.begin()));
+}
+
+// Like a path, a pattern with an inner slash counts from the top of the folder.
+std::string anchored_like_a_path(const std::string& pattern) {
+  const bool has_inner_slash =
+      std::string_view(pattern).substr(0, pattern.size() - 1).contains('/');
+  return has_inner_slash && !pattern.starts_with('/') && !pattern.starts_with("**") ? '/' + pattern
+                                                                                    : pattern;
 }
 
 // Makes `*` the only wildcard. Uploads are often named like "scan[1].jpg", and a purge of such a
@@ -208,10 +233,12 @@ Result<PurgeTarget> Erasures::target_of(const PurgeRequest& request) const {
   // that a purge of its files would erase the originals.
   const bool trusts_renames = !traits_of(members_.all().front()).archive &&
                               driver_.replica().history_summary(folder.id()).alarms.empty();
-  PurgeTarget purged{folder.id(), target.path, with_only_stars(target.pattern), trusts_renames};
+  PurgeTarget purged{folder.id(), target.path,
+                     with_only_stars(anchored_like_a_path(target.pattern)), trusts_renames};
   if (purged.pattern.size() > ErasureQuery::kMaxPatternBytes)
     return fail(Error::Code::invalid, "the pattern is too long");
-  purged.named_before = load_related_paths(driver_.index(), purged);
+  purged.named_before = load_saved_paths(driver_.index(), "related", purged);
+  purged.left_before = load_saved_paths(driver_.index(), "left over", purged);
   purged.never_renamed = request.never_renamed;
   return purged;
 }
@@ -331,8 +358,11 @@ void Erasures::add_result(const PurgeRun& run, PurgeReply& reply) const {
     if (gap.why == PurgeRun::Gap::Why::down) reply.absent.push_back(name);
   }
   reply.archives = members_.other_archives();
-  if (reply.archives.empty() && gaps.size() == reply.absent.size()) return;
+  const std::set<std::string>& left = run.selection().left_over();
+  if (reply.archives.empty() && left.empty() && gaps.size() == reply.absent.size()) return;
   if (!gaps.empty()) parts.push_back(unerased_text(gaps, places));
+  if (const LocalFolder* folder = folders_.find(run.selection().target().folder); !left.empty())
+    parts.push_back(left_over_text(left, folder ? folder->path() : reply.folder));
   if (!reply.archives.empty()) {
     const std::string& pattern = reply.pattern;
     std::string typed;  // without what with_only_stars() has added

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "node/replica/base/entries.h"
-#include "protocol/ignore.h"
+#include "node/replica/purge_selection.h"
 
 namespace syncline {
 
@@ -62,7 +62,7 @@ std::vector<std::string> find_unsynced_matches(FileSystem& fs, const IndexReader
       if (item.type == FileType::directory)
         directories.push_back(std::move(path));
       else if (item.type == FileType::file && found.size() < kMaxUnsyncedMatches &&
-               rules.ignores(path, false) && !is_synced(path))
+               purge_matches(rules, pattern, path) && !is_synced(path))
         found.push_back(std::move(path));
     }
   }

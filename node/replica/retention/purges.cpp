@@ -1,5 +1,7 @@
 #include "node/replica/retention/purges.h"
 
+#include "protocol/arrival.h"
+
 namespace syncline::core {
 
 // The prefix of the keys under which an archive saves its own purges in the index.
@@ -40,16 +42,21 @@ std::optional<Purges::Purge> Purges::read(const std::string& name) const {
 // A purge of a file covers the versions by when they were written, because a member that was down
 // may never learn when they were replaced. A purge of an existing directory cannot do that, because
 // it would also cover the files that are still current, and keep them out of the history later.
-Result<Hlc> Purges::order(const std::string& path, std::optional<Hlc> written_before) {
+// Nor can a purge of a path that has changed since its plan was shown.
+Result<Hlc> Purges::order(const std::string& path, std::optional<Hlc> written_before,
+                          std::optional<Hlc> planned) {
   const PathEntry entry = folder_.get(path.empty() ? kRootPath : path);
-  const Hlc now = folder_.ledger.clock.tick();
+  const Hlc now = planned.value_or(folder_.ledger.clock.tick());
   Purge purge = read(name_of(path)).value_or(Purge{});  // what it has covered stays covered
-  purge.is_directory = !written_before && (path.empty() || live_kind(entry) == Kind::directory);
-  if (written_before)
-    purge.written_before = std::max(purge.written_before, *written_before);
-  else if (!purge.is_directory)
-    purge.written_before = exists(entry) ? entry.live->hlc : now;
-  if (!written_before) purge.replaced_before_ms = now.ms() + 1;
+  const bool is_directory = path.empty() || live_kind(entry) == Kind::directory;
+  const bool has_changed =
+      planned && entry.live && arrival_ms(*entry.live, folder_.env.now.wall_ms) > now.ms();
+  purge.is_directory = is_directory && !written_before && !planned;
+  if (!written_before) {
+    purge.replaced_before_ms = std::max(purge.replaced_before_ms, now.ms() + 1);
+    if (!is_directory && !has_changed) written_before = exists(entry) ? entry.live->hlc : now;
+  }
+  purge.written_before = std::max(purge.written_before, written_before.value_or(Hlc{}));
   Writer out;
   out.bytes(path), out.u64(purge.written_before.value), out.varint(purge.replaced_before_ms);
   out.u8(purge.is_directory);

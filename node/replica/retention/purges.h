@@ -19,7 +19,8 @@ class Purges {
 
   // Orders a purge of `path` and everything below it; "" is the whole folder. See
   // Replica::purge_history().
-  Result<Hlc> order(const std::string& path, std::optional<Hlc> written_before);
+  Result<Hlc> order(const std::string& path, std::optional<Hlc> written_before,
+                    std::optional<Hlc> planned);
   // See Replica::purge_remainder().
   Remainder remainder(const std::string& path, Hlc ordered) const;
   // True if the version must not enter the history.
