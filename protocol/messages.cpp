@@ -16,6 +16,7 @@ constexpr std::uint64_t kLastSeenTag = 1;    // in the extensions of a PositionR
 constexpr std::uint64_t kSubtreeTag = 1;     // in those of a Settle
 constexpr std::uint64_t kUntilTag = 1;       // in those of a TreeQuery
 constexpr std::uint64_t kAttributesTag = 1;  // in those of a ChangesQuery
+constexpr std::uint64_t kServedTag = 1;      // in those of a Hello and an Announce
 constexpr std::uint64_t kWhatTag = 1;        // in those of a Settled
 
 void put_state(Writer& w, bool ready, const NodeRole& s) {
@@ -46,13 +47,23 @@ Reader get_extension(Reader& r, std::uint64_t tag) {
   return Reader(fields.varint() == tag ? fields.bytes(limits::extension_bytes) : BytesView{});
 }
 
+void put_served(Writer& w, const NodeRole& role) {
+  Writer field;
+  for (const FolderId folder : role.served) field.u32(folder);
+  if (!role.served.empty()) put_extension(w, kServedTag, field);
+}
+void get_served(Reader& r, NodeRole& role) {
+  for (Reader field = get_extension(r, kServedTag); field.left() >= sizeof(FolderId);)
+    role.served.push_back(field.u32());
+}
+
 // Each message has one pair of functions. Its type byte is its index in the variant plus one.
 
 void put(Writer& w, const Hello& m) {
   w.varint(m.version), w.bytes(m.name), w.u64(m.wall_ms), w.id(m.actor),
       put_state(w, m.ready, m.role), write(w, m.vector);
   w.varint(m.epoch), w.varint(m.oldest_version), write(w, m.gc_watermark);
-  write(w, m.snapshot), w.varint(m.snapshot_due_ms);
+  write(w, m.snapshot), w.varint(m.snapshot_due_ms), put_served(w, m.role);
 }
 void get(Reader& r, Hello& m) {
   m.version = static_cast<std::uint32_t>(r.count(UINT32_MAX));
@@ -66,16 +77,19 @@ void get(Reader& r, Hello& m) {
   m.gc_watermark = read_vector(r, limits::vector_entries);
   m.snapshot = read_vector(r, limits::vector_entries);
   m.snapshot_due_ms = r.varint();
+  get_served(r, m.role);
 }
 
 void put(Writer& w, const Announce& m) {
   w.id(m.actor), put_state(w, m.ready, m.role), write(w, m.vector), w.u8(m.behind);
+  put_served(w, m.role);
 }
 void get(Reader& r, Announce& m) {
   m.actor = r.id<ActorId>();
   get_state(r, m.ready, m.role);
   m.vector = read_vector(r, limits::vector_entries);
   m.behind = r.u8() != 0;
+  get_served(r, m.role);
 }
 
 void put(Writer& w, const VectorPage& m) {

@@ -29,6 +29,7 @@ struct NodeRole {
   bool takes_visitors = false;  // a web server asks it for barriers
   // It has several folders, and passes the health check of at least one.
   bool serves_a_folder = false;
+  std::vector<FolderId> served{};  // those folders, while it is not ready as a whole
   // True if a new node may take this copy for the whole truth.
   bool is_source() const { return fully_synced && !halted; }
   bool operator==(const NodeRole&) const = default;

@@ -12,7 +12,6 @@ namespace {
 struct WaitOptions {
   WaitRequest request;
   std::string nodes = "all";
-  bool strict = false;  // fail unless every member that should have the files has confirmed
 };
 
 std::string render_confirmed(const WaitReply& wait) {
@@ -33,7 +32,7 @@ int tell_waited(const Context& context, const WaitReply& reply, const WaitOption
   if (reply.done) {
     if (!context.json)
       print(options.request.path.empty() ? render_caught_up(reply) : render_confirmed(reply));
-    if (!options.strict || (reply.absent.empty() && reply.lacking.empty())) return kDone;
+    if (!options.request.strict || (reply.absent.empty() && reply.lacking.empty())) return kDone;
     auto names = reply.lacking;
     names.insert(names.end(), reply.absent.begin(), reply.absent.end());
     return failed({Error::Code::refused, fmt::format("not confirmed by {}; see: syncline status",
@@ -94,7 +93,7 @@ void add_wait_command(Command above) {
               "how many servers must have the file; `all` means all that are in service")
       .check(check_node_count, "all|majority|N")
       .shows_default();
-  command.flag("--strict", options.strict,
+  command.flag("--strict", options.request.strict,
                "exit with status 1 unless every server confirms, including those that are down");
   command.flag("--durable", request.durable,
                "also wait until the servers have flushed the file to disk");

@@ -4,6 +4,7 @@
 #include "cli/ask.h"
 #include "cli/commands.h"
 #include "cli/output.h"
+#include "cli/recover/losses.h"
 #include "cli/servers/members.h"
 
 namespace syncline {
@@ -36,19 +37,33 @@ int tell_evicted(const Context& context, const EvictReply& reply) {
   return kDone;
 }
 
+struct EvictOptions {
+  std::string node;
+  bool yes = false;
+};
+
+int run_evict(const Context& context, const EvictOptions& options) {
+  auto reply = ask(context.home, EvictRequest{options.node, !options.yes});
+  if (!reply && !options.yes && reply.error().code == Error::Code::busy) {
+    announce(context, printable(reply.error().message) + '\n');
+    reply = confirm("Remove it from the cluster for good?").and_then([&] {
+      return ask(context.home, EvictRequest{options.node});
+    });
+  }
+  return reply ? tell_evicted(context, *reply) : failed(reply.error());
+}
+
 }  // namespace
 
 void add_evict_command(Command above) {
   Command command =
       above.add("evict", "permanently remove another server from the cluster, even if it is down")
           .with_json();
-  auto& request = command.values<EvictRequest>();
-  command.option("NODE", request.node, "the other server's name, or the first digits of its ID")
+  auto& options = command.values<EvictOptions>();
+  command.option("NODE", options.node, "the other server's name, or the first digits of its ID")
       .required();
-  command.runs([&request](const Context& context) {
-    const auto reply = ask(context.home, request);
-    return reply ? tell_evicted(context, *reply) : failed(reply.error());
-  });
+  command.flag("--yes", options.yes, "do not ask for confirmation if that server is connected");
+  command.runs([&options](const Context& context) { return run_evict(context, options); });
 }
 
 }  // namespace syncline

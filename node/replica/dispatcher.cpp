@@ -106,7 +106,8 @@ void Replica::Dispatcher::dispatch(Peer& peer, Message& message) {
         if (gossip.on(peer, m)) on_greeted(peer);
       },
       [&](Announce& m) {
-        if (m.ready && !peer.ready) waits.ask_again(peer.node);
+        if ((m.ready && !peer.ready) || m.role.served != peer.role.served)
+          waits.ask_again(peer.node);
         const NodeRole before = peer.role;
         gossip.on(peer, m);
         other_visitors.on_announce(peer, before);

@@ -119,7 +119,8 @@ struct WaitRequest {
   WaitFor nodes;
   bool durable = false;
   std::uint64_t timeout_ms = 5000;  // at most limits::wait_timeout_ms
-  bool typed = false;  // `path` is from the command line, so it may begin with a folder's name
+  bool typed = false;   // `path` is from the command line, so it may begin with a folder's name
+  bool strict = false;  // also waits for the connected servers that are still catching up
   bool operator==(const WaitRequest&) const = default;
 };
 
@@ -190,7 +191,8 @@ struct EvictReply {
 // unknown member, and with Error::refused for this node or a former member.
 struct EvictRequest {
   using Reply = EvictReply;
-  std::string node;  // its name, or an unambiguous start of its id, of at least 4 digits
+  std::string node;           // its name, or an unambiguous start of its id, of at least 4 digits
+  bool only_if_down = false;  // fails with Error::busy, and changes nothing, if it is connected
   bool operator==(const EvictRequest&) const = default;
 };
 struct AddressReply {

@@ -380,7 +380,7 @@ void fields(Io& io, T& v) {
 }
 template <class Io, json::Is<EvictRequest> T>
 void fields(Io& io, T& v) {
-  io("node", v.node, limits::name_bytes);
+  io("node", v.node, limits::name_bytes), io("only_if_down", v.only_if_down);
 }
 template <class Io, json::Is<EvictReply::Admitted> T>
 void fields(Io& io, T& v) {
@@ -525,7 +525,7 @@ template <class Io, json::Is<WaitRequest> T>  // without "nodes", which is a wor
 void fields(Io& io, T& v) {
   io("folder", v.folder, limits::name_bytes), io("path", v.path, limits::control_path_bytes);
   io("durable", v.durable), io("timeout_ms", v.timeout_ms, limits::wait_timeout_ms);
-  io("typed", v.typed);
+  io("typed", v.typed), io("strict", v.strict);
 }
 
 }  // namespace syncline

@@ -57,7 +57,8 @@ class Absence(leaping_farm.LeapingFarmTest):
         os.utime(site / "2001.jpg", (1e9, 1e9))
         first.command("folder", "add", site)
 
-    def test_a_server_with_a_key_and_an_old_image_revives_no_file(self):
+    def prepare_old_image(self):
+        """Returns a new server with a key, whose image has a file that the cluster has deleted."""
         first = self.farm.nodes[0]
         self.write(first, "uploads/gone/deleted.jpg")
         self.wait_replicated()
@@ -76,7 +77,26 @@ class Absence(leaping_farm.LeapingFarmTest):
             os.utime(new.folder / path, (1e9, 1e9))
         new.use_key(key, [f"127.0.0.1:{first.port}"])
         new.variables["SYNCLINE_MORE_FOLDERS"] = str(new.folder.with_name("sessions"))
+        return new
 
+    def test_a_persistent_server_does_not_leave_with_withheld_files(self):
+        first, new = self.farm.nodes[0], self.prepare_old_image()
+        blog = new.folder.with_name("blog")
+        blog.mkdir()
+        (blog / "2001.jpg").write_text("old")
+        os.utime(blog / "2001.jpg", (1e9, 1e9))
+        new.variables["SYNCLINE_MORE_FOLDERS"] += f",{blog}"
+        new.variables["SYNCLINE_EPHEMERAL"] = "false"
+        new.start()
+        new.wait_ready(self.deadline(90))
+        self.say("nobody can have deleted a file in a folder that the cluster has never had")
+        first.command("folder", "add", first.folder.with_name("blog"), "--yes")
+        self.until((first.folder.with_name("blog") / "2001.jpg").exists, "the old file arrives")
+        for words in (["drain"], ["cluster", "leave", "--yes"]):
+            self.assert_refused(new.cli(*words), 1, "gone/deleted.jpg", "withheld")
+
+    def test_a_server_with_a_key_and_an_old_image_revives_no_file(self):
+        first, new = self.farm.nodes[0], self.prepare_old_image()
         self.say("it becomes ready, names the file, and hands over; then the same after a restart")
         for _ in range(2):
             new.start()

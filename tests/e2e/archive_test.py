@@ -88,7 +88,7 @@ class Archive(recovery_test.BadDay):
         )
         for node in (web1, web2):
             self.until(lambda: node.status()["folders"][0]["history"]["bytes"] == 0, "it is empty")
-        web1.command("cluster", "evict", "archive")
+        web1.command("cluster", "evict", "archive", "--yes")
         self.until(lambda: "out of the cluster" in archive.cli("status").stdout, "it is evicted")
         archive.stop()
         archive.start()

@@ -113,7 +113,7 @@ class BreakIn(e2e_case.ClusterTest):
         rewind = ("rewind", "uploads", "--to", then)
         self.assertEqual([], archive.json(*rewind, "--dry-run")["unverified_paths"])
         web.stop()
-        archive.command("cluster", "evict", web.name)
+        archive.command("cluster", "evict", web.name, "--yes")
         self.assert_doubts(archive.cli(*rewind, "--yes"), "deleted", "garbled", "outdated")
         self.assertEqual("1", (archive.folder / "known").read_text())
         self.assert_doubts(archive.cli("restore", "out*", "--at", then), "outdated")

@@ -121,7 +121,7 @@ class Ephemeral(e2e_case.ClusterTest):
         pod = self.add_pod(archive)
         (archive.folder / "file").write_text("x")
         self.until(lambda: pod.cli("wait", "file").returncode == 0, "it has a file")
-        archive.command("cluster", "evict", "pod")
+        archive.command("cluster", "evict", "pod", "--yes")
         self.until(lambda: "evicted" in pod.http("/readyz")[1], "it knows")
         self.assertEqual(1, pod.stop(self.deadline(60)))
         self.assertIn("not handed over", pod.log.read_text())
@@ -229,10 +229,12 @@ class Ephemeral(e2e_case.ClusterTest):
     def test_of_two_that_evict_each_other_one_serves(self):
         first, second = self.farm.form(2)
         second.stop()
-        first.command("cluster", "evict", second.name)
+        first.command("cluster", "evict", second.name, "--yes")
         first.stop()
         second.start()
-        self.until(lambda: second.cli("cluster", "evict", first.name).returncode == 0, "it evicts")
+        self.until(
+            lambda: second.cli("cluster", "evict", first.name, "--yes").returncode == 0, "it evicts"
+        )
         first.start()
         for node in (first, second):
             self.until(lambda: "evicted each other" in node.cli("status").stdout, "both say so")

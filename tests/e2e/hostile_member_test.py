@@ -40,10 +40,10 @@ class HostileMember(e2e_case.ClusterTest):
         self.invent(2000, "signed")
         self.until(lambda: members() == 1024, "the list is full")
         self.restart_and_sync("two")
-        listed = first.command("cluster", "evict", "web3").splitlines()[2:]
+        listed = first.command("cluster", "evict", "web3", "--yes").splitlines()[2:]
         self.assertEqual(1021, len(listed))
         ghost_id, ghost_name = listed[0].split()
-        evicted = first.json("cluster", "evict", ghost_id)
+        evicted = first.json("cluster", "evict", ghost_id, "--yes")
         self.assertEqual((ghost_name, []), (evicted["name"], evicted["admitted"]))
 
 

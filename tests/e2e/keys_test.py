@@ -112,7 +112,7 @@ class OneKey(KeyTest):
         pod, late = self.farm.new_node(), self.farm.new_node()
         self.start(pod, file, [founder])
         self.wait_together(founder, pod)
-        done = founder.cli("cluster", "evict", "web2")
+        done = founder.cli("cluster", "evict", "web2", "--yes")
         self.assertIn(old["id"], done.stderr)
         self.until(lambda: "evicted" in pod.status()["reason"], "it knows")
         pod.kill9()
@@ -172,7 +172,8 @@ class OneKey(KeyTest):
         self.wait_together(away, intruder)
         for node in (first, second):
             self.until(
-                lambda: intruder.cli("cluster", "evict", node.name).returncode == 0, "it evicts"
+                lambda: intruder.cli("cluster", "evict", node.name, "--yes").returncode == 0,
+                "it evicts",
             )
         self.until(lambda: away.command("members").count("evicted") == 2, "it believes that")
         away.stop()  # in a real split, the other two keep their link
@@ -190,7 +191,7 @@ class OneKey(KeyTest):
 
         self.say("the way back")
         away.stop()
-        first.command("cluster", "evict", away.name)
+        first.command("cluster", "evict", away.name, "--yes")
         shutil.rmtree(away.home)
         shutil.rmtree(away.folder / ".syncline")
         away.join(first.invite())

@@ -98,7 +98,7 @@ class Membership(e2e_case.ClusterTest):
         third.command("drain")  # as the manual advises
         warning = "The load balancer must send no more requests to "
         self.assertIn(warning + "this server", third.cli("cluster", "leave").stderr)
-        self.assertIn(warning + "web2", first.cli("cluster", "evict", "web2").stderr)
+        self.assertIn(warning + "web2", first.cli("cluster", "evict", "web2", "--yes").stderr)
 
     def test_the_manuals_command_lists_what_only_the_old_folder_has(self):
         first, _, third = self.farm.nodes
@@ -126,8 +126,13 @@ class Membership(e2e_case.ClusterTest):
         first, second, third = self.farm.nodes
         self.assert_refused(first.cli("cluster", "evict", "web9"), 1, "web9", "cluster members")
         self.assert_refused(first.cli("cluster", "evict", "web1"), 1, "leave")
-        self.assertEqual("web3", first.json("cluster", "evict", "web3")["name"])
-        self.assert_refused(first.cli("cluster", "evict", "web3"), 1, "no longer in the cluster")
+        self.assert_refused(
+            first.cli("cluster", "evict", "web3"), 1, "nothing was changed", "--yes"
+        )
+        self.assertEqual("web3", first.json("cluster", "evict", "web3", "--yes")["name"])
+        self.assert_refused(
+            first.cli("cluster", "evict", "web3", "--yes"), 1, "no longer in the cluster"
+        )
         self.wait_members(second, {"web1": "joined", "web2": "joined", "web3": "evicted"})
         self.wait_out(third, "evicted")
         self.assert_calls_nobody_down(third)
@@ -160,7 +165,7 @@ class Membership(e2e_case.ClusterTest):
         identity = next(
             m["id"] for m in first.json("cluster", "members")["members"] if m["name"] == "web3"
         )
-        first.command("cluster", "evict", identity[:12])
+        first.command("cluster", "evict", identity[:12], "--yes")
         first.wait_ready(self.deadline(20))
         self.say("one of two is enough")
         third.start()  # knows nothing of it

@@ -6,6 +6,7 @@ import os
 import re
 import shlex
 import shutil
+import signal
 
 import e2e_case
 from farm.cluster import give_to_site
@@ -223,6 +224,16 @@ class HealthChecks(Sites):
             for _ in range(20):
                 self.assertEqual(200, self.check("/readyz?folder=uploads"), words)
 
+    def test_a_wait_covers_a_server_that_serves_only_some_folders(self):
+        self.two.command("folder", "pause", "forum")
+        self.expect(200, "/readyz?folder=uploads")
+        self.upload("forum", "post")  # returns when the load balancer has noticed the pause
+        self.two.process.send_signal(signal.SIGSTOP)
+        self.addCleanup(self.two.process.send_signal, signal.SIGCONT)
+        (self.one.folder / "photo").write_text("photo")
+        done = self.one.cli("wait", self.one.folder / "photo", "--timeout", "400ms")
+        self.assertIn("not confirmed by web2", done.stderr)
+
     def test_a_retired_folder_does_not_fail_the_check_of_its_site(self):
         self.two.command("folder", "remove", "forum")
         self.assertEqual(404, self.two.http("/readyz?folder=uploads,forum")[0])
@@ -242,7 +253,7 @@ class HealthChecks(Sites):
         self.two.cli("resume")
         self.expect(200, "/readyz?folder=uploads")
         self.expect(503, "/readyz?folder=forum")
-        self.one.command("cluster", "evict", "web2")
+        self.one.command("cluster", "evict", "web2", "--yes")
         self.expect(503, "/readyz?folder=uploads", "/healthz?folder=uploads")
 
 

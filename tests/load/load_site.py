@@ -251,7 +251,7 @@ class KillEmpty(Kill):
 
     def end(self):
         node = self.server.node
-        self.site.servers[0].node.command("cluster", "evict", node.name)
+        self.site.servers[0].node.command("cluster", "evict", node.name, "--yes")
         shutil.rmtree(node.home)
         shutil.rmtree(node.folder)
         node.folder.mkdir()

@@ -452,7 +452,7 @@ class Month:
         lost.power_off()
         lost.disk.image.unlink()
         time.sleep(self.day_s / 4)
-        self.farm.nodes[0].command("cluster", "evict", lost.name)
+        self.farm.nodes[0].command("cluster", "evict", lost.name, "--yes")
         new = self.farm.new_server()
         self.farm.join(new)
         if self.has_shop:

@@ -52,6 +52,14 @@ void MemberDriver::save(const std::string& name, std::string text) {
 void MemberDriver::evict(const EvictRequest& request, ControlAnswer answer) {
   const auto reply = plan_eviction(request.node, WallTime{current_time().wall_ms});
   if (!reply) return answer(std::unexpected(reply.error()));
+  const auto is_connected = [&](const PeerView& peer) {
+    return peer.node == reply->id && peer.linked;
+  };
+  if (request.only_if_down && std::ranges::any_of(driver_.replica().peers(), is_connected))
+    return answer(fail(
+        Error::Code::busy,
+        reply->name +
+            " is running and connected, and could come back only with a new copy of all files"));
   handle(Evict{reply->id});
   driver_.defer([this, reply = *reply, answer] {
     if (const std::string& why = driver_.problem(); !why.empty())

@@ -60,6 +60,13 @@ std::vector<std::string> unpublished_in(const LocalFolder& folder, const Replica
     else if (promise != Promise::drain)
       add(path, "only root may enter it; see `syncline status`");
   }
+  // A wait checks these by itself. Those of an ephemeral server are a part of its machine image.
+  if (promise != Promise::wait && !driver.replica().role().ephemeral) {
+    for (const ProblemView& problem : driver.replica().problems()) {
+      if (problem.kind == ProblemKind::old_file && problem.folder == folder.id())
+        add(problem.path, "old files are withheld since this server joined");
+    }
+  }
   if (promise == Promise::drain) return found;
   for (const std::string& path : runner.elsewhere()) add(path, "on another file system");
   if (promise == Promise::wait) return found;

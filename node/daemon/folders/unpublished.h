@@ -7,7 +7,7 @@ namespace syncline {
 
 // What a caller promises about the files of this server. Each promise includes the ones above it.
 enum class Promise : std::uint8_t {
-  drain,     // the disk stays: only paths that cannot be read or synced count
+  drain,     // the disk stays: only paths that cannot be read or synced, or are withheld, count
   wait,      // also mounts, and root's private directories
   leave,     // also open files
   hand_over  // also paused folders, and the changes in a receive-only folder

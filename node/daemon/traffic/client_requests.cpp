@@ -67,6 +67,7 @@ void ClientRequests::wait(const WaitRequest& request, ControlAnswer answer) {
   goal.covers_old_files = true;
   goal.whole_folder = place->second.empty() && !request.path.empty();
   goal.durable = request.durable;
+  goal.is_strict = request.strict;
   goal.count = request.nodes.count;
   goal.who = request.nodes.what == WaitFor::What::all        ? WaitGoal::Who::all
              : request.nodes.what == WaitFor::What::majority ? WaitGoal::Who::majority

@@ -128,6 +128,7 @@ struct WaitGoal {
   bool versions_only = false;
   // Fails for a directory with files that this server withholds since it joined; see OldFiles.
   bool covers_old_files = false;
+  bool is_strict = false;  // `all` also includes the connected members that are catching up
   // The members that are not meant to sync the folder. They are neither waited for nor listed.
   std::vector<NodeId> declined{};
 };

@@ -68,9 +68,12 @@ void Health::tick(DrainView::Phase drain) {
   tell_lag();
   if (caught_up && !ready_) confirm();
   judge_folders(drain, was_ready);
-  const auto is_served = [](const auto& each) { return each.second.verdict.first == State::ready; };
-  gossip_.announcer.role.serves_a_folder =
-      trees_.size() > 1 && (ready_ || std::ranges::any_of(folders_, is_served));
+  NodeRole& role = gossip_.announcer.role;
+  role.served.clear();
+  for (const auto& [id, health] : folders_) {
+    if (health.verdict.first == State::ready) role.served.push_back(id);
+  }
+  role.serves_a_folder = trees_.size() > 1 && (ready_ || !role.served.empty());
   tell_role();
   if (ready_ != was_ready)
     env_.info(ready_ ? "this server is ready" : "this server is not ready: " + readiness_.reason);

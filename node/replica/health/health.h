@@ -25,8 +25,8 @@ namespace syncline::core {
 // alone.
 //
 // While the node is not ready, each folder is also judged as if it were the only one, so that one
-// site's folder does not take another site out of service. The peers hear only whether some folder
-// is served, so their stop waits for this node, but their `syncline wait` leaves it out meanwhile.
+// site's folder does not take another site out of service. The peers hear which folders are
+// served, so that their stop and their `syncline wait` for such a folder include this node.
 class Health {
  public:
   Health(Env& env, const MemberIds& members, Gossip& gossip, Trees& trees);

@@ -1,5 +1,7 @@
 #include "node/replica/observer/old_files.h"
 
+#include <ranges>
+
 #include "node/replica/base/first_sync.h"
 #include "protocol/access_rule.h"
 #include "protocol/rule.h"
@@ -31,7 +33,19 @@ OldFiles::OldFiles(FolderScope& folder, const NodeRole& role) : folder_(folder),
 // The first server of a cluster is fully synced before it reads its files: see FirstContact.
 bool OldFiles::is_reading_image() const {
   return has_joined_by_key_ && !role_.fully_synced && !folder_.scanned &&
-         folder_.was_never_scanned();
+         folder_.was_never_scanned() && is_known_to_cluster_;
+}
+
+// Call before this node has published a file. A root's version is never collected, so another
+// server's shows that the cluster has had the folder, even if all its files are forgotten.
+static bool has_version_of_others(const FolderScope& folder) {
+  constexpr std::size_t kEntriesSearched = 8;
+  const auto is_foreign = [&](const PathEntry& entry) {
+    return entry.live && !folder.ledger.members.is_own(entry.live->dot);
+  };
+  const auto page = folder.index.below(folder.id, "", "", kEntriesSearched);
+  return is_foreign(folder.peek(kRootPath)) || page.size() == kEntriesSearched ||
+         std::ranges::any_of(page | std::views::values, is_foreign);
 }
 
 bool OldFiles::is_withheld(const std::string& path) const {
@@ -53,6 +67,8 @@ void OldFiles::begin_sweep() {
 }
 
 bool OldFiles::withholds(const Observation& seen) {
+  if (folder_.is_syncing() && is_reading_image() && !std::exchange(has_checked_cluster_, true))
+    is_known_to_cluster_ = has_version_of_others(folder_);
   if (!RULE(old_file_is_withheld, since_ms_ > 0 || is_reading_image())) return false;
   const std::string& path = seen.path;
   const Content& found = seen.disk.content;

@@ -47,6 +47,8 @@ class OldFiles {
   FolderScope& folder_;
   const NodeRole& role_;
   bool has_joined_by_key_ = false;
+  // Nobody can have deleted files in a folder that the cluster has never had.
+  bool is_known_to_cluster_ = true, has_checked_cluster_ = false;
   std::uint64_t since_ms_ = 0;  // the wall clock when the first path was withheld, or 0
   bool is_publishing_ = false;
   std::vector<std::string> listed_;  // one more than append_to() names, if there are so many

@@ -138,9 +138,8 @@ std::string Gossip::actor_limit_warning() const {
 void Gossip::on(Peer& peer, Announce& announce) {
   announce.vector.merge(std::exchange(peer.pages, {})[VectorPage::Of::vector]);
   ++peer.announces;
-  peers.set_ready(peer, announce.ready);
+  peers.set_state(peer, announce.ready, announce.role);
   peer.behind = announce.behind;
-  peer.role = announce.role;
   peer.actor = announce.actor;
   receiver.learn(peer, announce.vector);
   sender.on_acknowledged(peer);

@@ -1,5 +1,7 @@
 #include "node/replica/peers/peers.h"
 
+#include "protocol/rule.h"
+
 namespace syncline::core {
 
 Peer* Peers::find(const NodeId& node) {
@@ -29,8 +31,11 @@ bool Peers::all_members_linked() const {
   });
 }
 
-bool Peers::may_have_readers(const NodeId& node) const {
-  if (const Peer* peer = greeted(node); peer && peer->ready) return true;
+bool Peers::may_have_readers(const NodeId& node, FolderId folder) const {
+  const Peer* peer = greeted(node);
+  if (peer && (peer->ready ||
+               RULE(wait_covers_served_folder, std::ranges::contains(peer->role.served, folder))))
+    return true;
   const auto until = readers_until_ms_.find(node);
   return until != readers_until_ms_.end() && env_.now.mono_ms < until->second;
 }
@@ -52,15 +57,20 @@ void Peers::remove(const NodeId& node) {
   // case the connection is just being replaced by a new one.
   constexpr std::uint64_t kRelinkMs = 200;
   std::erase_if(readers_until_ms_, [&](const auto& r) { return r.second <= env_.now.mono_ms; });
-  if (may_have_readers(node)) readers_until_ms_[node] = env_.now.mono_ms + kRelinkMs;
+  const Peer* peer = greeted(node);
+  if (readers_until_ms_.contains(node) || (peer && (peer->ready || !peer->role.served.empty())))
+    readers_until_ms_[node] = env_.now.mono_ms + kRelinkMs;
   links_.erase(node);
 }
 
 void Peers::mark_greeted(Peer& peer) { peer.greeted = true; }
 
-void Peers::set_ready(Peer& peer, bool ready) {
-  if (peer.ready && !ready) readers_until_ms_[peer.node] = env_.now.mono_ms + to_ms(kBalancerDelay);
+void Peers::set_state(Peer& peer, bool ready, const NodeRole& role) {
+  const bool serves_less = peer.ready || !std::ranges::includes(role.served, peer.role.served);
+  if (serves_less && !ready)
+    readers_until_ms_[peer.node] = env_.now.mono_ms + to_ms(kBalancerDelay);
   peer.ready = ready;
+  peer.role = role;
 }
 
 }  // namespace syncline::core

@@ -143,15 +143,16 @@ class Peers {
   bool any_member_linked() const;
   bool all_members_linked() const;
 
-  // True if load balancers may send users to the member: it is ready, or was a moment ago.
-  bool may_have_readers(const NodeId& node) const;
+  // True if load balancers may send users to the member for the folder: it passes the health check,
+  // or did a moment ago.
+  bool may_have_readers(const NodeId& node, FolderId folder) const;
   // Returns when may_have_readers() next changes by time alone.
   std::uint64_t next_readers_change_ms() const;
 
   Peer& add(const NodeId& node);
   void remove(const NodeId& node);
   void mark_greeted(Peer& peer);
-  void set_ready(Peer& peer, bool ready);
+  void set_state(Peer& peer, bool ready, const NodeRole& role);
 
  private:
   const Env& env_;

@@ -1,5 +1,7 @@
 #include "node/replica/queries/waits.h"
 
+#include "protocol/rule.h"
+
 namespace syncline::core {
 
 // When enough members have confirmed the version, the wait gives the remaining peers until this
@@ -61,11 +63,29 @@ Result<std::uint64_t> Waits::start(const PathKey& key, const WaitGoal& goal) {
   const std::uint64_t id = ++last_id_;
   Wait& wait = waits_[id];
   wait = {id, Probe{0, key.folder, key.path, {}, {}, goal.durable, goal.passive}, goal};
-  wait.started_ms = env_.now.mono_ms;
-  if (goal.catches_up)
-    wait.catch_up = std::make_unique<CatchUp>(env_, gossip_, trees_, key, goal.versions_only);
   advance(wait);
   return id;
+}
+
+// A new server can confirm nothing until it is fully synced.
+bool Waits::is_filling(const NodeId& member) const {
+  const Peer* peer = gossip_.peers.greeted(member);
+  return peer && !peer->role.fully_synced && gossip_.announcer.role.fully_synced;
+}
+
+// Returns false while a strict wait lets a new server fill first.
+bool Waits::begin(Wait& wait) {
+  if (RULE(strict_wait_lets_new_server_fill,
+           wait.goal.is_strict &&
+               std::ranges::any_of(everybody(wait), std::bind_front(&Waits::is_filling, this))))
+    return false;
+  wait.has_begun = true;
+  wait.started_ms = env_.now.mono_ms;
+  if (wait.goal.catches_up)
+    wait.catch_up = std::make_unique<CatchUp>(env_, gossip_, trees_,
+                                              PathKey{wait.probe.folder, wait.probe.path},
+                                              wait.goal.versions_only);
+  return true;
 }
 
 // True if the disk lacks versions that a wait without a path does not wait for, so that one bad
@@ -135,7 +155,7 @@ void Waits::advance_catch_up(Wait& wait, const Tree& tree) {
   const std::unique_ptr<CatchUp> catch_up = std::move(wait.catch_up);
   const PathEntry& entry = tree.folder().peek(wait.probe.path);
   if (!wait.subtree && shows_version(entry) && entry.disk->dot == wait.probe.dot) return;
-  wait = {wait.id, wait.probe, wait.goal};
+  wait = {.id = wait.id, .probe = wait.probe, .goal = wait.goal, .has_begun = true};
   wait.probe.dot = {};
   if (!is_for_subtree(tree, wait.probe.path, wait.goal)) return;
   std::set<NodeId>& heard = wait.subtree.emplace(Subtree{}).heard.emplace();
@@ -145,7 +165,7 @@ void Waits::advance_catch_up(Wait& wait, const Tree& tree) {
 }
 
 void Waits::advance(Wait& wait) {
-  if (wait.over) return;
+  if (wait.over || (!wait.has_begun && !begin(wait))) return;
   Probe& probe = wait.probe;
   if (probe.path.empty() && !wait.goal.whole_folder) return advance_without_path(wait);
   Tree* tree = find_tree(trees_, probe.folder);
@@ -191,7 +211,9 @@ void Waits::count(Wait& wait) {
   // that a wait for their directory is about.
   const auto is_in_service = [&](const NodeId& member) {
     const Peer* peer = peers.greeted(member);
-    return peers.may_have_readers(member) ||
+    const bool is_catching_up = peer && !(peer->role.halted && peer->role.fully_synced);
+    return peers.may_have_readers(member, wait.probe.folder) ||
+           (wait.goal.is_strict && is_catching_up) ||
            (wait.subtree && peer && peer->role.is_source() && !peer->role.archive);
   };
   wait.absent.clear();
@@ -306,6 +328,7 @@ WaitView Waits::view(std::uint64_t id) const {
   view.refusal = wait.refusal;
   for (const NodeId& member : everybody(wait)) {
     if (wait.probe.path.empty() && !wait.subtree && members_.is_archive(member)) continue;
+    if (!wait.has_begun && !is_filling(member)) continue;
     const bool is_awaited = !wait.over && wait.catch_up && wait.catch_up->awaits(member);
     if (!is_awaited && wait.have.contains(member))
       view.have.push_back(member);

@@ -64,7 +64,7 @@ class Waits {
     std::map<NodeId, Request> requests{};
     std::uint64_t started_ms = 0;
     std::unique_ptr<CatchUp> catch_up{};  // null once this disk has caught up
-    bool over = false, done = false, is_missing = false;
+    bool has_begun = false, over = false, done = false, is_missing = false;
     std::optional<Subtree> subtree{};
     std::string refusal{};
     bool has_begun_asking() const {
@@ -77,6 +77,8 @@ class Waits {
   std::set<NodeId> everybody(const Wait& wait) const;
   bool needs_second_copy() const;
   Status check_start(const PathKey& key, const WaitGoal& goal) const;
+  bool is_filling(const NodeId& member) const;
+  bool begin(Wait& wait);
   void advance(Wait& wait);
   void advance_without_path(Wait& wait);
   void advance_catch_up(Wait& wait, const Tree& tree);

@@ -382,6 +382,20 @@ TEST_F(JoiningTest, AnOldAccessRuleIsPublished) {
   EXPECT_FALSE(is_published("d/old"));
 }
 
+TEST_F(JoiningTest, AStrictWaitLetsANewServerFill) {
+  replace_member(false);
+  farm_.link_all();
+  settle();
+  Replica& first = *farm_.machines[0].replica;
+  const WaitGoal goal{.catches_up = true, .whole_folder = true, .is_strict = true};
+  const std::uint64_t wait = first.start_wait(1, "", goal, farm_.now()).value();
+  settle();
+  EXPECT_FALSE(first.wait_state(wait).over);
+  farm_.feed(1, ScanFinished{1});
+  settle();
+  EXPECT_THAT(first.wait_state(wait).have, SizeIs(2));
+}
+
 TEST_F(JoiningTest, AYoungClusterTakesOldFiles) {
   join_with({"old"});
   EXPECT_TRUE(is_published("old"));
