@@ -8,8 +8,12 @@
 // found it, and the history goes by that. See PROTOCOL.md, "Arrival". Thread-safe.
 namespace syncline {
 
-// Returns when a scan found the version, in ms since 1970. Nullopt for any other version.
+// Returns when a scan found the version, or a restore wrote it, which dates its versions by its
+// plan. In ms since 1970. Nullopt for any other version.
 std::optional<std::uint64_t> found_ms(const Record& record);
+inline bool was_found_by_scan(const Record& record) {
+  return record.cause != Cause::restore && found_ms(record);
+}
 // Sets or removes that time. Call it before the record is signed.
 void set_found_ms(Record& record, std::optional<std::uint64_t> ms);
 

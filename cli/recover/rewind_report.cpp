@@ -8,6 +8,7 @@
 
 #include "cli/table.h"
 #include "protocol/text/local_time.h"
+#include "protocol/text/plural.h"
 
 namespace syncline {
 namespace {
@@ -84,16 +85,18 @@ std::string render_rewind(const RewindReply& r, bool lists_all) {
   if (r.directories > 0)
     out += fmt::format("; {} director{}", human_count(r.directories),
                        r.directories == 1 ? "y" : "ies");
-  out += '\n' + some_paths(surprises_first(r), r.changed_files(),
-                           std::clamp(r.surprises.size(), Plan::kFewLines, kMostSurprises));
+  if (r.later > 0) out += "; " + counted(r.later, "single change") + " left alone";
+  const std::size_t first_lines =
+      std::clamp(r.surprises.size(), Plan::kFewLines, r.runnable + kMostSurprises);
+  out += '\n' + some_paths(surprises_first(r), r.changed_files(), first_lines);
   if (r.kept > 0)
     out += fmt::format("newer files that stay: {} (see `{} --remove-new`)\n", human_count(r.kept),
                        r.server.empty() ? "rewind" : "reject");
   if (!r.kept_paths.empty()) out += some_paths(r.kept_paths, r.kept);
   if (r.later > 0)
-    out += fmt::format(
-        "changed after the mass change had ended: {} (see `restore PATH --at {}`)\n{}",
-        human_count(r.later), exact_local_time(r.since), some_paths(r.later_paths, r.later));
+    out += fmt::format("not part of the mass change: {} (see `restore PATH --at {}`)\n{}",
+                       human_count(r.later), exact_local_time(r.since),
+                       some_paths(r.later_paths, r.later));
   if (r.spared > 0)
     out += fmt::format("skipped, and possibly still damaged: {} (see `restore PATH --at {}`)\n{}",
                        human_count(r.spared), exact_local_time(r.since),

@@ -125,8 +125,9 @@ struct RewindReply {
   std::vector<NamedPath> paths{};
   std::vector<Line> refused{};
   std::vector<Line> surprises{};   // the changes to show first; they may be in `changes`, too
+  std::uint64_t runnable = 0;      // so many of them have all files that a web server may run
   std::vector<Line> kept_paths{};  // of a reject, and with `remove_new`
-  // Only of a reject: the files that it leaves as they were changed after the mass change.
+  // Only of a reject: the files that it leaves as their changes are not of the mass change.
   std::uint64_t later = 0;
   std::vector<Line> later_paths{};
   // Until `done`: "waiting", "planning", "writing" or "verifying", and the versions read so far.

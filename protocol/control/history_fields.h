@@ -92,7 +92,7 @@ void fields(Io& io, T& v) {
   io("paths", v.paths, RewindRequest::kMaxPaths);
   io("refused", v.refused, RewindRequest::kMaxPaths);
   io("surprises", v.surprises, limits::history_listed);
-  io("kept_paths", v.kept_paths, limits::history_listed);
+  io("runnable", v.runnable), io("kept_paths", v.kept_paths, limits::history_listed);
   io("later", v.later), io("later_paths", v.later_paths, limits::history_listed);
   io("phase", v.phase), io("examined", v.examined);
 }

@@ -91,6 +91,26 @@ class Verdicts(PlanTest):
             self.assertEqual((True, []), (verdict["complete"], verdict["servers"]))
         self.assert_disks({"a": "good", "b": "b", "d/c": "c"})
 
+    def test_a_directory_that_was_deleted_with_a_stall_comes_back_whole(self):
+        photos = {f"d/{path}": text for path, text in PHOTOS.items()}
+        self.write(self.one, {**photos, "d/shell.php": "shell"})
+        self.remove(self.one, *list(photos)[:20])
+        time.sleep(PAUSE_S)
+        self.remove(self.one, "d/shell.php")
+        time.sleep(PAUSE_S)
+        shutil.rmtree(self.one.folder / "d")
+        self.wait_equal()
+        self.assertIn("not restored: 1 file", self.two.command("restore", "d"))
+        self.assert_disks(photos)
+
+    def test_a_name_is_looked_up_although_it_looks_like_a_pattern(self):
+        self.write(self.one, {"d/scan[1].jpg": "scan", "d/e/a": "a", "d/e/ba": "another"})
+        self.remove(self.one, "d/scan[1].jpg", "d/e/a", "d/e/ba")
+        found = self.two.json("deleted", "scan[1].jpg")
+        self.assertEqual(["d/scan[1].jpg"], [each["path"] for each in found])
+        self.two.command("restore", "scan[1].jpg", "e/a", "--yes")
+        self.assert_disks({"d/scan[1].jpg": "scan", "d/e/a": "a"})
+
     def test_a_file_behind_a_newer_rule_is_gone_when_a_rewind_is_done(self):
         good = {".synclineignore": "/cache/\n", "a": "a"}
         self.write(self.one, good)
@@ -161,6 +181,15 @@ class SeveralFolders(PlanTest):
         listed = re.findall(r"^  (.*): back", said, re.M)
         self.assertEqual([f"media/{path.name}" for path in self.files], listed)
 
+    def test_a_pattern_asks_before_it_reverts_files_in_every_folder(self):
+        then = mark()
+        self.files[0].write_text("new")
+        self.settle()
+        self.assert_refused(self.two.cli("restore", "*.jpg", "--at", then), 1, "--yes")
+        self.assertEqual("new", self.files[0].read_text())
+        self.two.command("restore", "*.jpg", "--at", then, "--folder", "media")
+        self.assertEqual("shell.jpg", self.files[0].read_text())
+
     def test_a_failure_and_the_advice_name_their_own_folder(self):
         for path in self.files[:2]:
             path.unlink()
@@ -200,6 +229,19 @@ class Alarms(PlanTest):
         self.write(self.one, {"upload": "honest"})
         self.two.command(*re.search(r"run: syncline (.*)\n\Z", done)[1].split(), "--yes")
         self.assert_disks({**PHOTOS, "z.css": "edit", "upload": "honest"})
+
+    def test_a_later_burst_is_undone_but_nothing_between(self):
+        cache = {f"cache/{n}": str(n) for n in range(10)}
+        self.write(self.one, cache)
+        self.attack()
+        self.write(self.one, {"cache/0": "edit"})
+        time.sleep(PAUSE_S)
+        self.remove(self.one, *cache)
+        done = self.two.command("reject", "--yes")
+        self.assertRegex(done, "done: 40 files restored.*; 2 single changes left alone\n")
+        self.assertRegex(done, "(?s)30 changes in the whole folder.*10 changes in cache/")
+        stays = {"ransom.txt": "pay", "z.css": "edit", "cache/0": "edit"}
+        self.assert_disks({**PHOTOS, **cache, **stays})
 
     def test_what_the_paused_writer_publishes_later_is_undone_too(self):
         self.one.command("config", "set", "mass_change_files", "10")

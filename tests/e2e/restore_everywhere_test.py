@@ -33,7 +33,7 @@ class Everywhere(e2e_case.ClusterTest):
 
     def write_and_delete(self, *paths):
         for path in paths:
-            self.write(path)
+            self.write(path, str(path))
             path.unlink()
             self.one.command("wait", path.parent, "--strict")
 
@@ -52,7 +52,7 @@ class Everywhere(e2e_case.ClusterTest):
         self.write(self.media / "2026/notes.txt")
         for pattern in ("*.jpg", "/2026/*.jpg"):
             self.write(self.uploads / "2026/a.jpg", "damaged again")
-            for options in (["--dry-run"], []):
+            for options in (["--dry-run"], ["--yes"]):
                 said = self.two.command("restore", pattern, "--at", then, *options)
                 self.assertIn("1 reverted", said)
                 self.assertIn("the folder media was not searched: the history does not reach", said)

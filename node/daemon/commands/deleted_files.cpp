@@ -44,6 +44,7 @@ DeletedReply HistoryCommands::page_of(const DeletedRequest& request, DeletedRepl
                                       const HistoryView& view) const {
   const IgnoreRules pattern = IgnoreRules::parse("- " + request.pattern);
   const std::string ignore_file = '/' + std::string(kIgnoreFile);  // no pattern matches that
+  const std::string name = '/' + request.pattern;  // a file may be named like "scan[1].jpg"
   std::set<std::tuple<std::string, Hash128, std::string>> seen;
   const auto is_first = [&](const Record& record) {
     return seen.emplace(record.path, record.content.hash, record.content.target).second;
@@ -55,6 +56,7 @@ DeletedReply HistoryCommands::page_of(const DeletedRequest& request, DeletedRepl
   for (const PastVersion& version : view.versions) {
     const Record& record = version.record;
     const bool matches = request.pattern == "*" || pattern.ignores(record.path, false) ||
+                         ('/' + record.path).ends_with(name) ||
                          (request.pattern == ignore_file && record.path == kIgnoreFile);
     if (!matches || !(is_first(record) || version.replaced_by == Kind::deleted)) continue;
     if (record.content.kind == Kind::directory && !request.directories) continue;

@@ -183,8 +183,11 @@ void Recovery::take_lines(const HistoryView& view) {
 }
 
 void Recovery::take_result(Part& part, const HistoryView& view) {
-  if (view.order.what == HistoryOrder::What::reject && phase_ == Phase::measuring)
+  if (view.order.what == HistoryOrder::What::reject && phase_ == Phase::measuring) {
     part.order.until_ms = view.mass_change_end_ms;
+    part.order.pauses = view.mass_change_pauses;
+    add_bursts(reply_.plan, view, std::bind_front(&Recovery::shown, this, view.order.folder));
+  }
   if (phase_ != Phase::checking) take_targets(part, view);
   if (phase_ == Phase::measuring) return;
   const ShownPath shown_path = std::bind_front(&Recovery::shown, this, view.order.folder);
@@ -231,6 +234,11 @@ void Recovery::take_targets(Part& part, const HistoryView& view) {
       warn_of_wider_selection(
           reply_.plan, argument,
           "the current directory is outside the folder, so this selects files anywhere in it");
+    if (phase_ == Phase::planning && argument.is_everywhere && view.reverted > 0 &&
+        result.miss.empty())
+      warn_of_wider_selection(
+          reply_.plan, argument,
+          "this pattern replaces files in every folder; to take only one, add --folder");
     if (phase_ != Phase::measuring && result.miss.empty()) {
       found_.insert(argument.typed);
       if (listed_.insert(argument.pinned).second) reply_.paths.push_back({argument.pinned});
@@ -238,6 +246,7 @@ void Recovery::take_targets(Part& part, const HistoryView& view) {
       refuse(part, argument, result.miss);
     } else if (result.omitted > 0) {
       part.order.targets[i].after_ms = result.after_ms;
+      part.order.targets[i].pauses = result.pauses;
       reply_.plan.warnings.push_back(
           {"narrower_selection",
            fmt::format(

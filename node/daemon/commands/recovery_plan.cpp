@@ -216,6 +216,7 @@ Status RecoveryPlanner::add_target(const RewindRequest& request, const std::stri
     order.path.resize(parent_path(order.path).size());
   auto& argument = part->arguments.emplace_back(argument_for(typed, target, is_everywhere));
   argument.is_known = target.pattern.empty() && paths_.is_known({target.folder, target.path});
+  argument.is_everywhere = is_everywhere;
   if (is_rewind) return {};
   if (request.version.empty()) order.targets.push_back({target.path, target.pattern});
   part->needs_measuring |= undeletes && !request.paths.empty() && request.to.ms == 0 &&

@@ -9,10 +9,11 @@ struct PinnedRecovery {
   // One of HistoryOrder::targets, or the order's only path.
   struct Argument {
     std::string typed;
-    std::string pinned;       // the same for a later request
-    std::string shown;        // in words
-    bool is_known = false;    // it names a path of the folder, so a miss is no misspelling
-    bool is_implied = false;  // see Target::Reach; asks only if it selects something
+    std::string pinned;          // the same for a later request
+    std::string shown;           // in words
+    bool is_known = false;       // it names a path of the folder, so a miss is no misspelling
+    bool is_implied = false;     // see Target::Reach; asks only if it selects something
+    bool is_everywhere = false;  // it is a pattern that names no folder, and there are several
   };
   struct Part {
     HistoryOrder order;

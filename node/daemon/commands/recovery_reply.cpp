@@ -64,7 +64,13 @@ static void add_guidance(RewindReply& reply, const HistoryView& view, const std:
                 "this changes the ignore rules, so the files that they hide may be copied to all "
                 "servers; after a break-in, first run on the attacked server: " +
                     refill);
-  if (!view.surprises.empty())
+  if (view.runnable > 0)
+    add_warning(
+        reply.plan, "runnable_files",
+        fmt::format("the list begins with {} that a web server may run; check what comes back "
+                    "if you suspect a break-in",
+                    counted(view.runnable, "file")));
+  else if (!view.surprises.empty())
     add_warning(reply.plan, "surprises",
                 "the first files in the list were changed at another time or on another server "
                 "than most, so check that you mean them");
@@ -101,6 +107,16 @@ static void add_some_warnings(Plan& plan, const char* code, const std::vector<st
                 fmt::format("and at least {} more like that", texts.size() - Plan::kFewLines));
 }
 
+void add_bursts(Plan& plan, const HistoryView& view, const ShownPath& shown) {
+  const auto text_of = [&](const Burst& burst) {
+    return fmt::format("the mass change includes {} in {} at {}", counted(burst.files, "change"),
+                       burst.directory.empty() ? "the whole folder" : shown(burst.directory) + '/',
+                       iso8601({burst.period.first_ms}));
+  };
+  add_some_warnings(plan, "burst",
+                    view.bursts | std::views::transform(text_of) | std::ranges::to<std::vector>());
+}
+
 void add_protection(Plan& plan, const HistoryView& view, const ShownPath& shown,
                     const std::string& folder) {
   plan.asks |= view.order.dry_run && (!view.exposures.empty() || view.undoes_rule_deletion);
@@ -123,10 +139,12 @@ void add_protection(Plan& plan, const HistoryView& view, const ShownPath& shown,
 
 void add_result(RewindReply& reply, const HistoryView& view, const ShownPath& shown,
                 const Members& members, const Folders& folders) {
+  const std::size_t earlier = reply.surprises.size();  // those of other folders
   add_counts(reply, view);
   add_main_lines(reply, view, shown);
   add_shown_lines(reply.unverified_paths, view.unverified_paths, shown);
   add_shown_lines(reply.surprises, view.surprises, shown);
+  if (view.runnable > 0) reply.runnable = std::min(reply.surprises.size(), earlier + view.runnable);
   add_shown_lines(reply.later_paths, view.later_paths, shown);
   // For a plain rewind, newer files are the users' uploads, and nobody needs their names.
   if (view.order.what == HistoryOrder::What::reject || view.order.remove_new)

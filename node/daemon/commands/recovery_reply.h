@@ -26,6 +26,8 @@ void add_servers(RewindReply& reply, const std::vector<ServerState>& servers);
 // Returns what to do so that the server gets the result.
 std::string advice_for(const ServerState& server, const std::string& folder);
 
+// Lists the bursts of the mass change that a reject has measured.
+void add_bursts(Plan& plan, const HistoryView& view, const ShownPath& shown);
 // Adds the run's warnings about access rules and private directories, and makes the plan ask if
 // files would lose protection. `folder` is the name of the run's folder.
 void add_protection(Plan& plan, const HistoryView& view, const ShownPath& shown,

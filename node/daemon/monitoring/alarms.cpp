@@ -72,12 +72,15 @@ void Alarms::poll() {
   for (const auto& folder : folders_.all()) {
     const HistorySummary summary = driver_.replica().history_summary(folder->id());
     for (const MassChange& change : summary.alarms) {
-      // A warning is told again when it begins to need a decision.
+      // A warning is told again when it begins to need a decision, and for each further mass
+      // change.
       const Key key{folder->id(), change.writer};
       const unsigned level = change.held_on.empty() ? change.over_quota : 2;
       const auto told = known.find(key);
-      open_[key] = std::max(level, told == known.end() ? 0 : told->second);
-      if (told != known.end() && told->second >= level) continue;
+      const Told before = told == known.end() ? Told{} : told->second;
+      open_[key] = {std::max(level, before.level), change.repeats};
+      if (told != known.end() && before.level >= level && before.repeats >= change.repeats)
+        continue;
       const AlarmStatus alarm = alarm_status(change, members_);
       const std::string text = alarm_text(alarm, folder->home.name, summary);
       spdlog::warn("folder {}: {}", folder->home.name, text);

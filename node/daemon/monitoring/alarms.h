@@ -28,7 +28,11 @@ class Alarms {
   const Folders& folders_;
   EventLog& events_;
   using Key = std::pair<FolderId, NodeId>;
-  std::map<Key, unsigned> open_;  // how grave each alarm has been
+  struct Told {
+    unsigned level = 0;  // how grave the alarm has been
+    std::uint64_t repeats = 0;
+  };
+  std::map<Key, Told> open_;
 };
 
 }  // namespace syncline

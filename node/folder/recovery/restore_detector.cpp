@@ -180,7 +180,7 @@ void RestoreDetector::on_entry(const PathEntry& was, const PathEntry& is) {
   // Only local deletions belong to the series. They clear `disk` in the same change that brings the
   // tombstone, whereas a peer's deletion is applied to the disk later.
   if (core::is_leaf_on_disk(was) && core::exists(was) && core::has_tombstone(is) && !is.disk &&
-      !found_ms(*is.live)) {
+      !was_found_by_scan(*is.live)) {
     deletions_.add(arrival_ms(*was.live, is_ms), is_ms);
     has_unsaved_deletions_ = true;
   }

@@ -11,6 +11,22 @@
 
 namespace syncline {
 
+// The times between the bursts of changes that an order undoes, ascending.
+struct Pauses {
+  std::vector<Period> periods{};
+  bool contains(std::uint64_t ms) const {
+    const auto next = std::ranges::lower_bound(periods, ms, {}, &Period::last_ms);
+    return next != periods.end() && next->first_ms <= ms;
+  }
+};
+
+// Changes that follow each other without a pause, such as those of one `rm -r`.
+struct Burst {
+  Period period{UINT64_MAX, 0};
+  std::uint64_t files = 0;
+  std::string directory{};  // the deepest one that has all of the files
+};
+
 // A request to list or to restore past versions. `what` decides which of the other fields count.
 struct HistoryOrder {
   enum class What : std::uint8_t {
@@ -44,6 +60,7 @@ struct HistoryOrder {
   struct Target {
     std::string path{}, pattern{};
     std::uint64_t after_ms = 0;  // What::undelete leaves out what was deleted up to this time
+    Pauses pauses{};             // and what was deleted in these
   };
   std::vector<Target> targets{};  // if there are any, they replace `match`; all lie in `path`
   // What::undelete and What::reject undo no change after this time. What::undelete also undoes only
@@ -55,6 +72,7 @@ struct HistoryOrder {
   // The HistoryView::began of the plan that this order repeats. Paths that have changed since are
   // left alone.
   std::optional<Hlc> began{};
+  Pauses pauses{};  // What::reject undoes no change in these
 
   bool lists() const { return what == What::list || what == What::past; }
   bool writes() const { return !lists() && what != What::check && !dry_run; }
@@ -86,6 +104,7 @@ struct HistoryView {
     // For a deleted directory: the Target::after_ms that selects only the files which were deleted
     // together with it, and how many files that leaves out.
     std::uint64_t after_ms = 0, omitted = 0;
+    Pauses pauses{};            // likewise
     bool is_scattered = false;  // its files were deleted at different times
   };
   HistoryOrder order;
@@ -115,9 +134,13 @@ struct HistoryView {
   Hash128 digest{};
   std::vector<TargetResult> targets;
   std::vector<Line> surprises;  // see core::Surprises
-  // The files that What::reject leaves alone because the writer has changed them after its mass
-  // change, and when that had ended. Repeat the order with that time as its `until_ms`.
-  std::uint64_t later = 0, mass_change_end_ms = 0;
+  std::uint64_t runnable = 0;   // how many of them, at their start, a web server may run
+  // The files that What::reject leaves alone, because their changes are no part of the mass change.
+  std::uint64_t later = 0;
+  // The bursts of that mass change. Repeat the order with these two as `until_ms` and `pauses`.
+  std::vector<Burst> bursts;
+  std::uint64_t mass_change_end_ms = 0;
+  Pauses mass_change_pauses;
   std::vector<Line> later_paths, kept_paths;  // the first limits::history_listed of each
   // The restored paths, including those that needed no change. A directory stands for all below it.
   // The list is incomplete if it is longer than limits::history_listed.
@@ -155,6 +178,7 @@ struct MassChange {
   bool is_mass = false;                // it exceeds the mass_change_* limits of the HistoryPolicy
   bool over_quota = false;             // it has pushed a member's history over its quota
   std::vector<NodeId> held_on{};  // the members that leave some of these changes unapplied for now
+  std::uint64_t repeats = 0;      // further mass changes of the writer while the alarm is open
 
   // Adds another report about the same writer.
   void merge(const MassChange& other) {
@@ -166,6 +190,7 @@ struct MassChange {
               std::max(period.last_ms, other.period.last_ms)};
     is_mass |= other.is_mass;
     over_quota |= other.over_quota;
+    repeats = std::max(repeats, other.repeats);
     held_on.insert(held_on.end(), other.held_on.begin(), other.held_on.end());
   }
   // Takes `files` and `bytes` from `other`, if that is a recount of the same mass change.

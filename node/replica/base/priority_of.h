@@ -23,7 +23,8 @@ inline Priority priority_of(const Record& version, std::uint64_t now_ms) {
   const Content& content = version.content;
   const auto written_ms =
       static_cast<std::uint64_t>(std::max<std::int64_t>(content.mtime_ns, 0)) / 1'000'000;
-  if (const auto found = found_ms(version)) {
+  if (was_found_by_scan(version)) {
+    const auto found = found_ms(version);
     const bool is_upload =
         content.kind == Kind::file && written_ms <= *found && *found - written_ms <= kFoundAtOnceMs;
     if (!is_upload) return Priority::background;

@@ -12,7 +12,7 @@ bool ContentAges::is_recent(const Record& version) const {
   const Env& env = folder_.env;
   const std::uint64_t running_ms = env.now.mono_ms - std::max(env.started_ms, added_ms_);
   return version.hlc.ms() + std::min(protect_after_ms(), running_ms) > env.now.wall_ms &&
-         !found_ms(version);
+         !was_found_by_scan(version);
 }
 
 bool ContentAges::is_young(const Hash128& content) const {

@@ -1,65 +1,108 @@
 #include "node/replica/history/bursts.h"
 
+#include <ranges>
+
 #include "protocol/control/recovery.h"
+#include "protocol/subtree.h"
+#include "protocol/text/ascii.h"
 
 namespace syncline::core {
 
-void Bursts::add(std::uint64_t at_ms, std::uint64_t files) {
-  Burst& second = seconds_[at_ms / 1000];
-  second.period = {std::min(second.period.first_ms, at_ms), std::max(second.period.last_ms, at_ms)};
-  second.files += files;
+static void join_bursts(Burst& burst, const Burst& other) {
+  if (burst.files == 0) burst.directory = other.directory;
+  while (!is_at_or_below(other.directory, burst.directory))
+    burst.directory.resize(parent_path(burst.directory).size());
+  burst.period = {std::min(burst.period.first_ms, other.period.first_ms),
+                  std::max(burst.period.last_ms, other.period.last_ms)};
+  burst.files += other.files;
 }
 
-std::vector<Bursts::Burst> Bursts::split(std::uint64_t pause_ms) const {
+void Bursts::add(std::uint64_t at_ms, std::string_view path) {
+  join_bursts(seconds_[at_ms / 1000], {{at_ms, at_ms}, 1, std::string(parent_path(path))});
+}
+
+std::vector<Burst> Bursts::split(std::uint64_t pause_ms) const {
   std::vector<Burst> bursts;
   for (const auto& [key, second] : seconds_) {
     if (bursts.empty() || second.period.first_ms >= bursts.back().period.last_ms + pause_ms)
-      bursts.push_back({second.period});
-    bursts.back().period.last_ms = second.period.last_ms;
-    bursts.back().files += second.files;
+      bursts.emplace_back();
+    join_bursts(bursts.back(), second);
   }
   return bursts;
 }
 
-// An attack may come in waves, while users and administrators delete far fewer files. What
-// counts as a pause depends on the pace that has raised the alarm, because an attack may be slow.
-std::uint64_t Bursts::end_of_mass_change(const Period& alarm) const {
-  constexpr std::uint64_t kSmallestWave = 10, kSmallestShare = 10, kGapsInPause = 10;
-  std::uint64_t noticed = 1, end_ms = alarm.last_ms;
+Pauses pauses_between(std::span<const Burst> bursts, std::uint64_t pause_ms) {
+  Pauses pauses;
+  for (const auto& [earlier, later] : bursts | std::views::pairwise) {
+    const Period pause{earlier.period.last_ms + pause_ms, later.period.first_ms - pause_ms};
+    if (pause.first_ms <= pause.last_ms) pauses.periods.push_back(pause);
+  }
+  return pauses;
+}
+
+// What counts as a pause depends on the pace that has raised the alarm, because an attack may be
+// slow. A few large files can raise an alarm, too, and then no burst of that time has many.
+void Bursts::find_mass_change(const Period& alarm, HistoryView& view) const {
+  constexpr std::uint64_t kGapsInPause = 10;
+  std::uint64_t noticed = 1;
   for (const auto& [key, second] : seconds_)
     noticed += second.period.first_ms <= alarm.last_ms ? second.files : 0;
   const std::uint64_t length_ms = alarm.last_ms - std::min(alarm.last_ms, alarm.first_ms);
   const std::uint64_t pause_ms = std::max(kPauseMs, length_ms / noticed * kGapsInPause);
-  std::uint64_t damaged = 0;
-  for (const auto& [period, files] : split(pause_ms)) {
-    const bool is_wave = files >= std::max(kSmallestWave, damaged / kSmallestShare);
-    if (!is_wave && period.first_ms >= alarm.last_ms + pause_ms) continue;
-    end_ms = std::max(end_ms, period.last_ms);
-    damaged += files;
-  }
-  return end_ms + pause_ms - 1;
+  const auto is_early = [&](const Burst& b) {
+    return b.period.first_ms < alarm.last_ms + pause_ms;
+  };
+  std::vector<Burst> bursts = split(pause_ms);
+  const bool began_with_many = std::ranges::any_of(
+      bursts, [&](const Burst& burst) { return is_early(burst) && burst.files >= kFewestFiles; });
+  std::erase_if(bursts, [&](const Burst& burst) {
+    return burst.files < kFewestFiles && (began_with_many || !is_early(burst));
+  });
+  view.bursts = bursts;
+  // The alarm's own time may have changes that are not counted, such as those of directories.
+  if (bursts.empty() || !is_early(bursts.front())) bursts.insert(bursts.begin(), Burst{alarm});
+  view.mass_change_end_ms = std::max(alarm.last_ms, bursts.back().period.last_ms) + pause_ms - 1;
+  view.mass_change_pauses = pauses_between(bursts, pause_ms);
+}
+
+// Apache's AddHandler goes by any of a name's extensions, as in shell.php.jpg.
+static bool may_be_run(std::string_view path) {
+  constexpr std::array<std::string_view, 22> kExtensions{
+      "php",   "php3", "php4", "php5", "php7", "php8", "pht", "phtml", "phar",   "cgi",  "pl",
+      "shtml", "py",   "asp",  "aspx", "ashx", "asmx", "cfm", "jsp",   "cshtml", "jspx", "stm"};
+  const std::string name = ascii_lower(std::string(path.substr(path.rfind('/') + 1)));
+  return std::ranges::any_of(name | std::views::split('.') | std::views::drop(1), [&](auto part) {
+    return std::ranges::contains(kExtensions, std::string_view(part));
+  });
+}
+
+bool Surprises::takes_as_runnable(const HistoryView::Line& line) {
+  ++changes_;
+  if (line.what != kChangeRestored || !may_be_run(line.path)) return false;
+  if (runnable_.size() < limits::history_listed) runnable_.push_back(line);
+  return true;
 }
 
 void Surprises::add(const NodeId& writer, std::uint64_t at_ms, HistoryView::Line line) {
   constexpr std::size_t kMaxSampledSeconds = 4'096;
-  ++changes_;
-  bursts_[writer].add(at_ms);
+  bursts_[writer].add(at_ms, line.path);
+  if (takes_as_runnable(line)) return;
   auto& lines = samples_[{at_ms / 1000, writer}];
   if (lines.size() < Plan::kFewLines) lines.push_back(std::move(line));
   if (samples_.size() > kMaxSampledSeconds) samples_.erase(samples_.begin());
 }
 
 void Surprises::add_latecomer(HistoryView::Line line) {
-  ++changes_;
-  if (latecomers_.size() < limits::history_listed) latecomers_.push_back(std::move(line));
+  if (!takes_as_runnable(line) && latecomers_.size() < limits::history_listed)
+    latecomers_.push_back(std::move(line));
 }
 
-std::vector<HistoryView::Line> Surprises::take() {
-  if (changes_ <= Plan::kFewLines) return {};
-  Bursts::Burst damage;
+void Surprises::finish(HistoryView& view) {
+  if (changes_ <= Plan::kFewLines) return;
+  Burst damage;
   NodeId culprit;
   for (const auto& [writer, bursts] : bursts_) {
-    for (const Bursts::Burst& burst : bursts.split()) {
+    for (const Burst& burst : bursts.split()) {
       if (burst.files <= damage.files) continue;
       damage = burst;
       culprit = writer;
@@ -74,8 +117,9 @@ std::vector<HistoryView::Line> Surprises::take() {
   }
   std::ranges::stable_partition(lines,
                                 [](const auto& line) { return line.what == kChangeRestored; });
-  lines.resize(std::min(lines.size(), limits::history_listed));
-  return lines;
+  view.runnable = runnable_.size();
+  view.surprises = std::move(runnable_);
+  view.surprises.append_range(lines | std::views::take(limits::history_listed - view.runnable));
 }
 
 }  // namespace syncline::core

@@ -123,7 +123,7 @@ void FolderHistory::close_conflicts(const VersionReplaced& event) {
   if (folder.counts().open_conflicts == 0 || store.policy.days == 0 || !deleted ||
       deleted->content.kind == Kind::deleted || tombstone.content.kind != Kind::deleted ||
       tombstone.cause != Cause::edit || tombstone.dot.actor != folder.env.options.actor ||
-      found_ms(tombstone) || !tombstone.context.covers(deleted->dot))
+      was_found_by_scan(tombstone) || !tombstone.context.covers(deleted->dot))
     return;
   if (needs_bytes(deleted->content) && !folder.path_with(deleted->content.hash).empty()) return;
   for (const Conflict& conflict : folder.open_conflicts_of(tombstone.path)) {

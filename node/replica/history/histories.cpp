@@ -7,7 +7,7 @@
 namespace syncline::core {
 
 constexpr std::size_t kMaxRuns = 16;
-constexpr std::string_view kRewindKey = "rewind";
+constexpr std::string_view kRewindKey = "rewind", kPausesKey = "rewind pauses";
 
 static Bytes encode_running_order(const HistoryOrder& order, Hlc began) {
   Writer out;
@@ -18,6 +18,31 @@ static Bytes encode_running_order(const HistoryOrder& order, Hlc began) {
   for (const HistoryOrder::Target& target : order.targets)
     out.bytes(target.path), out.bytes(target.pattern), out.u64(target.after_ms);
   return out.take();
+}
+
+// The pauses have a value of their own, so that release 1.8.0 can still read the order.
+static Bytes encode_pauses(const HistoryOrder& order, Hlc began) {
+  Writer out;
+  const auto put = [&out](const Pauses& pauses) {
+    out.varint(pauses.periods.size());
+    for (const Period& pause : pauses.periods)
+      out.varint(pause.first_ms), out.varint(pause.last_ms);
+  };
+  out.u64(began.value);
+  put(order.pauses);
+  for (const HistoryOrder::Target& target : order.targets) put(target.pauses);
+  return out.take();
+}
+
+static void decode_pauses(BytesView saved, Hlc began, HistoryOrder& order) {
+  Reader in(saved);
+  const auto get = [&in](Pauses& pauses) {
+    for (std::uint64_t n = in.varint(); n > 0 && in.ok(); --n)
+      pauses.periods.push_back({in.varint(), in.varint()});
+  };
+  if (in.u64() != began.value) return;
+  get(order.pauses);
+  for (HistoryOrder::Target& target : order.targets) get(target.pauses);
 }
 
 void Histories::add_folder(Tree& tree) {
@@ -56,7 +81,10 @@ Result<std::uint64_t> Histories::start(HistoryOrder order) {
   }
   const Hlc now = std::max(folder.ledger.clock.last(), folder.ledger.clock.at(env_.now.wall_ms));
   const Hlc began = std::min(now, order.began.value_or(now));
-  if (order.writes()) env_.save(kRewindKey, encode_running_order(order, began));
+  if (order.writes()) {
+    env_.save(kRewindKey, encode_running_order(order, began));
+    env_.save(kPausesKey, encode_pauses(order, began));
+  }
   return add_run(std::move(order), began, false);
 }
 
@@ -80,6 +108,7 @@ void Histories::resume() {
   }
   while (in.ok() && in.left() > 0) order.targets.push_back({text(), text(), in.u64()});
   if (!in.done()) return;
+  decode_pauses(env_.load(kPausesKey), began, order);
   const FolderHistory* history = find(order.folder);
   if (!history || history->folder.policy.receive_only()) return env_.save(kRewindKey, "");
   env_.info("continuing the rewind that was interrupted");
@@ -109,6 +138,7 @@ std::uint64_t Histories::add_run(HistoryOrder order, Hlc began, bool resumed) {
 void Histories::end_writing() {
   const HistoryView& view = runs_.at(std::exchange(writing_, 0)).view();
   env_.save(kRewindKey, "");
+  env_.discard(kPausesKey);
   if (view.error)
     return env_.warn("nothing restored: " + env_.shown(view.order.folder, view.error->message));
   env_.info(fmt::format("from the history: {} restored, {} reverted, {} removed, {} failed",

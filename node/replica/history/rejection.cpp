@@ -25,8 +25,9 @@ void Rejection::note_damage(const FoundVersion& version) {
   if (version.until_ms > order_.closed_ms || version.record.content.kind == Kind::directory) return;
   trail_.last_change_ms = std::max(trail_.last_change_ms, version.until_ms);
   if (version.from_ms > order_.at_ms || version.record.content.kind == Kind::deleted) return;
-  damage_.add(version.until_ms);
-  if (trail_.last_change_ms != version.until_ms) damage_.add(trail_.last_change_ms);
+  damage_.add(version.until_ms, version.record.path);
+  if (trail_.last_change_ms != version.until_ms)
+    damage_.add(trail_.last_change_ms, version.record.path);
 }
 
 // True if the reject should undo the change that replaced `version`. It goes back through the
@@ -59,13 +60,14 @@ bool Rejection::undoes_successor(const FoundVersion& version, std::optional<Foun
            version.until_ms <= order_.closed_ms;
   }
   // An upload of the writer that somebody has deleted since is no damage.
-  const bool matters = is_writer(version.replaced_on) && version.until_ms <= order_.until_ms &&
+  const bool matters = is_writer(version.replaced_on) && is_of_mass_change(version.until_ms) &&
                        (version.from_ms <= order_.at_ms || exists(folder_.peek(record.path)));
   if (matters && trail_.state == State::foreign)
     spare(record, "another server has changed it since");
   if (matters && trail_.state == State::deleted) spare(record, "it was deleted afterwards");
   if (trail_.state != State::open || !by_writer) return false;
-  if (version.until_ms > order_.until_ms && leaves_late_change(version, choice)) return false;
+  if (!is_of_mass_change(version.until_ms) && leaves_single_change(version, choice)) return false;
+  trail_.has_damage |= is_of_mass_change(version.until_ms);
   // For a file that the writer uploaded during the mass change, do not go back to a version that is
   // still empty, or whose contents never reached a peer.
   const bool is_upload = version.from_ms > order_.at_ms && is_writer(record.dot.actor) &&
@@ -73,10 +75,14 @@ bool Rejection::undoes_successor(const FoundVersion& version, std::optional<Foun
   return !is_upload || order_.remove_new || (record.content.size > 0 && version.is_restorable());
 }
 
-// `version` was replaced after the mass change had ended. A deletion of that time may be the
-// administrator's removal of a web shell. Returns false if the walk goes on to remove the file.
-bool Rejection::leaves_late_change(const FoundVersion& version,
-                                   std::optional<FoundVersion>& choice) {
+// `version` was replaced between the bursts of the mass change, or after them. Such a deletion may
+// be the administrator's removal of a web shell. Returns false if the walk goes on all the same.
+bool Rejection::leaves_single_change(const FoundVersion& version,
+                                     std::optional<FoundVersion>& choice) {
+  if (trail_.has_damage) {  // a later burst has destroyed what this change had written
+    if (version.replaced_by == Kind::deleted) trail_.state = Trail::State::closed;
+    return version.replaced_by == Kind::deleted || !order_.remove_new;
+  }
   const Content& content = version.record.content;
   const Content live = folder_.get(version.record.path).live.value_or(Record{}).content;
   const bool is_deleted = live.kind == Kind::deleted;

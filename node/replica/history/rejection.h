@@ -23,8 +23,9 @@ class Rejection {
   void end_path(std::optional<FoundVersion>& choice);
   // Reports, once for each path, that a version which the writer replaced will not be restored.
   void spare(const Record& version, const char* why);
-  std::uint64_t end_of_mass_change() const {
-    return damage_.end_of_mass_change({order_.at_ms, std::max(order_.at_ms, order_.noticed_ms)});
+  // Call this after the last path.
+  void finish() {
+    damage_.find_mass_change({order_.at_ms, std::max(order_.at_ms, order_.noticed_ms)}, view_);
   }
 
  private:
@@ -36,6 +37,7 @@ class Rejection {
     enum class State { open, foreign, deleted, closed };
     State state = State::open;
     bool has_past = false;
+    bool has_damage = false;  // a change that is a part of the mass change is being undone
     std::optional<Record> successor{};  // the version that replaced the one to be visited next
     std::uint64_t last_change_ms = 0;   // by the writer
     // The path is an *addition* if the writer has created it after the start of the mass change,
@@ -45,7 +47,10 @@ class Rejection {
     std::optional<FoundVersion> restored{};  // the live version, if a restore has written it
   };
   bool undoes_successor(const FoundVersion& version, std::optional<FoundVersion>& choice);
-  bool leaves_late_change(const FoundVersion& version, std::optional<FoundVersion>& choice);
+  bool is_of_mass_change(std::uint64_t ms) const {
+    return ms <= order_.until_ms && !order_.pauses.contains(ms);
+  }
+  bool leaves_single_change(const FoundVersion& version, std::optional<FoundVersion>& choice);
   void note_damage(const FoundVersion& version);
 
   const FolderScope& folder_;

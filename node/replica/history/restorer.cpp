@@ -92,7 +92,7 @@ void Restorer::finish() {
   unapplied_.insert(unapplied_.end(), postponed_.begin(), postponed_.end());
   least_pending_ = UINT64_MAX;
   is_finished_ = true;
-  view_.surprises = surprises_.take();
+  surprises_.finish(view_);
 }
 
 // Carries out the deferred versions of all directories that do not contain `next`. The index sorts
@@ -185,6 +185,7 @@ void Restorer::write(const Record& version) {
   // Date the version at the start of the restore, so that any later write wins against it, even one
   // that this node has not received yet.
   draft.written_ms = began_.ms();
+  draft.is_found = true;  // so that the history shows when it was really written
   if (entry.live) draft.follow(*entry.live);
   if (shows_version(entry)) draft.follow(*entry.disk);
   draft.defers_signature = true;

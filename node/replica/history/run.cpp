@@ -375,7 +375,7 @@ void Run::end_survey() {
   gaps_.finish();
   for (const auto& [member, space] : survey.estimates()) restorer_.report_estimate(space);
   if (order.lists() || order.what == Action::check || order.what == Action::protect) return;
-  if (order.what == Action::reject) view_.mass_change_end_ms = rejection_.end_of_mass_change();
+  if (order.what == Action::reject) rejection_.finish();
   selection_.finish(view_);
   for (std::size_t n = 0; view_.renamed > 0 && n < order.targets.size(); ++n) {
     if (std::string& miss = view_.targets[n].miss; !miss.empty() && selection_.has_patterns())

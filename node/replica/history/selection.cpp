@@ -16,6 +16,12 @@ Selection::Selection(const HistoryOrder& order) : order_(order) {
       by_path_.emplace(target.path, i);
       continue;
     }
+    // A file may be named like "scan[1].jpg". And a long list must not cost a pattern for each
+    // name.
+    by_name_.emplace(target.pattern, i);
+    if (is_canonical_path(target.pattern) &&
+        target.pattern.find_first_of("*?[\\\r\n") == std::string::npos)
+      continue;
     const auto& [rules, position] =
         by_pattern_.emplace_back(IgnoreRules::parse("- " + target.pattern), i);
     if (!rules.problems().empty()) problem_ = rules.problems().front().text;
@@ -27,7 +33,14 @@ std::vector<std::size_t> Selection::targets_of(const PastVersion& version) const
   std::vector<std::size_t> found;
   for (std::string_view path = record.path;; path = parent_path(path)) {
     for (auto [at, end] = by_path_.equal_range(path); at != end; ++at) {
-      if (version.until_ms > tallies_[at->second].target.after_ms) found.push_back(at->second);
+      const HistoryOrder::Target& target = tallies_[at->second].target;
+      if (version.until_ms > target.after_ms && !target.pauses.contains(version.until_ms))
+        found.push_back(at->second);
+    }
+    for (std::string_view tail = path; !tail.empty() && !by_name_.empty();) {
+      for (auto [at, end] = by_name_.equal_range(tail); at != end; ++at)
+        found.push_back(at->second);
+      tail = tail.contains('/') ? tail.substr(tail.find('/') + 1) : "";
     }
     if (path.empty()) break;
   }
@@ -68,7 +81,7 @@ void Selection::note_deletion(Tally& tally, const PastVersion& version, bool is_
     tally.removed_ms = version.until_ms;
     tally.is_back = is_back;
   } else if (!is_target && (!is_back || tally.is_back)) {
-    tally.deletions.add(version.until_ms);
+    tally.deletions.add(version.until_ms, version.record.path);
     if (!is_back) tally.last_missing_ms = std::max(tally.last_missing_ms, version.until_ms);
   }
 }
@@ -76,22 +89,32 @@ void Selection::note_deletion(Tally& tally, const PastVersion& version, bool is_
 void Selection::find_last_removal(const Tally& tally, HistoryView::TargetResult& result) {
   // A longer run of deletions may be the site's ordinary work.
   constexpr std::uint64_t kLongestPlainRemovalMs = 5 * Bursts::kPauseMs;
+  // An FTP client deletes a directory file by file, and may stall.
+  constexpr std::uint64_t kLongestRemovalMs = 600'000;
   const bool is_gone =
       tally.removed_ms != 0 &&
       !(tally.is_back && tally.last_missing_ms >= tally.removed_ms + Bursts::kPauseMs);
   const std::uint64_t end_ms = is_gone ? tally.removed_ms : tally.last_missing_ms;
-  Bursts deletions = tally.deletions;
-  deletions.add(end_ms, 0);
-  std::uint64_t begin_ms = 0, earlier = 0;
-  for (const auto& [period, files] : deletions.split()) {
-    begin_ms = period.first_ms;
-    if (period.last_ms >= end_ms) break;
-    earlier += files;
-  }
-  result.is_scattered = end_ms - begin_ms > kLongestPlainRemovalMs || (!is_gone && earlier > 0);
-  if (!is_gone || earlier == 0) return;
-  result.after_ms = begin_ms - Bursts::kPauseMs;
-  result.omitted = earlier;
+  std::vector<Burst> bursts = tally.deletions.split();
+  const auto is_earlier = [&](const Burst& b) {
+    return b.period.last_ms + Bursts::kPauseMs <= end_ms;
+  };
+  const auto last = std::ranges::find_if_not(bursts, is_earlier);
+  const std::uint64_t begin_ms =
+      last == bursts.end() ? end_ms : std::min(end_ms, last->period.first_ms);
+  bursts.erase(last, bursts.end());
+  result.is_scattered = end_ms - begin_ms > kLongestPlainRemovalMs || (!is_gone && !bursts.empty());
+  if (!is_gone) return;
+  std::erase_if(bursts, [&](const Burst& burst) {
+    const bool belongs =
+        burst.files >= Bursts::kFewestFiles && burst.period.last_ms + kLongestRemovalMs >= end_ms;
+    if (!belongs) result.omitted += burst.files;
+    return !belongs;
+  });
+  if (result.omitted == 0) return;
+  bursts.push_back({{begin_ms, end_ms}});
+  result.after_ms = bursts.front().period.first_ms - Bursts::kPauseMs;
+  result.pauses = pauses_between(bursts);
 }
 
 std::string Selection::miss_of(const Tally& tally) const {

@@ -14,7 +14,7 @@ class Selection {
   // Returns what is wrong with a pattern, or "".
   const std::string& problem() const { return problem_; }
   bool has(const PastVersion& version) const { return !targets_of(version).empty(); }
-  bool has_patterns() const { return !by_pattern_.empty(); }
+  bool has_patterns() const { return !by_name_.empty(); }
   // True if the version is selected, but no target names its path or a directory above it.
   bool has_by_pattern_only(const PastVersion& version) const;
   // Call this with the version that is chosen for each path, in preorder. `live` is the path's
@@ -43,6 +43,7 @@ class Selection {
   std::vector<Tally> tallies_;
   // The positions in `tallies_`.
   std::multimap<std::string, std::size_t, std::less<>> by_path_;
+  std::multimap<std::string, std::size_t, std::less<>> by_name_;  // each pattern, taken literally
   std::vector<std::pair<IgnoreRules, std::size_t>> by_pattern_;
   std::string problem_;
 };

@@ -71,6 +71,7 @@ void AlarmBook::read_report(Reader& in, std::uint64_t latest_ms) {
   MassChange one{writer, {in.varint(), std::min(in.varint(), latest_ms)}, in.varint(), in.varint()};
   const std::uint64_t flags = in.varint();
   const std::uint64_t date_ms = in.left() > 0 ? std::min(in.varint(), latest_ms) : latest_ms;
+  one.repeats = in.left() > 0 ? in.varint() : 0;
   // A mere warning (only kMass) expires. So does any report of a member that has left the cluster,
   // because that member can no longer withdraw it.
   const bool lasts = flags != kMass && std::ranges::binary_search(ledger_.members.ids(), reporter);
@@ -131,7 +132,8 @@ void AlarmBook::write_report(const MassChange& change, std::optional<std::uint64
   out.id(writer), out.id(self), out.varint(change.period.first_ms);
   out.varint(std::max(change.period.last_ms, last_verdict(writer).period.last_ms + 1));
   out.varint(change.files), out.varint(change.bytes), out.varint(flags);
-  if (date_ms) out.varint(*date_ms);
+  if (date_ms || change.repeats > 0) out.varint(date_ms.value_or(env_.now.wall_ms));
+  if (change.repeats > 0) out.varint(change.repeats);
   ledger_.put_value(fmt::format("{}/alarms/{}-{}", directory_, to_hex(writer), to_hex(self)),
                     flags != 0 ? std::optional(out.take()) : std::nullopt);
 }

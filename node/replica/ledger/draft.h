@@ -66,7 +66,7 @@ struct Draft {
   // What a revision changes. Ledger::write() then stores the new dot in Revision::mode_by or
   // Revision::metadata_by.
   bool changes_mode = false, changes_metadata = false;
-  bool is_found = false;    // a scan has found the change, not the watcher; see protocol/arrival.h
+  bool is_found = false;    // by a scan, or it is a restored version; see protocol/arrival.h
   bool keeps_hold = false;  // a path that is excluded from syncing (PathEntry::held) stays so
   // Leaves the record unsigned, so that several can be signed at once. The caller must then call
   // OwnLog::sign_deferred() before the Applier can see the version.

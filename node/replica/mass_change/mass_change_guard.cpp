@@ -13,6 +13,9 @@ constexpr std::uint64_t kCountSettlesMs = 2'000;
 // node has caught up or has tried that for kMaxSuspicionMs.
 constexpr std::uint64_t kNewNamesMs = 2'000, kMaxSuspicionMs = 60'000;
 
+// A mass change is over once its writer has changed fewer than so many files in so much time.
+constexpr std::uint64_t kCalmFiles = 10, kCalmMs = 5'000;
+
 // A Census reads the whole history, so the pause after it grows with the number of versions. That
 // pause is divided by the urgency, so that a trickle of changes costs next to nothing.
 constexpr std::uint64_t kMinCensusPauseMs = 500, kCensusPauseMsPerVersion = 5, kMaxUrgency = 100;
@@ -36,7 +39,26 @@ NodeId MassChangeGuard::writer_to_watch(const Record& version, std::uint64_t at_
   // version. So this one was still waiting at its writer, and nobody has undone it.
   const bool has_escaped =
       RULE(late_change_escapes_rejection, is_judged && !approves && at_ms > judged.first_ms);
-  if (writer == folder_.env.options.self || (is_judged && !has_escaped)) return {};
+  return writer == folder_.env.options.self || (is_judged && !has_escaped) ? NodeId{} : writer;
+}
+
+MassChangeGuard::Aftermath& MassChangeGuard::aftermath_of(const NodeId& writer) {
+  Aftermath& aftermath = aftermaths_[writer];
+  if (aftermath.latest_ms.empty()) aftermath.latest_ms = {book_.own(writer).period.last_ms};
+  return aftermath;
+}
+
+// True if a change of that time is no part of the mass change that this node has reported.
+bool MassChangeGuard::follows_mass_change(const NodeId& writer, std::uint64_t at_ms) {
+  return RULE(
+      meter_goes_on_during_alarm,
+      book_.own(writer).is_mass && at_ms > aftermath_of(writer).latest_ms.front() + kCalmMs);
+}
+
+// Returns null if a change of that time needs no measuring.
+DamageMeter* MassChangeGuard::meter_for(const NodeId& writer, std::uint64_t at_ms) {
+  if (writer.is_zero()) return nullptr;
+  if (follows_mass_change(writer, at_ms)) return &aftermath_of(writer).meter;
   const MassChange own = book_.own(writer);
   // Once the alarm is open, only a change that is dated before its start counts, because that may
   // move the start back. Changes arrive out of order, since the writer reads several paths at once.
@@ -44,7 +66,32 @@ NodeId MassChangeGuard::writer_to_watch(const Record& version, std::uint64_t at_
   // Without a history no Census can correct the alarm's counts, so the meter goes on.
   const bool counts = !own.is_mass || RULE(meter_counts_without_history, store_.policy.days == 0) ||
                       RULE(late_change_moves_alarm, at_ms <= own.period.first_ms);
-  return counts ? writer : NodeId{};
+  return counts ? &meters_[writer] : nullptr;
+}
+
+// Whoever cleans up after a break-in deletes such files, and that is no further attack.
+bool MassChangeGuard::was_added_during_alarm(const PastVersion& past) const {
+  constexpr std::size_t kVersionsSearched = 16;
+  const NodeId author = folder_.ledger.members.node_of(author_of(past.record).actor);
+  const auto alarm = std::ranges::find(book_.open(), author, &MassChange::writer);
+  if (alarm == book_.open().end() || past.from_ms <= alarm->period.first_ms) return false;
+  return std::ranges::none_of(store_.table.list(past.record.path, false, "", kVersionsSearched),
+                              [&](const HistoryRow& row) {
+                                return row.from_ms <= alarm->period.first_ms &&
+                                       row.record.content.kind == Kind::file;
+                              });
+}
+
+// A further mass change leaves the alarm's period alone, because a reject takes its pace from that.
+void MassChangeGuard::report_mass_change(const NodeId& writer, const MassChange& change) {
+  MassChange own = book_.own(writer);
+  const bool is_repeat = follows_mass_change(writer, change.period.last_ms);
+  if (is_repeat || !own.is_mass) aftermaths_[writer] = {{change.period.last_ms}};
+  if (is_repeat)
+    ++own.repeats;
+  else
+    own.merge(change);
+  report(own);
 }
 
 // A restore may end an alarm. Otherwise only the files from before an alarm change its counts.
@@ -63,24 +110,33 @@ void MassChangeGuard::on_replaced(const PastVersion& past, const Record& success
   if (census_ && past.record.cause == Cause::restore && successor.cause != Cause::restore)
     census_->on_damage(folder_.ledger.members.node_of(successor.dot.actor));
   const NodeId writer = writer_to_watch(successor, past.until_ms);
-  if (writer.is_zero() || same_data(content, successor.content)) return;
-  DamageMeter& meter = meters_[writer];
-  meter.add(past.until_ms, past.record, successor.content, folder_bytes);
-  const auto change = meter.judge(store_.policy, store_.space.quota());
-  MassChange own = book_.own(writer);
+  const bool deletes = successor.content.kind == Kind::deleted;
+  if (writer.is_zero() || same_data(content, successor.content) ||
+      RULE(cleanup_is_no_mass_change, deletes && was_added_during_alarm(past)))
+    return;
+  const MassChange own = book_.own(writer);
+  const bool is_new = !own.is_mass || follows_mass_change(writer, past.until_ms);
+  DamageMeter* meter = meter_for(writer, past.until_ms);
+  if (!is_new) {
+    std::deque<std::uint64_t>& latest_ms = aftermath_of(writer).latest_ms;
+    latest_ms.insert(std::ranges::upper_bound(latest_ms, past.until_ms), past.until_ms);
+    if (latest_ms.size() > kCalmFiles) latest_ms.pop_front();
+  }
+  if (!meter) return;
+  meter->add(past.until_ms, past.record, successor.content, folder_bytes);
+  const auto change = meter->judge(store_.policy, store_.space.quota());
   if (change && own.is_mass && store_.policy.days == 0)
     publish_ms_ = std::min(publish_ms_, folder_.now_ms() + kCountSettlesMs);
-  if (!change || (own.is_mass && change->period.first_ms >= own.period.first_ms)) return;
-  if (RULE(deletions_await_new_names, successor.content.kind == Kind::deleted && !own.is_mass &&
-                                          store_.policy.mass_change != MassChangeMode::hold)) {
+  if (!change || (!is_new && change->period.first_ms >= own.period.first_ms)) return;
+  if (RULE(deletions_await_new_names,
+           deletes && is_new && store_.policy.mass_change != MassChangeMode::hold)) {
     const std::uint64_t now_ms = folder_.now_ms();
     const Suspicion first{*change, now_ms, now_ms + kNewNamesMs};
     suspicions_.try_emplace(writer, first).first->second.change.merge(*change);
     return;
   }
-  own.merge(*change);
   // Report at once, so that the remaining changes in the same message are already held back.
-  report(own);
+  report_mass_change(writer, *change);
 }
 
 static DamageMeter::IsCopy is_copy_in(const FolderScope& folder, const Record& file) {
@@ -95,16 +151,17 @@ void MassChangeGuard::on_new_file(const Record& file) {
       file.dot.actor == folder_.env.options.actor)
     return;
   const DamageMeter::IsCopy is_copy = is_copy_in(folder_, file);
-  if (is_copy == DamageMeter::IsCopy::no && meters_.empty()) return;
+  if (is_copy == DamageMeter::IsCopy::no && meters_.empty() && aftermaths_.empty()) return;
   const std::uint64_t at_ms = arrival_ms(file, folder_.env.now.wall_ms);
   const NodeId writer = writer_to_watch(file, at_ms);
-  if (writer.is_zero() || !meters_[writer].add_file(at_ms, file, is_copy)) return;
+  DamageMeter* meter = meter_for(writer, at_ms);
+  if (!meter || !meter->add_file(at_ms, file, is_copy)) return;
   const auto suspicion = suspicions_.find(writer);
   if (suspicion == suspicions_.end()) return;
   // Without the limit, an attacker could postpone the alarm by bringing back one file at a time.
   suspicion->second.due_ms =
       std::min(folder_.now_ms() + kNewNamesMs, suspicion->second.since_ms + kMaxSuspicionMs);
-  if (!meters_[writer].judge(store_.policy, store_.space.quota())) suspicions_.erase(suspicion);
+  if (!meter->judge(store_.policy, store_.space.quota())) suspicions_.erase(suspicion);
 }
 
 void MassChangeGuard::report_suspicions(const Peers& peers) {
@@ -116,10 +173,9 @@ void MassChangeGuard::report_suspicions(const Peers& peers) {
       at->second.due_ms = now_ms + kNewNamesMs;
       continue;
     }
-    MassChange own = book_.own(at->first);
-    own.merge(at->second.change);
-    suspicions_.erase(at);
-    if (store_.policy.mass_change != MassChangeMode::off) report(own);
+    const auto ended = suspicions_.extract(at);
+    if (store_.policy.mass_change != MassChangeMode::off)
+      report_mass_change(ended.key(), ended.mapped().change);
     // The meter has gone on counting since the suspicion began.
     if (store_.policy.days == 0) publish_ms_ = std::min(publish_ms_, now_ms + kCountSettlesMs);
   }
@@ -141,6 +197,7 @@ void MassChangeGuard::load() {
     if (before.contains(writer) && before.at(writer) == verdicts) continue;
     meters_.erase(writer);
     suspicions_.erase(writer);
+    aftermaths_.erase(writer);
   }
   std::set<NodeId> held_writers, space_limited_writers;
   for (const MassChange& alarm : book_.open()) {

@@ -1,4 +1,6 @@
 #pragma once
+#include <deque>
+
 #include "node/replica/mass_change/census.h"
 #include "node/replica/mass_change/damage_meter.h"
 #include "node/replica/peers/peers.h"
@@ -37,8 +39,18 @@ class MassChangeGuard {
     MassChange change;
     std::uint64_t since_ms = 0, due_ms = 0;  // monotonic
   };
+  // What a writer has done since its latest mass change was reported.
+  struct Aftermath {
+    std::deque<std::uint64_t> latest_ms;  // the last few changes of that mass change, in order
+    DamageMeter meter{};                  // for the changes after it had ended
+  };
 
   NodeId writer_to_watch(const Record& version, std::uint64_t at_ms);
+  Aftermath& aftermath_of(const NodeId& writer);
+  bool follows_mass_change(const NodeId& writer, std::uint64_t at_ms);
+  DamageMeter* meter_for(const NodeId& writer, std::uint64_t at_ms);
+  bool was_added_during_alarm(const PastVersion& past) const;
+  void report_mass_change(const NodeId& writer, const MassChange& change);
   void report(const MassChange& change) {
     book_.report(change);
     load();
@@ -58,6 +70,7 @@ class MassChangeGuard {
   Retention& retention_;
   std::map<NodeId, DamageMeter> meters_;    // by writer; a verdict on that writer resets its meter
   std::map<NodeId, Suspicion> suspicions_;  // by writer
+  std::map<NodeId, Aftermath> aftermaths_;  // by writer
   std::optional<Census> census_;
   std::string main_directory_;
   // A summary of the history when the last Census (a pass that counts the destroyed files) began.

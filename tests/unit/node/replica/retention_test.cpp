@@ -442,7 +442,7 @@ TEST_F(HistoryTest, ARewindGoesByArrivalAndNotByTheDatesOfFiles) {
   run({.what = What::rewind, .at_ms = before, .remove_new = true});
   EXPECT_TRUE(farm.shown(1, "p0") == bytes('a'));
   EXPECT_EQ(farm.shown(1, "new"), "(nothing)");
-  EXPECT_FALSE(found_ms(*farm.machines[1].index->get(1, "p0")->live));
+  EXPECT_FALSE(was_found_by_scan(*farm.machines[1].index->get(1, "p0")->live));
 }
 
 TEST_F(HistoryTest, ARejectBeginsAtTheBurstAndMayRemoveItsNewFiles) {

@@ -52,6 +52,75 @@ TEST_F(UndoneTest, OnlyTheLastFileThatComesBackEndsTheAlarm) {
   EXPECT_THAT(counts(), Each(0u));
 }
 
+// Node 0 has rewritten p0 and p1, which has raised the alarm.
+struct FurtherMassChangeTest : UndoneTest {
+  FurtherMassChangeTest() {
+    start({.mass_change_files = 2});
+    write_old("abcd");
+    write("p0", 'x');
+    write("p1", 'y');
+    pass(kHourMs);
+  }
+  std::uint64_t repeats() { return summary().alarms.at(0).repeats; }
+};
+
+TEST_F(FurtherMassChangeTest, IsReportedAgain) {
+  EXPECT_EQ(repeats(), 0u);
+  remove("p0");
+  remove("p2");
+  EXPECT_EQ(repeats(), 1u);
+  EXPECT_EQ(farm.machines[0].replica->history_summary(1).alarms.at(0).repeats, 1u);
+}
+
+TEST_F(FurtherMassChangeTest, IsNotTheDeletionOfWhatTheWriterHasAdded) {
+  for (const char letter : std::string("mnop")) write(std::string("new ") + letter, letter);
+  for (const char letter : std::string("mnop")) remove(std::string("new ") + letter);
+  EXPECT_EQ(repeats(), 0u);
+}
+
+TEST_F(UndoneTest, AMassChangeThatGoesOnIsReportedOnce) {
+  start({.mass_change_files = 20});
+  for (int n = 0; n < 200; ++n) farm.upload(0, std::to_string(n), std::to_string(1000 + n));
+  pass(kHourMs);
+  for (int n = 0; n < 200; ++n) {
+    farm.machines[0].disk->app_remove(std::to_string(n));
+    farm.observe(0, std::to_string(n));
+    farm.advance(n % 20 == 19 ? 2'300 : 1);
+  }
+  pass(10);
+  EXPECT_EQ(summary().alarms.at(0).repeats, 0u);
+}
+
+TEST_F(UndoneTest, TheHistoryShowsARestoredVersionAtTheTimeOfItsWriting) {
+  delete_all();
+  HistoryOrder order{.what = What::rewind, .at_ms = before_ms, .dry_run = true};
+  order.began = run(order).began;
+  const std::uint64_t confirmed_ms = mark();
+  order.dry_run = false;
+  EXPECT_EQ(run(order).restored, 4u);
+  EXPECT_EQ(run({.what = What::rewind, .at_ms = confirmed_ms, .remove_new = true}).removed, 4u);
+}
+
+TEST_F(UndoneTest, ARestoreThatGoesOnAfterARestartStillLeavesItsPausesOut) {
+  start();
+  write_old("abc");
+  remove("p0");
+  const std::uint64_t first_ms = mark();
+  remove("p1");
+  const Pauses pauses{{{first_ms, mark()}}};
+  remove("p2");
+  farm.held = [](const auto& packet) { return packet.template is<HistoryPage>(); };
+  const HistoryOrder order{.what = What::undelete, .targets = {{.pauses = pauses}}};
+  ASSERT_TRUE(farm.machines[0].replica->start_history(order, farm.now()));
+  pass(10);
+  restart(0);
+  farm.held = nullptr;
+  pass(10);
+  pass(10);
+  EXPECT_TRUE(farm.shown(1, "p0") == bytes('a') && farm.shown(1, "p2") == bytes('c'));
+  EXPECT_EQ(farm.shown(1, "p1"), "(nothing)");
+}
+
 TEST_F(UndoneTest, ACheckOfAnOldRejectionIgnoresChangesOfOtherServers) {
   start();
   write_old("ab");
