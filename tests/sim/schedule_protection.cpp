@@ -53,6 +53,11 @@ struct ProtectionMaker {
       if (is_at_or_below(path, from)) directories.push_back(to + path.substr(from.size()));
     }
   }
+  void close(std::size_t node) {
+    const std::string directory = recent(directories);
+    add(node, Verb::chmod, directory, "", 0700);
+    upload(node, directory);
+  }
   void replace(std::size_t node) {
     const std::string directory = recent(directories);
     add(node, random.chance(700) ? Verb::remove : Verb::move_out, directory);
@@ -73,7 +78,8 @@ struct ProtectionMaker {
     const std::size_t node = random.below(out.nodes);
     const std::uint64_t k = random.below(100);
     if (k < 15 || files.empty()) return make_directory(node);
-    if (k < 48) return upload(node, recent(directories));
+    if (k < 45) return upload(node, recent(directories));
+    if (k < 48) return close(node);
     if (k < 55) return add(node, Verb::remove, recent(directories));
     if (k < 58) return replace(node);
     if (k < 63) return add(node, Verb::erode, recent(directories), "", random.below(450));

@@ -122,6 +122,7 @@ bool Renames::has_moved(const PathEntry& source, const PathEntry& target) const 
   const Content& content = source.disk->state.content;
   if (content.kind == Kind::directory)
     return live_kind(target) == Kind::directory &&
+           !closes_directory(content, target.live->content) &&
            !RULE(new_rule_stops_rename, gains_rule(folder_, source.live->path, target.live->path));
   return target.live->content == content &&
          (folder_.counts().open_conflicts == 0 || !folder_.index.conflict_needs(content.hash));

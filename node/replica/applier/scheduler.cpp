@@ -1,5 +1,6 @@
 #include "node/replica/applier/scheduler.h"
 
+#include "node/replica/base/access_rules.h"
 #include "node/replica/base/priority_of.h"
 #include "protocol/rule.h"
 
@@ -219,6 +220,7 @@ bool Scheduler::awaits_directory(const std::string& path) {
 bool Scheduler::yields_to_uploads(const PathEntry& entry) const {
   return !budget_.has_capacity_for_backlog() && entry.live->revision &&
          same_bytes(disk_state(entry).content, entry.live->content) &&
+         !closes_directory(disk_state(entry).content, entry.live->content) &&
          !folder_.urgent.contains(entry.live->path);
 }
 

@@ -18,6 +18,12 @@ std::string find_rule_in(const Index& index, FolderId folder, std::string_view d
 std::string find_rule_above(const Index& index, FolderId folder, std::string_view path,
                             const RuleTest& test);
 
+// True if both are directories, and fewer users may enter or list the second.
+inline bool closes_directory(const Content& before, const Content& after) {
+  return before.kind == Kind::directory && after.kind == Kind::directory &&
+         (before.mode & ~after.mode & 0055) != 0;
+}
+
 // True if the live version of `rule` is a tombstone that only came about because the rule's
 // directory was deleted, and no application has made that directory anew since. Such a rule still
 // protects whatever is in the directory.

@@ -45,6 +45,7 @@ void merge(PendingRead& read, PendingRead&& later) {
   read.cause = std::min(read.cause, later.cause);
   read.reported.merge(later.reported);
   read.is_merged = true;
+  read.is_of_directory_attributes |= later.is_of_directory_attributes;
   read.is_of_scan |= later.is_of_scan;
   read.is_expedited |= later.is_expedited;
   std::ranges::move(later.callbacks, std::back_inserter(read.callbacks));

@@ -48,7 +48,8 @@ struct PendingRead {
   bool is_expedited = false;     // PathTable::flush() waits for it, so nothing may postpone it
   bool is_paced = false;         // lowered to bulk priority because the peers cannot keep up
   bool is_merged = false;        // it stands for more than one request
-  bool claims_subtree = false;   // no job may run below the path during the read
+  bool is_of_directory_attributes = false;  // a directory may have got other permissions
+  bool claims_subtree = false;              // no job may run below the path during the read
   Priority priority = Priority::ordinary;
   std::string group{};  // the group of similar reads that it counts towards, or ""
   ReportTime reported{};

@@ -117,7 +117,7 @@ void MassChangeGuard::on_replaced(const PastVersion& past, const Record& success
   const MassChange own = book_.own(writer);
   const bool is_new = !own.is_mass || follows_mass_change(writer, past.until_ms);
   DamageMeter* meter = meter_for(writer, past.until_ms);
-  if (!is_new) {
+  if (!is_new && past.until_ms >= aftermath_of(writer).latest_ms.front()) {
     std::deque<std::uint64_t>& latest_ms = aftermath_of(writer).latest_ms;
     latest_ms.insert(std::ranges::upper_bound(latest_ms, past.until_ms), past.until_ms);
     if (latest_ms.size() > kCalmFiles) latest_ms.pop_front();
@@ -125,8 +125,10 @@ void MassChangeGuard::on_replaced(const PastVersion& past, const Record& success
   if (!meter) return;
   meter->add(past.until_ms, past.record, successor.content, folder_bytes);
   const auto change = meter->judge(store_.policy, store_.space.quota());
-  if (change && own.is_mass && store_.policy.days == 0)
+  if (own.is_mass && store_.policy.days == 0) {  // the alarm's counts come from the first meter
+    if (is_new) meters_[writer].add(past.until_ms, past.record, successor.content, folder_bytes);
     publish_ms_ = std::min(publish_ms_, folder_.now_ms() + kCountSettlesMs);
+  }
   if (!change || (!is_new && change->period.first_ms >= own.period.first_ms)) return;
   if (RULE(deletions_await_new_names,
            deletes && is_new && store_.policy.mass_change != MassChangeMode::hold)) {

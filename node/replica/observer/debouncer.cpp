@@ -132,8 +132,10 @@ void Debouncer::debounce(ReadRequest request) {
   const PendingRead* earlier = table_.waiting(request.path);
   const std::uint64_t now_ms = env_.now.mono_ms;
   const std::uint64_t latest_ms = (earlier ? earlier->since_ms : now_ms) + kMaxDebounceMs;
-  table_.mark({std::move(request), ReadCause::watcher, std::min(now_ms + kQuietMs, latest_ms),
-               Delay::debounce});
+  PendingRead read{std::move(request), ReadCause::watcher, std::min(now_ms + kQuietMs, latest_ms),
+                   Delay::debounce};
+  read.is_of_directory_attributes = read.request.directory;
+  table_.mark(std::move(read));
 }
 
 std::uint64_t Debouncer::unclosed_delay_ms() const {

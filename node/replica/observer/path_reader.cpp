@@ -47,14 +47,16 @@ void PathReader::start_reads() {
   start_reads(Priority::awaited);
 }
 
-// Gives the path's waiting read the highest priority, if it is due.
+// Gives the path's waiting read the highest priority, if it is due or only debounced.
 void PathReader::promote(const std::string& path) {
   const PendingRead* read = folder_.table.waiting(path);
-  if (read && read->due_ms <= folder_.now_ms() && read->cause != ReadCause::visitor)
+  if (read && (read->due_ms <= folder_.now_ms() || read->is_of_directory_attributes) &&
+      read->cause != ReadCause::visitor)
     folder_.table.mark({read->request, ReadCause::visitor});
 }
 
-// True if the file may have been written after an access rule above it that is not published yet.
+// True if the file may have been written after an access rule above it, or a chmod of a directory
+// above it, that is not published yet.
 // A rule that stays open, or that changes again and again, does not hold files back for ever.
 bool PathReader::awaits_access_rule(const PendingRead& read) {
   const ReadRequest& request = read.request;
@@ -71,10 +73,21 @@ bool PathReader::awaits_access_rule(const PendingRead& read) {
            !rule.request.only_attributes && !rule.request.directory &&
            rule.since_ms <= std::max(read.due_ms, read.renewed_ms);
   };
+  const auto is_earlier_chmod = [&](const PendingRead* directory) {
+    if (!directory || !directory->is_of_directory_attributes || directory->request.missing)
+      return false;
+    has_read = true;
+    return RULE(file_is_read_after_chmod_above,
+                directory->since_ms <= std::max(read.due_ms, read.renewed_ms));
+  };
+  const PathTable& table = folder_.table;
   std::string rule;
   for (std::string_view above = request.path; rule.empty() && !above.empty();) {
     above = parent_path(above);
-    rule = folder_.table.find_rule_read_in(above, comes_first);
+    rule = table.find_rule_read_in(above, comes_first);
+    const std::string directory(above.empty() ? kRootPath : above);
+    if (is_earlier_chmod(table.waiting(directory)) || is_earlier_chmod(table.read_at(directory)))
+      rule = directory;
   }
   if (!has_read) free_directory_ = parent_path(request.path);
   if (rule.empty()) return false;

@@ -35,6 +35,8 @@ std::vector<Record> rules_covering(const Index& index, std::span<const Entries::
         rules.push_back(*directory->live);
     }
   }
+  // A rule that came first would make its directory with the default mode.
+  std::ranges::stable_partition(rules, is_private_directory);
   return rules;
 }
 

@@ -357,6 +357,20 @@ TEST_F(KeptRuleTest, APrivateDirectoryNeverHasTheDefaultModeOnABusyNode) {
   expect_everywhere("d/new.pdf", "secret");
 }
 
+TEST_F(KeptRuleTest, AFileDoesNotOvertakeTheChmodOfItsDirectory) {
+  using Change = WatchEvent::Kind;
+  disk(0).app_chmod("d", 0700);
+  disk(0).app_write("d/new.pdf", "secret");
+  disk(1).before_each([this](const MemoryFileSystem::Access&) {
+    EXPECT_TRUE(!disk(1).app_stat("d/new.pdf") || disk(1).app_stat("d")->mode == 0700);
+  });
+  farm_.feed(0, PathsChanged{1,
+                             {{Change::attributes, "d", {}, true, false, {}},
+                              {Change::closed_write, "d/new.pdf", {}, false, false, {}}}});
+  settle();
+  expect_everywhere("d/new.pdf", "secret");
+}
+
 TEST_F(KeptRuleTest, AnUploadBringsThePrivateDirectoryOfAThirdNodeAlong) {
   farm_.cut(0, 2);
   disk(0).app_make_directory("e", 0700);
