@@ -45,6 +45,8 @@ def make_root_without_usr(root):
         (root / name).mkdir()
     for name in ("bin", "sbin", "lib", "lib64"):
         (root / name).symlink_to(f"usr/{name}")
+    (root / "etc/alternatives").mkdir()  # /usr/bin/awk leads there
+    (root / "etc/alternatives/awk").symlink_to(pathlib.Path("/usr/bin/awk").resolve())
     (root / "etc/machine-id").touch()
     (root / "etc/passwd").write_text("".join(f"{u}:x:{n}:{n}::/:\n" for u, n in USERS.items()))
     (root / "etc/group").write_text("".join(f"{u}:x:{n}:\n" for u, n in USERS.items()))
