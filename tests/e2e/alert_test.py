@@ -436,6 +436,16 @@ class Conflicts(Program):
         self.assertTrue(self.is_sent("11:00:00"), "the clock was set back")
         self.assertFalse(self.is_sent("11:00:01"))
 
+    def test_hooks_that_start_at_the_same_moment_each_keep_their_time(self):
+        """Neither hook sees the other's directory before it makes its own."""
+        self.assertTrue(self.is_sent("12:00:00"))
+        (directory,) = self.tmp.iterdir()
+        hidden = directory.rename(self.farm.directory / directory.name)
+        self.assertTrue(self.is_sent("12:00:00", kind="discord"))
+        hidden.rename(directory)
+        self.assertFalse(self.is_sent("12:00:01"))
+        self.assertFalse(self.is_sent("12:00:01", kind="discord"))
+
     def test_a_time_that_is_damaged_or_not_private_silences_nothing(self):
         needs.root()
         self.assertTrue(self.is_sent("12:00:00"))
