@@ -282,7 +282,8 @@ void Ledger::store(const Record& record, const PathEntry& entry) {
 // permissions takes effect even if it loses. Every node that merges the two versions writes an
 // equal revision. Those revisions have seen both versions, so they cause no further ones.
 void Ledger::keep_attributes(const Record& loser) {
-  if (loser.content.kind == Kind::directory) narrow_revived_mode(loser);
+  if (loser.content.kind == Kind::directory || loser.content.kind == Kind::deleted)
+    narrow_revived_mode(loser);
   if (!loser.revision) return;
   const PathEntry entry = get(loser.folder, loser.path);
   auto merged = merge_attributes(*entry.live, loser);

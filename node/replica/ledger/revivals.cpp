@@ -100,28 +100,38 @@ void Ledger::ensure_parents(FolderId folder, const std::string& path) {
   }
 }
 
-// Narrows a revived directory's permissions to those of `unseen`, a concurrent version of the
-// directory that has lost. The revival has the permissions that the deleting node knew, but
-// `unseen` may have made the directory private for the very upload that brings it back. The mode
-// only ever gets narrower here, so nodes cannot go on correcting each other for ever.
+// Narrows the permissions with which a deleted directory has come back, or would come back, to those
+// of `unseen`, a concurrent version of the directory that has lost. The tombstone has the
+// permissions that the deleting node knew, but `unseen` may have made the directory private for the
+// very upload that brings it back. The mode only ever gets narrower here, so nodes cannot go on
+// correcting each other for ever.
 void Ledger::narrow_revived_mode(const Record& unseen) {
   constexpr std::uint32_t kGroup = 0070, kGroupAndOthers = 0077;
   const PathEntry entry = get(unseen.folder, unseen.path);
-  const Record& revival = *entry.live;
-  if (revival.cause != Cause::revival || revival.context.covers(unseen.dot) ||
-      (revival.content.mode & ~unseen.content.mode & kGroupAndOthers) == 0 ||
-      metadata_of(unseen.content).mode_assumed)
+  const Record& live = *entry.live;
+  // A send-only folder would carry out a deletion that it has written itself.
+  const Policy policy = policy_of(unseen.folder);
+  const bool is_deleted = has_tombstone(entry) && !policy.send_only() && !policy.receive_only();
+  if ((live.cause != Cause::revival && !is_deleted) || live.context.covers(unseen.dot)) return;
+  const auto wide = last_directory(live);
+  auto narrow = last_directory(unseen);
+  if (!wide || !narrow || (wide->mode & ~narrow->mode & kGroupAndOthers) == 0 ||
+      metadata_of(*narrow).mode_assumed)
     return;
-  Draft closed(unseen.folder, unseen.path, unseen.content);
-  std::uint32_t& mode = closed.record.content.mode;
-  mode &= revival.content.mode | ~kGroupAndOthers;
+  narrow->mode &= wide->mode | ~kGroupAndOthers;
   // With another group or ACL, the same bits would let other users in.
-  if (unseen.content.metadata != revival.content.metadata) mode &= ~kGroup;
-  closed.revise(revival, revival.content);
-  // Keep the revival itself out of the context, for the reason given in undo_needless_revival().
-  closed.record.context = revival.context;
-  closed.record.cause = Cause::revival;
+  if (narrow->metadata != wide->metadata) narrow->mode &= ~kGroup;
+  Draft closed = is_deleted ? Draft(live) : Draft(unseen.folder, unseen.path, *narrow);
+  closed.revise(live, live.content);
   closed.keeps_hold = true;
+  if (is_deleted) {
+    closed.former_directory = narrow;
+    closed.written_ms = Draft::kEarliest;
+  } else {
+    // Keep the revival itself out of the context, for the reason given in undo_needless_revival().
+    closed.record.context = live.context;
+    closed.record.cause = Cause::revival;
+  }
   write(std::move(closed), entry);
 }
 
