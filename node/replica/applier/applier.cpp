@@ -305,6 +305,21 @@ void Applier::tick() {
   resumed_ = 0;
 }
 
+// True if a directory above the path has yet to be closed. Its task may be waiting for a retry, or
+// still be applying an earlier version.
+static bool is_in_unclosed_directory(const FolderScope& folder, const Tasks& tasks,
+                                     std::string_view path) {
+  for (auto above = parent_of(path); !above.empty(); above = parent_of(above)) {
+    const PathEntry& entry = folder.peek(above);
+    if (!entry.pending() || folder.problems.is_stuck(above)) continue;
+    const auto task = tasks.find(above);
+    if (closes_directory(disk_state(entry).content, entry.live->content) ||
+        (task != tasks.end() && closes_directory(task->second.target.content, entry.live->content)))
+      return true;
+  }
+  return false;
+}
+
 void Applier::apply(Task& task) {
   const Record& target = task.target;
   // An application wrote to the path while the task was fetching or waiting. Start over with
@@ -331,8 +346,13 @@ void Applier::apply(Task& task) {
   const bool keeps_directory = disk_kind(entry) == Kind::directory &&
                                target.content.kind == Kind::directory &&
                                !closes_directory(disk_state(entry).content, target.content);
-  if (folder_.table.begin_apply(target.path, task.moved_from, keeps_directory))
-    start_job(task, entry);
+  if (!folder_.table.begin_apply(target.path, task.moved_from, keeps_directory)) return;
+  const bool brings_data =
+      target.content.kind == Kind::file && !same_data(disk_state(entry).content, target.content);
+  if (RULE(file_waits_until_directory_is_closed,
+           brings_data && is_in_unclosed_directory(folder_, tasks_, target.path)))
+    return retry(task);
+  start_job(task, entry);
 }
 
 void Applier::await_sync(Task& task, const PathEntry& entry) {
