@@ -6,3 +6,10 @@ if(CMAKE_SYSTEM_NAME STREQUAL "Linux")
                           _GLIBCXX_USE_PTHREAD_MUTEX_CLOCKLOCK=1
                           _GLIBCXX_USE_PTHREAD_RWLOCK_CLOCKLOCK=1)
 endif()
+
+# For Windows, it is configured without a monotonic clock. protocol/steady_clock_win32.cpp has one.
+if(WIN32)
+  set(steady_now _ZNSt6chrono3_V212steady_clock3nowEv)
+  add_compile_definitions(SYNCLINE_STEADY_NOW="${steady_now}")
+  add_link_options(LINKER:--wrap=${steady_now})
+endif()
