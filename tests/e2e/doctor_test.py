@@ -78,7 +78,7 @@ class Cluster(DoctorTest):
             first, "UDP", rf"bad web2 at .*no connection.*ufw allow {first.port}/udp.*evict web2"
         )
         self.farm.reunite(second)
-        first.command("cluster", "evict", "web2")
+        first.command("cluster", "evict", "web2", "--yes")
         self.until_match(
             r"\Abad +service .*evicted.*\n +-> .*join again.*\n\Z",
             lambda: second.cli("doctor").stdout,
@@ -205,7 +205,7 @@ class Machine(DoctorTest):
         started = f"{idle_php} 600 >/dev/null 2>&1 &\n"
         started += "until grep -qs php /proc/$!/comm; do sleep 0.02; done; "
         done = self.shell(self.node, started + self.nginx("nobody"))
-        self.assertRegex(self.findings(done, "site's user"), "^bad nobody cannot write")
+        self.assertRegex(self.findings(done, "site's user"), "^note nobody cannot write")
         shutil.chown(folder, "daemon")
         self.assertEqual(f"ok daemon can write to {folder}", line())
         folder.chmod(0o555)
@@ -225,8 +225,11 @@ class Machine(DoctorTest):
 
         outside.mkdir()
         (folder / "link").symlink_to(outside)
+        folder.chmod(0o750)
+        self.assertRegex(line(), f"^bad nobody cannot write to {folder} -> ")
+        folder.chmod(0o755)
         self.assertRegex(line(":"), "^note .* belongs to root.*--user NAME")
-        self.assertRegex(line(":", "--json --user daemon"), "^bad daemon cannot write")
+        self.assertRegex(line(":", "--json --user daemon"), "^note daemon cannot write")
         self.assertRegex(finding := line(), f"^note nobody cannot write to {folder} .which is")
         fix(finding)
         self.assertEqual((f"ok nobody can write to {folder}", 0), (line(), outside.stat().st_uid))
@@ -261,7 +264,7 @@ class Machine(DoctorTest):
         ):
             self.assertRegex(
                 self.findings(self.shell(self.node, master + started), "site's user"),
-                f"^bad {user} cannot",
+                f"^note {user} cannot",
             )
 
     def test_the_lines_of_the_web_server(self):

@@ -146,6 +146,11 @@ class Mistakes(BadDay):
         self.assert_refused(web3.cli("run"), 1, "identity", "recovery.md")
         self.write(web1, "here.jpg", b"1")
         self.write(web3, "there.jpg", b"3")
+        e2e_case.wait_until(
+            lambda: not all(peer["linked"] for peer in web1.status()["peers"]),
+            "web3 is down, so that its eviction asks no question",
+            self.deadline(60),
+        )
         self.follow(steps("The keys are lost"))
         self.assert_all_is_well()
 
