@@ -342,10 +342,8 @@ void Applier::apply(Task& task) {
   if (RULE(task_waits_for_lost_rule, rules.holds_back(target, entry))) return end(task);
   const bool has_waited = task.intent.has_value();
   if (!has_waited && needs_sync(task, entry)) return await_sync(task, entry);
-  // Jobs below a directory that stays may run meanwhile, unless their files would be exposed.
-  const bool keeps_directory = disk_kind(entry) == Kind::directory &&
-                               target.content.kind == Kind::directory &&
-                               !closes_directory(disk_state(entry).content, target.content);
+  const bool keeps_directory =
+      disk_kind(entry) == Kind::directory && target.content.kind == Kind::directory;
   if (!folder_.table.begin_apply(target.path, task.moved_from, keeps_directory)) return;
   const bool brings_data =
       target.content.kind == Kind::file && !same_data(disk_state(entry).content, target.content);

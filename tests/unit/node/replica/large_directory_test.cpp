@@ -430,7 +430,7 @@ TEST_F(ManyWaitingTasksTest, BeginTheirJobsInSlices) {
 }
 
 TEST_F(ManyWaitingTasksTest, ANewFileStaysBehindTheChmodOfItsDirectory) {
-  disk(0).app_chmod("private", 0700);
+  disk(0).app_chmod("private", 02755);  // a mode that closes it would hold the file back altogether
   farm_.observe(0, "private");
   settle();
   sync();
