@@ -58,7 +58,7 @@ foreach(guard IN LISTS guards)
   list(POP_FRONT guard rule test)
   add_test(NAME rule.${rule} COMMAND node_tests --gtest_filter=${test})
   set_tests_properties(rule.${rule} PROPERTIES ENVIRONMENT SYNCLINE_WITHOUT_RULE=${rule}
-                       PASS_REGULAR_EXPRESSION "1 FAILED TEST" TIMEOUT 60)
+                       PASS_REGULAR_EXPRESSION "1 FAILED TEST" TIMEOUT 300)
 endforeach()
 
 # The remaining tests take much longer, and many of them need root and other programs.

@@ -100,8 +100,8 @@ void Ledger::ensure_parents(FolderId folder, const std::string& path) {
   }
 }
 
-// Narrows the permissions with which a deleted directory has come back, or would come back, to those
-// of `unseen`, a concurrent version of the directory that has lost. The tombstone has the
+// Narrows the permissions with which a deleted directory has come back, or would come back, to
+// those of `unseen`, a concurrent version of the directory that has lost. The tombstone has the
 // permissions that the deleting node knew, but `unseen` may have made the directory private for the
 // very upload that brings it back. The mode only ever gets narrower here, so nodes cannot go on
 // correcting each other for ever.
@@ -111,7 +111,9 @@ void Ledger::narrow_revived_mode(const Record& unseen) {
   const Record& live = *entry.live;
   // A send-only folder would carry out a deletion that it has written itself.
   const Policy policy = policy_of(unseen.folder);
-  const bool is_deleted = has_tombstone(entry) && !policy.send_only() && !policy.receive_only();
+  const bool is_deleted =
+      RULE(tombstone_remembers_losing_chmod,
+           has_tombstone(entry) && !policy.send_only() && !policy.receive_only());
   if ((live.cause != Cause::revival && !is_deleted) || live.context.covers(unseen.dot)) return;
   const auto wide = last_directory(live);
   auto narrow = last_directory(unseen);

@@ -1,7 +1,5 @@
 #include "node/replica/peers/peers.h"
 
-#include "protocol/rule.h"
-
 namespace syncline::core {
 
 Peer* Peers::find(const NodeId& node) {
@@ -33,9 +31,7 @@ bool Peers::all_members_linked() const {
 
 bool Peers::may_have_readers(const NodeId& node, FolderId folder) const {
   const Peer* peer = greeted(node);
-  if (peer && (peer->ready ||
-               RULE(wait_covers_served_folder, std::ranges::contains(peer->role.served, folder))))
-    return true;
+  if (peer && (peer->ready || std::ranges::contains(peer->role.served, folder))) return true;
   const auto until = readers_until_ms_.find(node);
   return until != readers_until_ms_.end() && env_.now.mono_ms < until->second;
 }

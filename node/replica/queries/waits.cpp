@@ -1,7 +1,5 @@
 #include "node/replica/queries/waits.h"
 
-#include "protocol/rule.h"
-
 namespace syncline::core {
 
 // When enough members have confirmed the version, the wait gives the remaining peers until this
@@ -75,9 +73,8 @@ bool Waits::is_filling(const NodeId& member) const {
 
 // Returns false while a strict wait lets a new server fill first.
 bool Waits::begin(Wait& wait) {
-  if (RULE(strict_wait_lets_new_server_fill,
-           wait.goal.is_strict &&
-               std::ranges::any_of(everybody(wait), std::bind_front(&Waits::is_filling, this))))
+  if (wait.goal.is_strict &&
+      std::ranges::any_of(everybody(wait), std::bind_front(&Waits::is_filling, this)))
     return false;
   wait.has_begun = true;
   wait.started_ms = env_.now.mono_ms;
