@@ -94,7 +94,7 @@ TEST_F(DirectoryTest, ANewFileWaitsForItsDirectorysChmodUnlessThatOnlyAddsAccess
     EXPECT_NE(other.disk->stat("d")->mode, mode) << "the chmod itself always waits";
     const bool has_arrived = other.disk->stat(path).has_value();
     other.never_syncs = false;
-    farm_.advance(1000);
+    for (int ticks = 0; ticks < 10; ++ticks) farm_.advance(100);
     EXPECT_EQ(other.disk->stat("d")->mode, mode);
     EXPECT_EQ(farm_.shown(1, path), path);
     return has_arrived;
