@@ -4,6 +4,7 @@
 
 #include "node/replica/base/entries.h"
 #include "protocol/arrival.h"
+#include "protocol/former_directory.h"
 #include "protocol/subtree.h"
 #include "storage/index/history_table.h"
 
@@ -55,8 +56,12 @@ void PurgeSelection::take_entry(const std::string& path, const PathEntry& entry,
                                 std::uint64_t wall_ms) {
   ++examined_;
   if (!entry.live || path == kRootPath || !is_selected(path)) return;
-  is_known_ = true;
   const Record& live = *entry.live;
+  // A pattern selects files. An order for a deleted directory would erase all that it has held.
+  const bool is_directory = live.content.kind == Kind::directory ||
+                            (live.content.kind == Kind::deleted && last_directory(live));
+  if (is_directory && !target_.pattern.empty()) return;
+  is_known_ = true;
   if (live.content.kind == Kind::directory) return;
   const bool is_current = core::exists(entry) && entry.held != Held::ignored;
   current_ += is_current ? 1 : 0;
@@ -91,8 +96,9 @@ void PurgeSelection::take_own(const FoundVersion& version) {
   constexpr std::size_t kCopiesSearched = 8;
   const Record& record = version.record;
   if (!is_selected(record.path)) return;
+  if (record.content.kind == Kind::directory && !target_.pattern.empty()) return;
   is_known_ = true;
-  if (record.content.kind != Kind::directory) select(record.path);
+  select(record.path);
   add_arrival({record.content, record.dot.actor, version.from_ms});
   if (!needs_bytes(record.content) || is_untraced_) return;
   past_contents_.insert(record.content.hash);

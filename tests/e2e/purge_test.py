@@ -89,6 +89,14 @@ class Purge(e2e_case.ClusterTest):
         self.assert_erased("d/photo*/")
         self.assertEqual({"a/d/photo"}, self.past_paths())
 
+    def test_a_pattern_takes_no_deleted_directory_and_finds_nothing_in_a_directorys_name(self):
+        self.write({"photo": SECRET, "photos/cat": b"a cat", "albums/dog": b"a dog"})
+        shutil.rmtree(self.folder / "photos")
+        self.delete("photo", "albums/dog")
+        self.assert_erased("photo*")
+        self.assertEqual({"photos/cat", "albums/dog"}, self.past_paths() - {"photos"})
+        self.assert_refused(self.purge("album*"), 1, "knows")
+
     def test_a_file_that_is_restored_during_the_question_is_not_called_erased(self):
         self.write({"passport.jpg": SECRET})
         self.delete("passport.jpg")
