@@ -188,9 +188,10 @@ class Machine(DoctorTest):
 
     def site(self, user):
         """Returns commands that start nginx, and an application server as the same user."""
+        # nginx comes first, or the wait for its worker would take the other process for it.
         return (
-            f"setpriv --reuid {user} sleep 600 >/dev/null 2>&1 &\n"
-            "until grep -qsx sleep /proc/$!/comm; do sleep 0.02; done; " + self.nginx(user)
+            f"{self.nginx(user)}; setpriv --reuid {user} sleep 600 >/dev/null 2>&1 &\n"
+            "until grep -qsx sleep /proc/$!/comm; do sleep 0.02; done"
         )
 
     def test_an_nginx_that_only_proxies_need_not_write(self):
@@ -230,6 +231,8 @@ class Machine(DoctorTest):
         folder.chmod(0o755)
         self.assertRegex(line(":"), "^note .* belongs to root.*--user NAME")
         self.assertRegex(line(":", "--json --user daemon"), "^note daemon cannot write")
+        two_sites = self.site("nobody") + "; " + self.site("daemon")
+        self.assertRegex(line(two_sites), "^note no worker .* which root owns -> [^>]*--user NAME$")
         self.assertRegex(finding := line(), f"^note nobody cannot write to {folder} .which is")
         fix(finding)
         self.assertEqual((f"ok nobody can write to {folder}", 0), (line(), outside.stat().st_uid))

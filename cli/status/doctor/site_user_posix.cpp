@@ -227,9 +227,12 @@ Diagnostic check_site_user(const std::string& path, const std::string& user) {
     return check_user(folder, *users.begin());
   // There are several sites, or an application server. Giving the folder to the wrong one is
   // harmful.
-  for (const uid_t uid : users)
-    if (Diagnostic diagnostic = check_user(folder, uid); diagnostic.grade != Diagnostic::Grade::bad)
-      return diagnostic;
+  for (const uid_t uid : users) {
+    const auto obstacle = find_obstacle(folder, uid);
+    if (!obstacle) return ask_for_the_user("cannot test the permissions of " + name_of_user(uid));
+    if (obstacle->kind < Obstacle::Kind::read_only)
+      return describe_obstacle(*obstacle, folder, name_of_user(uid));
+  }
   return ask_for_the_user(fmt::format("no worker of the web server can write to {}, which {} owns",
                                       folder, name_of_user(root.st_uid)));
 }
