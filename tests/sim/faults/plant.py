@@ -53,7 +53,9 @@ def apply(edit, sources):
 
 
 def translation_unit(folder, edits):
-    sources = {path: path.read_text("utf-8") for path in sorted((ROOT / folder).glob("*.cpp"))}
+    # Only the preset dev plants faults, and it builds for Linux.
+    paths = [path for path in (ROOT / folder).glob("*.cpp") if not path.stem.endswith("_win32")]
+    sources = {path: path.read_text("utf-8") for path in sorted(paths)}
     for edit in edits:
         if edit.folder == folder:
             apply(edit, sources)
