@@ -6,7 +6,7 @@
 
 namespace syncline {
 
-constexpr std::uint64_t kWentWithDirectoryTag = 5;  // in Record::extensions
+constexpr std::uint64_t kWentWithDirectoryTag = 5, kWrittenUnderTag = 6;  // in Record::extensions
 constexpr std::string_view kWebConfig = "web.config";
 
 bool is_access_rule(std::string_view path) {
@@ -40,6 +40,22 @@ std::optional<Hlc> went_with_directory(const Record& record) {
 void set_went_with_directory(Record& record, std::optional<Hlc> directory) {
   set_number_field(record, kWentWithDirectoryTag,
                    directory.transform([](Hlc time) { return time.value; }));
+}
+
+// The root is never deleted, so it has no bit. All very deep directories share the last one.
+static std::uint64_t bit_of_rule(std::string_view rule) {
+  const auto depth = std::min<std::ptrdiff_t>(std::ranges::count(rule, '/'), 64);
+  return depth == 0 ? 0 : std::uint64_t{1} << (depth - 1);
+}
+
+bool was_written_under(const Record& file, std::string_view rule) {
+  return (number_field(file, kWrittenUnderTag).value_or(0) & bit_of_rule(rule)) != 0;
+}
+
+void set_written_under(Record& file, std::span<const std::string> rules) {
+  std::uint64_t bits = 0;
+  for (const std::string& rule : rules) bits |= bit_of_rule(rule);
+  set_number_field(file, kWrittenUnderTag, bits ? std::optional(bits) : std::nullopt);
 }
 
 }  // namespace syncline

@@ -56,4 +56,13 @@ std::optional<Hlc> went_with_directory(const Record& record);
 // Sets or removes the mark. Call it before the record is signed.
 void set_went_with_directory(Record& record, std::optional<Hlc> directory);
 
+// A file's version says which directories above it had a rule on its writer's disk. See
+// PROTOCOL.md, "Rules above a file".
+
+// True if the directory of `rule`, which is above the file and not the root, is among those.
+bool was_written_under(const Record& file, std::string_view rule);
+// Stores the directories of these rules, which are above the file. Call it before the record is
+// signed.
+void set_written_under(Record& file, std::span<const std::string> rules);
+
 }  // namespace syncline

@@ -12,6 +12,8 @@ namespace syncline::core {
 
 // After this many failed attempts, `syncline status` lists a path as a problem.
 inline constexpr unsigned kFailuresUntilStuck = 7;
+// The fixed cost of writing a file, expressed in bytes for Budget::writing_bytes.
+inline constexpr std::size_t kApplyOverheadBytes = 16 << 10;
 
 // Brings versions to the disk of one folder. For each Task, it finds the file's bytes, starts the
 // job that changes the disk (the *apply*), and records the outcome in the index. It posts TaskEnded
@@ -66,13 +68,6 @@ class Applier {
   void apply(Task& task);
   void await_sync(Task& task, const PathEntry& entry);
   void stage_payload(Task& task);
-  std::optional<ApplyRequest> request_for(Task& task, const PathEntry& entry);
-  void add_rules(Task& task, ApplyRequest& request);
-  void start_job(Task& task, const PathEntry& entry);
-  void finish_rules(Task& task, const ApplyResult& result);
-  void on_job_done(Task& task, const ApplyResult& result);
-  void on_not_moved(const std::string& source, const std::optional<Fingerprint>& given_back);
-  void finish(Task& task, const ApplyResult& result);
   void fail_for_space(Task& task, std::uint64_t bytes);
   void retry(Task& task, std::uint64_t min_delay_ms = kMinRetryMs);
   void end(Task& task);
@@ -82,6 +77,15 @@ class Applier {
   bool needs_sync(const Task& task, const PathEntry& entry) const;
   bool is_move_source(const std::string& path, const Content& content);
   void end_intent(Task& task);
+
+  // apply_jobs.cpp
+  std::optional<ApplyRequest> request_for(Task& task, const PathEntry& entry);
+  void add_rules(Task& task, ApplyRequest& request);
+  void start_job(Task& task, const PathEntry& entry);
+  void finish_rules(Task& task, const ApplyResult& result);
+  void on_job_done(Task& task, const ApplyResult& result);
+  void on_not_moved(const std::string& source, const std::optional<Fingerprint>& given_back);
+  void finish(Task& task, const ApplyResult& result);
   void record_success(const Task& task, const ApplyResult& result);
 
   // apply_parents.cpp

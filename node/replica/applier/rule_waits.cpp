@@ -9,7 +9,7 @@ namespace syncline::core {
 // Further rules take their ordinary turn, and the Backlog polls the paths that wait for them.
 constexpr std::size_t kMaxAwaitedRules = 256;
 // A writer that knows of a rule's deletion publishes the rule again within this time, unless it has
-// not had the rule, or runs release 1.8.0.
+// lost the rule since.
 constexpr std::uint64_t kRuleReturnsMs = 6'000;
 constexpr std::size_t kMaxReturningRules = 16'384;
 
@@ -103,6 +103,7 @@ std::string RuleWaits::rule_for(const Record& version, const PathEntry& entry) {
     if (is_coming(rule)) return true;
     if (!is_returning(rule)) return false;
     is_free = false;
+    if (RULE(file_waits_only_for_its_writers_rule, !was_written_under(version, rule))) return false;
     return RULE(file_waits_for_returning_rule, awaits_return(rule, version));
   };
   std::string rule = find_rule_above(folder_.index, folder_.id, path, comes_first);

@@ -15,8 +15,8 @@ class Applier;
 // file on a new member (see FirstContact). A rule is urgent while paths wait for it. One that
 // `status` lists as impossible to apply holds nothing back.
 //
-// A file also waits for a rule that was deleted with its directory, because the file's writer still
-// has that rule, and is about to publish it again (see KeptRules).
+// A file also waits for a rule that was deleted with its directory, if it was written under that
+// rule. Its writer then still has the rule, and is about to publish it again (see KeptRules).
 class RuleWaits {
  public:
   RuleWaits(FolderScope& folder, Applier& applier, const Peers& peers)

@@ -156,8 +156,11 @@ bool Protector::settle_rule(const Level& level, const std::string& rule, const P
       level.directory.empty() || (level.live && (level.live->content.kind == Kind::directory ||
                                                  arrival_ms(*level.live, folder_.env.now.wall_ms) >=
                                                      changed_ms + Bursts::kPauseMs));
-  const bool was_lifted = has_tombstone(entry) && !went_with_directory(*entry.live) &&
-                          changed_ms >= at_ms + Bursts::kPauseMs && directory_stayed;
+  const bool is_deliberate =
+      has_tombstone(entry) && !went_with_directory(*entry.live) && directory_stayed;
+  const bool was_lifted = is_deliberate && changed_ms >= at_ms + Bursts::kPauseMs;
+  // Only a rule that went right after the file counts as a part of the same removal.
+  const bool needs_consent = was_lifted || (is_deliberate && changed_ms < at_ms);
   const bool is_reject = order_.what == HistoryOrder::What::reject;
   if (version && (is_reject || order_.what == HistoryOrder::What::rewind)) {
     // A rule that was written since may be a part of the damage that is being undone.
@@ -171,7 +174,7 @@ bool Protector::settle_rule(const Level& level, const std::string& rule, const P
     FoundVersion copy = *version;
     if (level.place == Place::copied)
       copy.record.path = order_.as + rule.substr(order_.path.size());
-    why = restorer_.restore_ahead(copy, was_lifted && level.place == Place::shared);
+    why = restorer_.restore_ahead(copy, needs_consent && level.place == Place::shared);
   }
   if (!why.empty()) restorer_.report_exposure(rule, "cannot come back, because " + why);
   return true;

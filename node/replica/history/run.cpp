@@ -74,7 +74,7 @@ Run::Run(FolderHistory& history, const Peers& peers, Requests& requests, Survey:
   if (order.what == Action::check) survey.live = Survey::Live::with_tombstones;
   for (const auto& [node, peer] : peers) awaited_.merge(peer.vector);
   if (selection_.has_patterns() && order.what != Action::check)
-    renames_after_ = age_position(order.at_ms);
+    renamed_.emplace(history, order.at_ms);
   if (order.what == Action::protect) {
     const Record file{.folder = order.folder, .path = order.path, .content = {.kind = Kind::file}};
     ended_.emplace(order.path, FoundVersion{{file, order.at_ms, order.at_ms, {}, Kind::file}});
@@ -105,26 +105,9 @@ bool Run::may_go_on() {
 void Run::tick() {
   has_more_ = false;
   if (view_.over || (!surveyed_ && !pacer.begin_batch()) || !may_go_on()) return;
-  if (!collect_rename_targets()) return void(has_more_ = true);
+  if (renamed_ && !renamed_->read_page()) return void(has_more_ = true);
   take_slice();
   history_.folder.ledger.log.sign_deferred();
-}
-
-// A renamed file may have been renamed again, or deleted, so its new name may be a past version.
-// Returns true once all have been read.
-bool Run::collect_rename_targets() {
-  constexpr std::size_t kMaxRenameTargets = 500'000;  // about 50 MB
-  if (!renames_after_) return true;
-  const auto rows = history_.store.table.oldest(*renames_after_, kPageEntries);
-  for (const HistoryRow& row : rows) {
-    if (needs_bytes(row.record.content))
-      rename_targets_.add(row.record.content, row.record.dot.actor, row.from_ms, row.until_ms);
-  }
-  if (rows.size() < kPageEntries || rename_targets_.size() >= kMaxRenameTargets)
-    renames_after_.reset();
-  else
-    renames_after_ = age_position(rows.back());
-  return !renames_after_;
 }
 
 // Gives the Restorer the path that has ended. Returns false while its protection is looked up.
@@ -327,12 +310,10 @@ void Run::end_path() {
   if (!path_.empty()) ended_.emplace(path_, take_choice());
 }
 
-// The file may have been moved into a private directory, and a copy would make it public again.
 bool Run::was_only_renamed(const FoundVersion& version) {
-  const FolderScope& folder = history_.folder;
-  return version.replaced_by == Kind::deleted && !version.is_live() &&
-         selection_.has_by_pattern_only(version) && !exists(folder.peek(version.record.path)) &&
-         rename_targets_.was_renamed(version, folder.index, folder.env.now.wall_ms);
+  return renamed_ && version.replaced_by == Kind::deleted && !version.is_live() &&
+         selection_.has_by_pattern_only(version) &&
+         !exists(history_.folder.peek(version.record.path)) && renamed_->contains(version);
 }
 
 // Returns the version that the current path has to be restored to, if any.

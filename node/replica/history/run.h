@@ -1,8 +1,8 @@
 #pragma once
-#include "node/replica/base/rename_targets.h"
 #include "node/replica/history/gap_finder.h"
 #include "node/replica/history/protector.h"
 #include "node/replica/history/rejection.h"
+#include "node/replica/history/renamed_files.h"
 #include "node/replica/history/restorer.h"
 #include "node/replica/history/selection.h"
 #include "node/replica/history/survey.h"
@@ -31,7 +31,6 @@ class Run {
 
  private:
   bool may_go_on();
-  bool collect_rename_targets();
   void take_slice();
   bool take_step();
   bool hand_over();
@@ -65,10 +64,8 @@ class Run {
   std::optional<FoundVersion> choice_;  // the best version so far of the current path
   // The previous path and the version that it gets, until the Restorer has had them.
   std::optional<std::pair<std::string, std::optional<FoundVersion>>> ended_;
-  RenameTargets rename_targets_;
-  // How far this node's history has been searched for those; nullopt when that is done or needless.
-  std::optional<Bytes> renames_after_;
-  bool is_drained_ = false;  // the survey has no further version
+  std::optional<RenamedFiles> renamed_;  // only if the order has a pattern
+  bool is_drained_ = false;              // the survey has no further version
   bool checked_reach_ = false, surveyed_ = false, has_more_ = true;
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "node/replica/api/rollback_keys.h"
+#include "node/replica/base/access_rules.h"
 #include "node/replica/ledger/disposal.h"
 #include "protocol/arrival.h"
 #include "protocol/check.h"
@@ -75,6 +76,24 @@ static void complete_revision(Draft& draft) {
   if (RULE(revision_names_its_chown, draft.changes_metadata)) revision.metadata_by = dot;
 }
 
+// Tells the other nodes which rules the file may wait for: see RuleWaits. A revision of a file that
+// this disk does not show keeps what the file's writer has said.
+static void note_rules_above(const Index& index, Draft& draft) {
+  Record& record = draft.record;
+  if (record.revision && !draft.on_disk) return;
+  std::vector<std::string> rules;
+  const auto collect = [&](const std::string& rule) {
+    const PathEntry* entry = index.peek(record.folder, rule);
+    if (entry && (exists(*entry) || is_leaf_on_disk(*entry))) rules.push_back(rule);
+    return false;
+  };
+  if (record.content.kind == Kind::file || record.content.kind == Kind::symlink) {
+    for (auto above = parent_path(record.path); !above.empty(); above = parent_path(above))
+      find_rule_in(index, record.folder, above, collect);
+  }
+  set_written_under(record, rules);
+}
+
 void Ledger::write(Draft draft, PathEntry entry) {
   Record& record = draft.record;
   record.hlc = time_of(draft);
@@ -93,6 +112,7 @@ void Ledger::write(Draft draft, PathEntry entry) {
     if (!draft.former_directory) draft.former_directory = last_directory(*entry.live);
     if (draft.former_directory) remember_directory(record, *std::move(draft.former_directory));
   }
+  note_rules_above(index_, draft);
   set_found_ms(record, draft.is_found ? std::optional(env_.now.wall_ms) : std::nullopt);
   const bool defers_signature = draft.on_disk || draft.defers_signature;
   if (!defers_signature) log.sign(record);  // now, because the Applier will copy the record

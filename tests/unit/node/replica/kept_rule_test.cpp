@@ -218,19 +218,33 @@ TEST_F(KeptRuleTest, AFileStaysInvisibleWhileItsWriterIsDown) {
   expect_everywhere("d/new.pdf", "secret");
 }
 
-TEST_F(KeptRuleTest, TheWaitEndsIfTheWriterHasNoRule) {
-  is_private_ = false;
+TEST_F(KeptRuleTest, AFileThatWasWrittenWithoutTheRuleDoesNotWaitForIt) {
   cut_off(1);
   make_directory(1, "e");
   upload(1, "e/new.pdf", "public");
   make_directory(0, "e");
   upload(0, "e/.htaccess", "deny");
   remove_tree(0, "e");
+  farm_.link(0, 1);
+  settle();
+  EXPECT_EQ(farm_.shown(0, "e/new.pdf"), "public");
+  farm_.cut(0, 1);
+  settle();
+  EXPECT_EQ(farm_.shown(2, "e/new.pdf"), "public") << "although its writer cannot be asked";
+}
+
+TEST_F(KeptRuleTest, TheWaitEndsIfTheWriterHasLostTheRule) {
+  is_private_ = false;
+  cut_off(1);
+  remove_tree(0);
+  upload(1, "d/new.pdf", "secret");
+  farm_.link(0, 1);
+  disk(1).app_remove("d/.htaccess");
+  settle(2);
+  farm_.observe(1, "d/.htaccess");
   connect(1);
-  expect_everywhere("e/new.pdf", "public");
-  farm_.upload(1, "e/next.pdf", "public");
-  farm_.run();
-  expect_everywhere("e/next.pdf", "public");
+  expect_everywhere("d/new.pdf", "secret");
+  expect_everywhere("d/.htaccess", kNothing);
 }
 
 TEST_F(KeptRuleTest, ANewRuleWins) {
@@ -509,6 +523,34 @@ TEST_F(RestoredProtectionTest, ADeliberateDeletionIsNamedInTheRootAndInADeletedD
   order = undelete("d/old.pdf");
   order.dry_run = true;
   EXPECT_TRUE(run(1, order).undoes_rule_deletion);
+}
+
+TEST_F(RestoredProtectionTest, ARuleThatWasDeletedJustBeforeTheFileNeedsConsent) {
+  is_private_ = false;
+  mark();
+  remove(0, "d/.htaccess");
+  settle(5);
+  remove(0, "d/old.pdf");
+  settle();
+  HistoryOrder order = undelete("d/old.pdf");
+  order.dry_run = true;
+  EXPECT_TRUE(run(1, order).undoes_rule_deletion);
+}
+
+TEST_F(RestoredProtectionTest, APatternRestoresAFileThatWasRenamedAndThenDestroyed) {
+  upload(0, "public.pdf", "public");
+  mark();
+  for (const std::string path : {"public.pdf", "d/old.pdf"}) {
+    disk(0).app_rename(path, path + ".locked");
+    for (const std::string& name : {path + ".locked", path}) farm_.observe(0, name);
+  }
+  settle(5);
+  upload(0, "d/old.pdf.locked", "encrypted");
+  remove(0, "public.pdf.locked");
+  settle();
+  EXPECT_EQ(run(1, undelete("", "*.pdf")).renamed, 0u);
+  expect_everywhere("public.pdf", "public");
+  expect_everywhere("d/old.pdf", "old");
 }
 
 TEST_F(RestoredProtectionTest, APatternThatMatchesOnlyRenamedFilesSaysSo) {
