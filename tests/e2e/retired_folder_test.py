@@ -129,6 +129,22 @@ class RetiredFolder(e2e_case.ClusterTest):
         self.until((media(three) / "logo").exists, "web3 has the new folder's file")
         three.wait_ready(self.deadline(30))
 
+    def test_a_retired_folder_is_not_offered_while_a_server_is_down(self):
+        self.remove_everywhere("media")
+        self.two.stop()
+        self.one.stop()
+        self.one.start()
+        self.until(lambda: self.one.cli("status").returncode == 0, "web1 runs")
+        self.assertEqual([], self.one.status()["elsewhere"])
+
+        self.say("a new server is offered only the folders that are in use")
+        self.one.command("folder", "add", self.one.folder.with_name("photos"))
+        three = self.farm.new_node()
+        three.join(self.one.invite())
+        three.start()
+        self.until(lambda: "photos" in three.cli("status").stdout, "web3 knows the folders")
+        self.assertEqual(["photos"], three.status()["elsewhere"])
+
     def test_a_folder_that_another_server_still_syncs_is_not_retired(self):
         self.two.command("folder", "remove", "uploads")
         (self.one.folder / "meanwhile").write_text("x")

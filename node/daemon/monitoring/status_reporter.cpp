@@ -133,11 +133,10 @@ void StatusReporter::hide_names(std::vector<ProblemStatus>& problems) const {
   }
 }
 
-// A folder's record outlasts its removal. A peer that has not reported yet may have the folder.
+// A folder's record outlasts its removal, so only a peer's report shows that it is still in use.
 bool StatusReporter::is_offered(FolderId folder) const {
-  return std::ranges::any_of(members_.peers(), [&](const NodeId& peer) {
-    return !links_.report_of(peer) || syncs_folder(links_, peer, folder);
-  });
+  return std::ranges::any_of(
+      members_.peers(), [&](const NodeId& peer) { return syncs_folder(links_, peer, folder); });
 }
 
 static ScanStatus scan_status(const FolderRunner& runner, const core::PathTable* table) {
