@@ -30,6 +30,10 @@ struct HealthPortSetting {
   bool operator==(const HealthPortSetting&) const = default;
 };
 
+// Returns the `health_port` that checks the same page as this value of `health_page`. An empty or
+// invalid value gives one that checks nothing.
+HealthPortSetting checking_page(const std::string& health_page);
+
 // What commands call the section [hook]. No section [hooks.NAME] may have this name.
 inline constexpr std::string_view kUnnamedHook = "hook";
 

@@ -23,7 +23,7 @@ Problem parse_health_url(std::string_view url, HealthPortSetting& setting) {
   const bool has_port = host.find(':') != std::string::npos && !host.ends_with(']');
   const auto address = parse_address(has_port ? host : host + ":80");
   if (!address || address->port == 0)
-    return "the URL needs your site's host name, as in \"open+web:http://www.example.com:8080/\"";
+    return "the URL needs your site's host name, as in http://www.example.com:8080/";
   const std::string path(url.substr(host.size()));
   setting = {true, address->port, host, path.empty() ? "/" : path};
   return std::nullopt;
@@ -46,7 +46,21 @@ Problem parse_health_port(const std::string& text, HealthPortSetting& into) {
   return std::nullopt;
 }
 
+Problem parse_health_page(const std::string& text, HealthPortSetting& into) {
+  constexpr std::string_view kScheme = "http://";
+  if (text.starts_with(kScheme)) return parse_health_url(text.substr(kScheme.size()), into);
+  if (text.starts_with("https:"))
+    return "Syncline asks the local web server without TLS, so write http:// and its plain HTTP "
+           "port";
+  return "must be a page of the folder's site, such as \"http://www.example.com/up.php\"";
+}
+
 }  // namespace
+
+HealthPortSetting checking_page(const std::string& health_page) {
+  HealthPortSetting setting;
+  return parse_health_page(health_page, setting) ? HealthPortSetting{} : setting;
+}
 
 std::string HealthPortSetting::text() const {
   if (!web_path.empty()) return fmt::format("{}{}{}", kOpenWithPage, web_host, web_path);
@@ -59,6 +73,19 @@ SettingField health_port_field(HealthPortSetting& member) {
           [&member](const SettingValue& value) {
             const auto* text = value.as<std::string>();
             return parse_health_port(text ? *text : "", member);
+          }};
+}
+
+SettingField health_page_field(std::string& member) {
+  return {[&member] { return SettingValue{member}; },
+          [&member](const SettingValue& value) -> Problem {
+            const auto* text = value.as<std::string>();
+            HealthPortSetting unused;
+            if (!text || !text->empty()) {
+              if (Problem problem = parse_health_page(text ? *text : "", unused)) return problem;
+            }
+            member = *text;
+            return std::nullopt;
           }};
 }
 

@@ -52,6 +52,7 @@ enum class PortZero : std::uint8_t { refused, allowed };
 SettingField address_field(std::string& member, PortZero port_zero);  // HOST:PORT
 SettingField rate_field(std::string& member);
 SettingField health_port_field(HealthPortSetting& member);
+SettingField health_page_field(std::string& member);  // http://HOST[:PORT][/PATH], or ""
 // Returns a field that also accepts "", which leaves the member as it is.
 SettingField or_empty(SettingField field);
 

@@ -17,6 +17,7 @@ struct ExpandedValues {
   explicit ExpandedValues(const SettingValues& values)
       : folder{.attributes = values.attributes, .history = values.history} {
     static_cast<SharedConfig&>(config) = values;
+    folder.health_page = values.health_page;
   }
 
   // The row's field refers to this object.
@@ -60,7 +61,7 @@ std::string closest_key(std::string_view word) {
 }  // namespace
 
 SettingValues setting_values(const Config& config, const FolderSettings& folder) {
-  return {config, folder.history, folder.attributes};
+  return {config, folder.history, folder.attributes, folder.health_page};
 }
 
 const std::vector<SettingKey>& setting_keys() {

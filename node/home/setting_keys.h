@@ -8,6 +8,7 @@ namespace syncline {
 struct SettingValues : SharedConfig {
   HistoryPolicy history;
   AttributeOptions attributes;
+  std::string health_page{};
   bool operator==(const SettingValues&) const = default;
 };
 SettingValues setting_values(const Config& config, const FolderSettings& folder);

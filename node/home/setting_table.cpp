@@ -104,6 +104,11 @@ Settings folder_settings(FolderSettings& folder) {
       {"mode", word_field(folder.mode, kModes), Setting::variable,
        "send-receive, receive-only (local changes are not published), or send-only (remote changes "
        "are\nnot applied). `syncline folder list` shows what is held back."},
+      {"health_page", health_page_field(folder.health_page), Setting::cluster,
+       "A page of this folder's site. /readyz?folder=NAME fails while it gets 502 to 504 on this "
+       "server.",
+       folder.health_page.empty() ? "# health_page = \"http://www.example.com/up.php\"\n"
+                                  : nullptr},
 
       {"owners", word_field(a.owners, kOwners), kAttribute,
        "\nThe attributes that are synced besides modes and times. owners is \"name\", \"number\" "

@@ -22,10 +22,9 @@ static HttpLimits health_port_limits() {
 }
 
 struct HealthServer::Impl final : HttpListener::Site {
-  Impl(Options o, Loop& loop, ControlHandler& handler, WebProbe& probe)
+  Impl(Options o, Loop& loop, ControlHandler& handler)
       : options(std::move(o)),
         node(handler),
-        web_server(probe),
         listener(
             *this, [&loop](std::function<void()> fn) { loop.post_urgent(std::move(fn)); },
             health_port_limits()) {}
@@ -60,14 +59,9 @@ struct HealthServer::Impl final : HttpListener::Site {
       if (is_no_such_folder(reply)) return done(Verdict::no_such_folder);
       const auto* state = reply ? std::get_if<ReadyReply>(&*reply) : nullptr;
       if (!state || !(state->*wanted)) return done(Verdict::failed);
-      if (web_check.port == 0) return done(Verdict::passed);
-      // The probe may answer after this server has been destroyed.
-      web_server.ask(
-          host, web_check,
-          [host, done, asked = web_check, tell = options.on_web_check](WebResult result) {
-            tell(host, asked, result);
-            done(result.is_alive() ? Verdict::passed : Verdict::no_web_server);
-          });
+      options.check_site(host, question.folders, [done](bool is_alive) {
+        done(is_alive ? Verdict::passed : Verdict::no_web_server);
+      });
     });
   }
 
@@ -110,8 +104,6 @@ struct HealthServer::Impl final : HttpListener::Site {
   ControlHandler& node;
   HttpQuota waiting{kMaxWaitingChecks};
   std::map<Check, std::optional<Verdict>> last;  // listener's thread only
-  WebCheck web_check;                            // node's loop only
-  WebProbe& web_server;                          // likewise
   HttpListener listener;                         // last, because its thread uses the other members
 };
 
@@ -119,15 +111,12 @@ HealthServer::HealthServer(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) 
 HealthServer::~HealthServer() = default;
 
 Result<std::unique_ptr<HealthServer>> HealthServer::start(Options options, Loop& loop,
-                                                          ControlHandler& handler,
-                                                          WebProbe& probe) {
-  auto impl = std::make_unique<Impl>(std::move(options), loop, handler, probe);
+                                                          ControlHandler& handler) {
+  auto impl = std::make_unique<Impl>(std::move(options), loop, handler);
   const auto bound = impl->listener.bind(impl->options.listen);
   if (!bound) return std::unexpected(bound.error());
   impl->listener.begin();
   return std::unique_ptr<HealthServer>(new HealthServer(std::move(impl)));
 }
-
-void HealthServer::set_web_check(WebCheck check) { impl_->web_check = std::move(check); }
 
 }  // namespace syncline

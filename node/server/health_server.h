@@ -2,9 +2,11 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
+#include "node/loop/loop.h"
 #include "node/server/control_server.h"
-#include "node/server/web_probe.h"
+#include "protocol/address.h"
 
 namespace syncline {
 
@@ -18,19 +20,19 @@ class HealthServer {
     std::string tag;  // sent as the header Syncline-Node
     // Called on the server's thread whenever a balancer has been told that this server is ready.
     std::function<void()> on_ready_check;
-    // Called on the node's loop whenever a check has asked the web server at that address.
-    std::function<void(const std::string& ip, const WebCheck&, WebResult)> on_web_check;
+    // Called on the node's loop for each check that Syncline itself has passed, with the address
+    // at which it has arrived. `done` takes whether the site of these folders is alive, and may be
+    // called after this server has been destroyed.
+    std::function<void(const std::string& ip, const std::vector<std::string>& folders,
+                       std::function<void(bool)> done)>
+        check_site;
   };
 
   // Fails with Error::busy if the port is in use, else with Error::io. `loop` is the node's loop.
-  // It, the handler and the probe must outlive the server.
+  // It and the handler must outlive the server.
   static Result<std::unique_ptr<HealthServer>> start(Options options, Loop& loop,
-                                                     ControlHandler& handler, WebProbe& probe);
+                                                     ControlHandler& handler);
   ~HealthServer();  // requests in progress get 503
-
-  // Makes both checks fail while `check` fails at the address at which they have arrived. Port 0
-  // checks no web server.
-  void set_web_check(WebCheck check);
 
  private:
   struct Impl;

@@ -26,8 +26,9 @@ constexpr std::chrono::milliseconds kMaxPagePause{5000};
 constexpr std::chrono::seconds kProbeForgotten{60};
 constexpr std::size_t kMaxProbeReplyBytes = 1 << 20;
 constexpr std::size_t kStatusLineBytes = sizeof "HTTP/1.1 200" - 1;
-// A local user can reach a wildcard listener at each address of 127.0.0.0/8.
-constexpr std::size_t kMaxProbeTargets = 64;
+// A local user can reach a wildcard listener at each address of 127.0.0.0/8. The limit leaves
+// space for a page of every folder at several addresses.
+constexpr std::size_t kMaxProbeTargets = 256;
 
 std::string probe_request(const WebCheck& check) {
   const std::string start =

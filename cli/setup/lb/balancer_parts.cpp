@@ -225,11 +225,12 @@ bool nodes_check_the_site(const LbPlan& plan) {
   return !plan.options.keeps_own_check() && has_one_web_port(plan);
 }
 
-std::string health_port_with_page(const LbPlan& plan) {
+std::string page_of_site(const LbPlan& plan) {
   const std::uint16_t port = plan.servers.front().port;
-  return fmt::format("open+web:http://{}{}/", plan.options.site,
-                     port == 80 ? "" : fmt::format(":{}", port));
+  return fmt::format("http://{}{}/", plan.options.site, port == 80 ? "" : fmt::format(":{}", port));
 }
+
+std::string health_port_with_page(const LbPlan& plan) { return "open+web:" + page_of_site(plan); }
 
 // A page needs the site's name, because many web servers hang up or answer 503 for any other name.
 // And it counts for the checks of all sites, so it suits only a server with a single site.
@@ -273,10 +274,38 @@ void advise_on_health_port(const LbPlan& plan, std::vector<std::string>& lines) 
   if (wanted != "open" && can_check_a_page(plan)) advise_on_the_page(o, lines);
 }
 
+// For one of several sites, whose health check names its folders.
+void advise_on_health_page(const LbPlan& plan, std::vector<std::string>& lines) {
+  const LbOptions& o = plan.options;
+  const auto has_page = [&](const std::string& folder) {
+    return std::ranges::contains(o.folders_with_page, folder);
+  };
+  if (o.checks == LbChecks::app && !o.health_port.starts_with("open")) {
+    lines.emplace_back("The health port can check this site's application. To use it, run this,");
+    lines.emplace_back("and generate these files again:");
+    lines.emplace_back("    syncline config set health_port open");
+  }
+  if (std::ranges::any_of(plan.site_folders, has_page)) return;
+  if (o.probes_application())
+    lines.emplace_back(
+        "The page in the setting health_port counts for every site that has no page of its own.");
+  if (o.site.empty()) {
+    lines.emplace_back(
+        "To notice a dead application behind a running web server, add: --site HOST");
+    return;
+  }
+  lines.emplace_back("To check this site's application, if its web servers take plain HTTP, run:");
+  lines.push_back(fmt::format("    syncline config set health_page {} --folder {}",
+                              page_of_site(plan), shell_word(plan.site_folders.front())));
+  advise_on_the_page(o, lines);
+}
+
 // With affinity, a reload no longer takes a visitor away from a dead application. A plain `check`
 // of HAProxy does not notice one, and only the administrator knows which check the backend has.
 void advise_on_dead_application(const LbPlan& plan, std::vector<std::string>& lines) {
   const LbOptions& o = plan.options;
+  if (plan.has_other_sites && has_one_web_port(plan) && obstacle_to_site_check(plan).empty())
+    return advise_on_health_page(plan, lines);
   if (plan.has_other_sites && o.probes_application()) {
     lines.emplace_back(
         "The page in the setting health_port counts for every site, so one site's dead");

@@ -50,6 +50,10 @@ int print_lb_parts(const Context& context, const PrintLb& print_lb) {
   const auto config =
       ask(context.home, ConfigRequest{.action = ConfigRequest::Action::get, .key = "health_port"});
   if (config && !config->settings.empty()) options.health_port = config->settings.front().value;
+  const auto pages =
+      ask(context.home, ConfigRequest{.action = ConfigRequest::Action::get, .key = "health_page"});
+  for (const SettingEntry& page : pages.value_or(ConfigReply{}).settings)
+    if (!page.value.empty()) options.folders_with_page.push_back(page.folder);
   const auto plan = make_lb_plan(options, *members, *status);
   if (!plan) return failed(plan.error());
   auto parts = make_lb_parts(*plan);

@@ -277,7 +277,8 @@ void place_node(LbServer& server, const MemberStatus& member, const LbOptions& o
   // Only the health port knows whether the application is alive.
   Address health = address_of(member);
   if (health.host.empty()) health.host = server.host;
-  if (o.probes_application()) server.ready_node = health.text();
+  if (o.probes_application() || (o.health_port.starts_with("open") && !o.folders_with_page.empty()))
+    server.ready_node = health.text();
 }
 
 Status choose_servers(LbPlan& plan, const MembersReply& members) {

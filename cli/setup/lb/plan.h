@@ -44,6 +44,7 @@ struct LbOptions {
   bool subrequest = false;     // nginx asks a node before each request; `checks` implies it
   std::string backend;         // the site's backend (HAProxy) or upstream (nginx); empty: not known
   std::string health_port;     // the current value of this setting; empty: not known
+  std::vector<std::string> folders_with_page;  // those that have the setting health_page
   // URL prefixes and paths of folders, each "NAME=VALUE". A bare VALUE is for the first folder, and
   // leaves out every folder that is not named. A folder's NAME alone in `paths` does that, too, and
   // also limits the health check to the named folders.

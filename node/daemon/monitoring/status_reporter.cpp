@@ -381,8 +381,8 @@ void StatusReporter::add_problems(StatusReply& s, const std::vector<NodeProblem>
   for (const auto& f : folders_.all())
     if (f->runner) add_folder_problems(s, *f, thorough);
   for (const auto& group : {member_problems(), others}) {
-    for (const auto& [kind, text] : group)
-      if (!text.empty()) s.problems.push_back({"", "", text, s.now, kind});
+    for (const auto& [kind, text, folder] : group)
+      if (!text.empty()) s.problems.push_back({folder, "", text, s.now, kind});
   }
   for (const ProblemView& p : driver_.replica().problems()) {
     const std::string folder = folders_.name_of(p.folder);

@@ -8,10 +8,11 @@
 
 namespace syncline {
 
-// A problem of the whole node. An empty text says that there is none.
+// A problem that concerns no path. An empty text says that there is none.
 struct NodeProblem {
   ProblemKind kind;
   std::string text;
+  std::string folder{};  // empty for the whole node
 };
 
 // Builds the reply to `syncline status`. Only reads the other parts.

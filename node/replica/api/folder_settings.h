@@ -19,6 +19,7 @@ struct FolderSettings {
   FolderMode mode = FolderMode::send_receive;
   AttributeOptions attributes{};
   HistoryPolicy history{};
+  std::string health_page{};  // the URL that shows whether the folder's site is alive, or empty
   bool operator==(const FolderSettings&) const = default;
 };
 

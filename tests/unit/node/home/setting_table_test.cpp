@@ -10,19 +10,13 @@ namespace syncline::setting_table_cases {
 namespace {
 
 // Every setting must accept one of these that is not its default.
-constexpr const char* kSamples[] = {"true",
-                                    "false",
-                                    "42",
-                                    "strict",
-                                    "send-only",
-                                    "number",
-                                    "hold",
-                                    "debug",
-                                    "open+web:80",
-                                    "/srv/a \"b\"",
-                                    "192.0.2.7:9000",
-                                    "20 MiB/s",
-                                    "08:00-18:00 5 MiB/s, 18:00-22:00 9 MiB/s",
+constexpr const char* kSamples[] = {"true",         "false",
+                                    "42",           "strict",
+                                    "send-only",    "number",
+                                    "hold",         "debug",
+                                    "open+web:80",  "http://www.example.com/up",
+                                    "/srv/a \"b\"", "192.0.2.7:9000",
+                                    "20 MiB/s",     "08:00-18:00 5 MiB/s, 18:00-22:00 9 MiB/s",
                                     "arrived, lost"};
 
 Config plain_config() {
