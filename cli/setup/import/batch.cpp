@@ -90,8 +90,7 @@ bool is_batch_comment(const std::string& line) {
 // program that is an unknown variable may be one, and so may a line that cannot be split.
 bool may_run_rsync(const std::string& line) {
   const auto commands = split_commands(line, Shell::cmd);
-  if (!commands)
-    return ascii_lower(line).find("rsync") != line.npos && !ascii_lower(line).starts_with("echo");
+  if (!commands) return mentions_rsync(line) && !ascii_lower(line).starts_with("echo");
   return std::ranges::any_of(*commands, [](const ShellCommand& words) {
     const std::string first = ascii_lower(words[0].text);
     if (first == "echo" || first == "set") return false;
@@ -107,21 +106,25 @@ std::vector<ClientLine> rsync_lines_of_batch(std::string_view text, const std::s
   std::vector<ClientLine> commands;
   BatchState state;
   std::istringstream lines{std::string(text)};
-  std::size_t number = 0;
-  for (std::string piece, joined;
-       commands.size() <= limits::import_clients && std::getline(lines, piece);) {
+  std::size_t number = 0, jobs = 0;
+  for (std::string piece, joined; std::getline(lines, piece);) {
     ++number;
-    joined += piece.substr(0, piece.find('\r'));
+    joined += piece.substr(0, piece.find_last_not_of('\r') + 1);
     joined.erase(0, joined.find_first_not_of("@ \t"));
-    if (is_batch_comment(joined)) joined.clear();
-    if (joined.ends_with('^')) {
+    const bool is_comment = is_batch_comment(joined);
+    if (!is_comment && joined.ends_with('^')) {
       joined.pop_back();
-      continue;
+      if (lines.peek() != std::istringstream::traits_type::eof()) continue;
     }
-    std::string line = fill_variables(std::exchange(joined, ""), state.variables());
-    if (!state.take(line) && may_run_rsync(line))
-      commands.push_back(
-          {std::move(line), Shell::cmd, fmt::format("{}:{}", printable(file), number)});
+    const std::string written = std::exchange(joined, "");
+    const std::string where = fmt::format("{}:{}", printable(file), number);
+    std::string line = is_comment ? "" : fill_variables(written, state.variables());
+    if (!state.take(line) && may_run_rsync(line)) {
+      commands.push_back({std::move(line), Shell::cmd, where});
+      if (++jobs > limits::import_clients) break;  // enough for the caller to refuse them
+    } else if (mentions_rsync(written)) {
+      commands.push_back({"", Shell::cmd, where, true});
+    }
   }
   return commands;
 }

@@ -7,7 +7,6 @@
 #include <sstream>
 
 #include "cli/setup/import/batch.h"
-#include "protocol/limits.h"
 #include "protocol/text/ascii.h"
 #include "protocol/text/decode.h"
 #include "protocol/text/native_path.h"
@@ -32,20 +31,22 @@ Result<std::vector<ClientLine>> rsync_lines_of_crontab(const std::string& text,
   std::vector<ClientLine> jobs;
   std::istringstream lines(text);
   std::size_t number = 0;
-  for (std::string line; jobs.size() <= limits::import_clients && std::getline(lines, line);) {
+  for (std::string line; std::getline(lines, line);) {
     const std::string where = fmt::format("{}:{}", printable(file), ++number);
     ShellCommand fields;
     std::istringstream words(line);
     for (std::string word; words >> word;) fields.push_back({word});
-    if (fields.empty() || fields[0].text.starts_with('#')) continue;
+    if (fields.empty()) continue;
     const bool sets_variable =
         fields[0].text.contains('=') || (fields.size() > 1 && fields[1].text.starts_with('='));
-    if (sets_variable) continue;
+    if (sets_variable || fields[0].text.starts_with('#')) {
+      if (mentions_rsync(line)) jobs.push_back({"", Shell::sh, where, true});
+      continue;
+    }
     if (cron_fields(fields) == 0)
       return fail(Error::Code::invalid,
                   where + " is no line of a crontab; of a script, give --client the rsync command");
-    jobs.push_back(
-        {line, Shell::sh, where, !ascii_lower(line).contains("rsync"), runs_daily_at_most(fields)});
+    jobs.push_back({line, Shell::sh, where, !mentions_rsync(line), runs_daily_at_most(fields)});
   }
   return jobs;
 }
@@ -55,12 +56,15 @@ bool has_batch_extension(const std::string& name) {
   return lower.ends_with(".bat") || lower.ends_with(".cmd");
 }
 
-// One word is no job, so it can only be meant as a file, even if that is missing.
+// One word is no job, so it can only be meant as a file, even if that is missing. The same goes for
+// the path of a batch file or a crontab that has blanks.
 bool names_client_file(const std::string& value) {
   std::error_code error;
-  return std::filesystem::is_regular_file(value, error) ||
-         (value.find_first_of(" \t\n") == std::string::npos &&
-          (has_batch_extension(value) || is_in_cron_directory(value)));
+  if (value.empty()) return false;
+  if (value.find_first_of(" \t\n") == std::string::npos || std::filesystem::exists(value, error))
+    return true;
+  const bool may_be_job = value.contains(" -") || ascii_lower(value).starts_with("rsync ");
+  return !may_be_job && (has_batch_extension(value) || is_in_cron_directory(value));
 }
 
 }  // namespace
@@ -79,16 +83,16 @@ Result<std::vector<ClientLine>> client_lines(const std::vector<std::string>& val
     }
     const auto text = read_import_file(value).transform(decode_text);
     if (!text) return std::unexpected(text.error());
-    const auto lines = has_batch_extension(value) ? rsync_lines_of_batch(*text, value)
-                                                  : rsync_lines_of_crontab(*text, value);
+    const std::string name = import_file_name(value);
+    const auto lines = has_batch_extension(value) ? rsync_lines_of_batch(*text, name)
+                                                  : rsync_lines_of_crontab(*text, name);
     if (!lines) return std::unexpected(lines.error());
     if (std::ranges::all_of(*lines, &ClientLine::is_other_job))
       return fail(Error::Code::invalid,
-                  printable(value) + " has no rsync command; give the command itself to --client");
-    if (std::ranges::all_of(*lines,
-                            [](const auto& line) { return line.is_other_job || line.is_backup; }))
+                  printable(name) + " has no rsync command; give the command itself to --client");
+    if (std::ranges::all_of(*lines, &ClientLine::is_left_out))
       return fail(Error::Code::invalid,
-                  printable(value) +
+                  printable(name) +
                       " runs rsync only once a day or less often, as for a backup; if such a job "
                       "copies between web servers, give its command to --client");
     all.insert(all.end(), lines->begin(), lines->end());

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "cli/setup/import/tables.h"
+#include "protocol/limits.h"
 #include "protocol/text/decode.h"
 #include "protocol/text/text.h"
 
@@ -55,9 +56,13 @@ bool has_trailing_comment(std::string_view parameter, const std::string& value) 
   });
 }
 
+constexpr std::size_t kMaxModuleNameBytes = 255;  // every answer repeats the name
+static_assert(limits::import_line_bytes == 64 * 1024);
+
 // Returns why the line cannot be one of a working rsyncd.conf, or null.
 const char* foreign_line(std::string_view line) {
   const auto has = [&](std::string_view part) { return line.find(part) != line.npos; };
+  if (line.size() > limits::import_line_bytes) return "is longer than 64 KiB";
   if (has({"\0", 1}))
     return "has a zero byte, as in UTF-16 without a byte order mark; save a copy as UTF-8";
   if (has("\r")) return "has a lone carriage return; save a copy with the line ends LF or CRLF";
@@ -112,9 +117,10 @@ class ConfReader {
   explicit ConfReader(const std::string& file) : file_(file) {}
 
   void line(std::string_view text, std::size_t number) {
+    if (!out_.refusal.empty()) return;
     number_ = number;
     text = trimmed(text);
-    if (const char* why = foreign_line(text); why && out_.refusal.empty())
+    if (const char* why = foreign_line(text))
       out_.refusal = fmt::format("{}:{}: this line {}", printable(file_), number, why);
     if (text.empty() || text.front() == '#' || text.front() == ';') return;
     if (text.front() == '[') return section(text);
@@ -147,7 +153,7 @@ class ConfReader {
     const std::string_view name = trimmed(text.substr(1, end == text.npos ? end : end - 1));
     module_.reset();
     if (squeezed(name) == "global") return;
-    if (end == text.npos || name.empty()) {
+    if (end == text.npos || name.empty() || name.size() > kMaxModuleNameBytes) {
       out_.refusal = fmt::format("{}:{}: write a section as [NAME]", printable(file_), number_);
       return;
     }
@@ -155,6 +161,12 @@ class ConfReader {
     module_ = known->second;
     if (!is_new) return;
     sections_.push_back({std::string(name), global_.values});
+    for (const auto& inherited : global_.values) inherited_bytes_ += inherited.second.size();
+    if (inherited_bytes_ > limits::import_file_bytes)
+      out_.refusal = fmt::format(
+          "{}:{}: the modules together inherit more than {} bytes of global parameters; remove the "
+          "modules that you do not need",
+          printable(file_), number_, limits::import_file_bytes);
     say("[" + printable(name) + "]", "", Verdict::taken,
         "becomes a folder, of which every server has a copy");
   }
@@ -180,6 +192,7 @@ class ConfReader {
 
   const std::string& file_;
   std::size_t number_ = 0;
+  std::size_t inherited_bytes_ = 0;
   std::optional<std::size_t> module_;  // in sections_; none in the global section
   std::map<std::string, std::size_t> by_name_;
   std::map<std::pair<std::optional<std::size_t>, const ConfParameter*>, std::size_t> last_answer_;

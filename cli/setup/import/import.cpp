@@ -10,6 +10,7 @@
 #include <fstream>
 #include <iostream>
 #include <sstream>
+#include <utility>
 
 #include "cli/setup/import/tables.h"
 #include "cli/site_files.h"
@@ -20,6 +21,9 @@
 
 namespace syncline {
 namespace {
+
+constexpr std::ptrdiff_t kMaxImportFileLines = 10'000;
+constexpr std::size_t kMaxRuleListBytes = 2 * limits::import_file_bytes;  // of all lists together
 
 // A directory on one server, and the daemon's rules that count in it.
 struct Side {
@@ -116,6 +120,7 @@ Result<Job> job_of(const ImportClient& client, const std::string& where,
 
 void take_job(Result<Job> job, const std::string& where, std::vector<Job>& jobs,
               ImportResult& result) {
+  if (jobs.size() > limits::import_clients) return;  // the caller refuses that many
   if (job) {
     jobs.push_back(*std::move(job));
   } else {
@@ -125,6 +130,15 @@ void take_job(Result<Job> job, const std::string& where, std::vector<Job>& jobs,
 
 void add_note(ImportResult& result, const char* note) {
   if (std::ranges::count(result.notes, note) == 0) result.notes.push_back(note);
+}
+
+// True if more of the line's commands mention rsync than the `found` ones, as `$RSYNC -a` does.
+bool has_further_mention(const ClientLine& line, std::size_t found) {
+  const auto mentions = [](const ShellCommand& words) {
+    return std::ranges::any_of(words, mentions_rsync, &ShellWord::text);
+  };
+  const auto commands = split_commands(line.text, line.shell);
+  return commands && std::cmp_greater(std::ranges::count_if(*commands, mentions), found);
 }
 
 void read_line(const ClientLine& line, const std::string& where, const ImportConf& conf,
@@ -141,6 +155,10 @@ void read_line(const ClientLine& line, const std::string& where, const ImportCon
                             ? rsync_commands(line.text, line.shell)
                             : not_understood("it is too long");
   if (!commands) return result.ambiguities.push_back(where + ": " + commands.error().message);
+  if (has_further_mention(line, commands->size()))
+    result.notes.push_back(where +
+                           " has a further command that was left out; if it runs rsync, give that "
+                           "command to --client");
   if (line.text.find("RSYNC_PASSWORD=") != std::string::npos)
     add_note(result,
              "servers authenticate with keys; change RSYNC_PASSWORD if you also use it elsewhere");
@@ -247,6 +265,18 @@ void check_rules(const ImportFolder& folder, ImportResult& result) {
     }
 }
 
+// Every job and module that names a list gets a copy of it, so the lists share one limit.
+ImportFiles with_size_limit(const ImportFiles& files) {
+  return [&files, bytes = std::size_t{0}](const std::string& name) mutable -> Result<std::string> {
+    auto text = bytes <= kMaxRuleListBytes ? files(name) : Result<std::string>("");
+    if (text) bytes += text->size();
+    if (bytes <= kMaxRuleListBytes) return text;
+    return fail(Error::Code::refused,
+                fmt::format("the lists of rules are together larger than {} bytes; give fewer jobs",
+                            kMaxRuleListBytes));
+  };
+}
+
 }  // namespace
 
 std::string_view verdict_name(Verdict verdict) {
@@ -256,15 +286,18 @@ std::string_view verdict_name(Verdict verdict) {
 }
 
 ImportResult import_rsync(std::string_view text, const std::string& file,
-                          const std::vector<ClientLine>& clients, const ImportFiles& files) {
+                          const std::vector<ClientLine>& clients, const ImportFiles& lists) {
+  const ImportFiles files = with_size_limit(lists);
   const ImportConf conf = read_conf(text, file, files);
   if (!conf.refusal.empty()) return {{}, {conf.refusal}, {}, {}};
   ImportResult result{conf.answers, {}, {}, {}};
   std::vector<Job> jobs;
-  for (std::size_t i = 0; i < clients.size() && i < limits::import_clients; ++i)
-    read_line(clients[i],
-              clients[i].where.empty() ? fmt::format("client {}", i + 1) : clients[i].where, conf,
-              files, jobs, result);
+  std::size_t lines = 0;  // that are not left out
+  for (const ClientLine& line : clients) {
+    if (!line.is_left_out() && ++lines > limits::import_clients) break;
+    read_line(line, line.where.empty() ? fmt::format("client {}", lines) : line.where, conf, files,
+              jobs, result);
+  }
   if (clients.empty()) {
     result.notes.push_back(
         "without --client, each module is assumed to be copied completely, to the same path");
@@ -275,7 +308,7 @@ ImportResult import_rsync(std::string_view text, const std::string& file,
                jobs, result);
     }
   }
-  if (std::max(clients.size(), jobs.size()) > limits::import_clients)
+  if (std::max(lines, jobs.size()) > limits::import_clients)
     result.ambiguities.push_back(fmt::format("give at most {} jobs", limits::import_clients));
   else
     make_folders(jobs, result);
@@ -308,10 +341,13 @@ Result<std::string> read_import_file(const std::string& name) {
   if (in.bad())
     return fail(Error::Code::io, fmt::format("{}: {}", printable(name), std::strerror(errno)));
   text.resize(static_cast<std::size_t>(in.gcount()));
-  if (text.size() > limits::import_file_bytes)
+  if (text.size() > limits::import_file_bytes ||
+      std::ranges::count(text, '\n') > kMaxImportFileLines)
     return fail(Error::Code::invalid,
-                fmt::format("{}: the file is larger than {} bytes, so it cannot be an rsyncd.conf",
-                            printable(name), limits::import_file_bytes));
+                fmt::format("{}: the file is larger than {} bytes or {} lines, so it cannot be an "
+                            "rsyncd.conf, a crontab or a batch file",
+                            printable(import_file_name(name)), limits::import_file_bytes,
+                            kMaxImportFileLines));
   return text;
 }
 

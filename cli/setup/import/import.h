@@ -47,7 +47,12 @@ struct ImportResult {
   std::vector<std::string> notes;
 };
 
-// "-" is standard input. Error: it cannot be read, or is larger than limits::import_file_bytes.
+// Returns what messages call this file.
+inline std::string import_file_name(const std::string& name) {
+  return name == "-" ? "standard input" : name;
+}
+// "-" is standard input. Error: it cannot be read, or is larger than limits::import_file_bytes, or
+// has too many lines.
 Result<std::string> read_import_file(const std::string& name);
 // Reads a list that a job names, as with --exclude-from. Its lines end up where the site can read
 // them, so this also fails for a path through another user's link, and for a FIFO or a device.
@@ -59,14 +64,16 @@ struct ClientLine {
   std::string text;
   Shell shell = Shell::sh;
   std::string where{};        // "pull.bat:7"; empty for a line that was typed
-  bool is_other_job = false;  // of a crontab; it is named, because it may hide an rsync
+  bool is_other_job = false;  // it seems to run no rsync, but is named because it may hide one
   bool is_backup = false;     // a crontab runs it once a day at most, so it keeps no farm in step
+
+  bool is_left_out() const { return is_other_job || is_backup; }
 };
 
-// `conf` is the text of the file named `file`. `files` reads the lists of rules that a job names.
+// `conf` is the text of the file named `file`. `lists` reads the lists of rules that a job names.
 ImportResult import_rsync(std::string_view conf, const std::string& file,
                           const std::vector<ClientLine>& clients,
-                          const ImportFiles& files = read_rule_list);
+                          const ImportFiles& lists = read_rule_list);
 
 std::string render(const ImportResult& result);
 std::string import_json(const ImportResult& result);

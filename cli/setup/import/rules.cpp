@@ -13,8 +13,13 @@
 namespace syncline {
 namespace {
 
+constexpr std::size_t kMaxImportedRules = 10'000;  // each job has copies of them in memory
+
 Status add_rule(std::string_view sign, std::string_view pattern, Rules& rules) {
   if (pattern.empty()) return {};
+  if (rules.size() >= kMaxImportedRules)
+    return fail(Error::Code::invalid,
+                "there are more than " + std::to_string(kMaxImportedRules) + " rules");
   if (!is_utf8(pattern)) return fail(Error::Code::invalid, std::string("a pattern ") + kNotUtf8);
   if (const auto parsed = IgnorePattern::parse(pattern); !parsed)
     return fail(Error::Code::invalid, "the pattern " + parsed.error().message);

@@ -33,6 +33,9 @@ Result<std::vector<ShellCommand>> split_commands(std::string_view line, Shell sh
 // error never quotes the line, which may hold a password.
 Result<std::vector<ShellCommand>> rsync_commands(std::string_view line, Shell shell);
 
+// True if `text` has the word rsync anywhere, in any case.
+bool mentions_rsync(std::string_view text);
+
 // True for the program's name or path, also as Windows may spell it.
 bool is_rsync(const ShellWord& word);
 // Returns how many of the words, which must not be empty, are cron's time fields.

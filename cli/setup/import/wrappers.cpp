@@ -109,6 +109,10 @@ bool is_rsync(const ShellWord& word) {
   return name == "rsync" || name == "rsync.exe";
 }
 
+bool mentions_rsync(std::string_view text) {
+  return ascii_lower(std::string(text)).contains("rsync");
+}
+
 std::size_t cron_fields(const ShellCommand& words) {
   const auto is_time = [](const ShellWord& word) {
     return word.text.find_first_not_of("0123456789*/,-") == std::string::npos;

@@ -14,12 +14,13 @@ ImportResult import_batch(const std::string& text) {
 }  // namespace
 
 TEST(Batch, ExtractsOnlyRsyncCommandsAndExpandsVariables) {
-  const auto lines = rsync_lines_of_batch(
+  auto lines = rsync_lines_of_batch(
       "@ECHO OFF\r\nREM rsync -a old::x y\r\n:: rsync -a old::x y\r\n"
       "SET Home=%PROGRAMFILES%\\rsync\r\nset \"TO=/cygdrive/d/up\"\r\n"
       "IF NOT EXIST %HOME%\\.ssh MKDIR %HOME%\\.ssh\r\n"
       "cd %HOME%\r\n@%home%\\RSYNC.EXE -a ^\r\napp1::up %to%\r\n",
       "pull.bat");
+  EXPECT_EQ(std::erase_if(lines, [](const ClientLine& line) { return line.is_other_job; }), 3u);
   ASSERT_EQ(lines.size(), 1u);
   EXPECT_EQ(lines[0].text, "%PROGRAMFILES%\\rsync\\RSYNC.EXE -a app1::up /cygdrive/d/up");
   EXPECT_EQ(lines[0].where, "pull.bat:9");
