@@ -4,7 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <span>
+#include <utility>
 #include <vector>
 
 #include "protocol/text/decode.h"
@@ -16,6 +16,8 @@ namespace {
 constexpr std::size_t kBriefLines = 2'000, kBriefBytes = 1 << 20;
 // How much of a long line is shown before its first difference, and after its last.
 constexpr std::size_t kLineContextBytes = 100;
+// Each escape takes several bytes in every copy of the reply, and nobody reads that many of them.
+constexpr std::size_t kMostEscapedBytes = 8 << 20, kMostControlCharacters = 1 << 20;
 
 // A version as it is compared, and what was taken out of it for that.
 struct ComparedText {
@@ -82,50 +84,92 @@ std::string around_difference(std::string_view line, std::string_view other) {
                      to < line.size() ? "…" : "");
 }
 
-std::vector<std::string_view> lines_of_hunks(std::string_view hunks, std::size_t most) {
-  std::vector<std::string_view> lines;
-  while (!hunks.empty() && lines.size() < most) {
-    lines.push_back(hunks.substr(0, hunks.find('\n')));
-    hunks.remove_prefix(lines.back().size() + 1);
-  }
-  return lines;
+// Removes the first line of the hunks if it begins with one of `signs`, and returns it, or "".
+std::string_view take_hunk_line(std::string_view& hunks, std::string_view signs) {
+  if (hunks.empty() || !signs.contains(hunks.front())) return {};
+  const std::string_view line = hunks.substr(0, hunks.find('\n'));
+  hunks.remove_prefix(line.size() + 1);
+  return line;
 }
 
-// Returns for each line of a diff the one that it replaces or is replaced by, or "".
-std::vector<std::string_view> counterparts_of(std::span<const std::string_view> lines) {
-  std::vector<std::string_view> counterparts(lines.size());
-  std::size_t unpaired = 0;  // the first removed line of this change that has no counterpart yet
-  for (std::size_t at = 0; at < lines.size(); ++at) {
-    if (lines[at].starts_with(' ') || lines[at].starts_with('@')) unpaired = at + 1;
-    if (!lines[at].starts_with('+') || !lines[unpaired].starts_with('-')) continue;
-    counterparts[at] = lines[unpaired].substr(1);
-    counterparts[unpaired++] = lines[at].substr(1);
-  }
-  return counterparts;
-}
-
-// Shortens the hunks in place. Returns false if their end is left out.
-bool abridge_hunks(std::string& hunks) {
-  constexpr std::size_t kLongLine = 4 * kLineContextBytes, kMostOfALine = kBriefBytes / 16;
-  const auto lines = lines_of_hunks(hunks, kBriefLines + 1);
-  const auto counterparts = counterparts_of(lines);
-  std::string brief;
-  bool is_whole = true;
-  std::size_t at = 0;
-  for (; at < std::min(lines.size(), kBriefLines) && brief.size() < kBriefBytes; ++at) {
-    const bool is_context = lines[at].starts_with(' ');
-    std::string text(lines[at].substr(1));
-    if (!is_context && std::max(text.size(), counterparts[at].size()) > kLongLine)
-      text = around_difference(text, counterparts[at]);
-    if (const std::size_t most = is_context ? kLongLine : kMostOfALine; text.size() > most) {
-      text = text.substr(0, character_start(text, most)) + "…";
-      is_whole = is_whole && is_context;
+// Shortens hunks to fit a web page.
+class BriefHunks {
+ public:
+  explicit BriefHunks(std::string_view hunks) {
+    while (!hunks.empty() && has_space()) {
+      text += shortened(take_hunk_line(hunks, " @\\"), "");
+      std::string_view removed = hunks;
+      while (!take_hunk_line(hunks, "-\\").empty()) continue;
+      removed.remove_suffix(hunks.size());
+      add_change(removed, hunks);
     }
-    brief += lines[at].front() + text + '\n';
+    is_whole = is_whole && hunks.empty();
   }
-  is_whole = is_whole && at == lines.size();
-  hunks = std::move(brief);
-  return is_whole;
+
+  std::string text;
+  bool is_whole = true;  // no difference is left out
+
+ private:
+  bool has_space() const { return lines_ < kBriefLines && bytes_ < kBriefBytes; }
+
+  // Takes the lines in pairs, so that a change which does not fit still shows both of its sides.
+  void add_change(std::string_view removed, std::string_view& rest) {
+    std::string added;
+    while (has_space()) {
+      const auto before = take_hunk_line(removed, "-\\"), after = take_hunk_line(rest, "+\\");
+      if (before.empty() && after.empty()) break;
+      text += shortened(before, after.starts_with('+') ? after.substr(1) : "");
+      added += shortened(after, before.starts_with('-') ? before.substr(1) : "");
+    }
+    text += added;
+    is_whole = is_whole && removed.empty();
+  }
+
+  std::string shortened(std::string_view line, std::string_view counterpart) {
+    constexpr std::size_t kLongLine = 4 * kLineContextBytes, kMostOfALine = kBriefBytes / 16;
+    if (line.empty()) return {};
+    const bool is_change = line.starts_with('-') || line.starts_with('+');
+    std::string part(line.substr(1));
+    if (is_change && std::max(part.size(), counterpart.size()) > kLongLine)
+      part = around_difference(part, counterpart);
+    if (const std::size_t most = is_change ? kMostOfALine : kLongLine; part.size() > most) {
+      part = part.substr(0, character_start(part, most)) + "…";
+      is_whole = is_whole && !is_change;
+    }
+    ++lines_;
+    bytes_ += part.size();
+    return line.front() + part + '\n';
+  }
+
+  std::size_t lines_ = 0, bytes_ = 0;
+};
+
+bool has_many_control_characters(std::string_view text) {
+  const auto is_control = [](unsigned char c) {
+    return (c < ' ' && c != '\t' && c != '\n') || c == 0x7f;
+  };
+  return std::cmp_greater(std::ranges::count_if(text, is_control), kMostControlCharacters);
+}
+
+// Counts the escapes of visible_text() and of JSON in pieces, so that it needs little memory.
+bool needs_many_escapes(std::string_view text) {
+  constexpr std::size_t kPieceBytes = 64 << 10;
+  const auto is_quoted = [](char c) { return c == '"' || c == '\\' || c == '\t'; };
+  std::size_t added = 0;
+  for (std::size_t at = 0; at < text.size() && added <= kMostEscapedBytes; at += kPieceBytes) {
+    const std::string_view piece = text.substr(at, kPieceBytes);
+    const std::string visible = visible_text(piece);
+    added += visible.size() - piece.size() +
+             static_cast<std::size_t>(std::ranges::count_if(visible, is_quoted));
+  }
+  return added > kMostEscapedBytes;
+}
+
+Difference too_many_escapes() {
+  return {.compared = false,
+          .note =
+              "the versions differ, but their lines were not compared, because they have too many "
+              "control characters or other bytes that need escaping"};
 }
 
 }  // namespace
@@ -135,12 +179,19 @@ Difference compare_versions(std::string_view current, std::string_view loser, bo
   const ComparedText a = prepare_for_diff(current);
   const ComparedText b = prepare_for_diff(loser);
   if (a.text.contains('\0') || b.text.contains('\0')) return {.note = "the contents differ"};
+  if (has_many_control_characters(a.text) || has_many_control_characters(b.text))
+    return too_many_escapes();
   Difference lines = unified_hunks(a.text, b.text);
   if (!lines.compared) return lines;
   std::vector<std::string> notes = notes_on_form(a, b);
   if (lines.same) notes.insert(notes.begin(), "the versions differ, but not in their text");
-  if (brief && !abridge_hunks(lines.hunks))
-    notes.emplace_back("not all differences are shown here; see: syncline conflicts diff");
+  if (brief) {
+    BriefHunks abridged(lines.hunks);
+    if (!abridged.is_whole)
+      notes.emplace_back("not all differences are shown here; see: syncline conflicts diff");
+    lines.hunks = std::move(abridged.text);
+  }
+  if (needs_many_escapes(lines.hunks)) return too_many_escapes();
   return {.text = true,
           .hunks = visible_text(lines.hunks),
           .note = fmt::format("{}", fmt::join(notes, "; "))};

@@ -101,6 +101,18 @@ TEST(Diff, ABriefOneSaysWhenItLeavesDifferencesOut) {
                 testing::HasSubstr("not all differences are shown"));
 }
 
+TEST(Diff, ABriefOneShowsBothSidesOfALongChange) {
+  const std::string brief =
+      compare_versions(numbered_lines(1, 2'500), numbered_lines(5'001, 2'500), true).hunks;
+  EXPECT_THAT(brief, testing::HasSubstr("\n-1000\n+5001\n"));
+  EXPECT_EQ(compare_versions("a\nb", "c", true).hunks, hunks("a\nb", "c"));
+}
+
+TEST(Diff, RefusesWhatWouldMostlyBeEscapes) {
+  EXPECT_FALSE(compare_versions(std::string(2 << 20, '\x01'), "a", true).compared);
+  EXPECT_FALSE(compare_versions(std::string(4 << 20, '\xff'), "a", false).compared);
+}
+
 TEST(VisibleText, TextsThatDifferLookDifferent) {
   EXPECT_EQ(visible_text("a\tb \n\x1b\xfc\\xfc\\n\xc2\x85"),
             "a\tb \n\\x1b\\xfc\\x5cxfc\\n\\u{0085}");
