@@ -79,6 +79,14 @@ bool ConflictCommands::has_history(FolderId folder) const {
   return driver_.replica().history_summary(folder).since_ms.has_value();
 }
 
+Status ConflictCommands::check_in_service(FolderId folder) const {
+  const std::string why = driver_.replica().folder_stopped(folder);
+  if (why.empty()) return {};
+  const LocalFolder* local = folders_.find(folder);
+  const char* state = local && local->home.paused ? "paused" : "not in service";
+  return fail(Error::Code::refused, fmt::format("the folder is {} here: {}", state, why));
+}
+
 static std::string conflict_cursor(const ConflictKey& key) {
   Writer w;
   w.u32(key.folder), write(w, key.loser), w.raw(key.path);

@@ -35,6 +35,8 @@ class ConflictCommands {
   // Returns the dot of the path's live version, or an empty one.
   Dot winner_of(const ConflictKey& key) const;
   bool has_history(FolderId folder) const;
+  // Fails with the reason if the folder is paused or stopped on this server.
+  Status check_in_service(FolderId folder) const;
 
   WorkScheduler& scheduler_;
   ReplicaDriver& driver_;

@@ -60,10 +60,13 @@ void ConflictCommands::diff(const ConflictDiffRequest& request, ControlAnswer an
     const auto open = folders_.slots()->get(conflict.loser.folder);
     const PathEntry* current = driver_.index().peek(conflict.loser.folder, entry.path);
     if (!open || !current || current->pending() ||
-        (details.loser_file.empty() && entry.loser.size > 0))
+        (details.loser_file.empty() && entry.loser.size > 0)) {
+      if (const Status serves = check_in_service(conflict.loser.folder); !serves)
+        return answer(std::unexpected(serves.error()));
       return answer(fail(Error::Code::not_found,
                          "the content has not reached this server yet; try again, or use the "
                          "server that wrote it"));
+    }
     // One strand, so that only one comparison at a time takes memory and a worker.
     scheduler_.run(
         "conflicts diff", Priority::ordinary,

@@ -6,6 +6,7 @@
 #include "protocol/arrival.h"
 #include "protocol/codec.h"
 #include "protocol/limits.h"
+#include "protocol/subtree.h"
 #include "storage/folder/version_files.h"
 
 namespace syncline {
@@ -38,6 +39,7 @@ class ConflictCommands::Restore : public std::enable_shared_from_this<Restore> {
   FolderId folder() const { return conflict_.loser.folder; }
   Result<std::string> choose_path() const;
   Status check_possible() const;
+  Status check_place() const;
   std::string token() const;
   void protect(bool dry_run, std::function<void()> then);
   void plan();
@@ -66,8 +68,7 @@ Result<std::string> ConflictCommands::Restore::choose_path() const {
 }
 
 Status ConflictCommands::Restore::check_possible() const {
-  if (!commands_.driver_.replica().folder_stopped(folder()).empty())
-    return fail(Error::Code::refused, "the folder is not in service here; see: syncline status");
+  if (const Status serves = commands_.check_in_service(folder()); !serves) return serves;
   const auto open = commands_.folders_.slots()->get(folder());
   const Content& content = conflict_.loser.content;
   if (content.kind == Kind::file && content.size > 0 &&
@@ -75,7 +76,23 @@ Status ConflictCommands::Restore::check_possible() const {
     return fail(Error::Code::busy,
                 "this version has not arrived yet; try again, or use the server that wrote it");
   }
-  return {};
+  return check_place();
+}
+
+// The replica refuses the same when it writes, but a plan must not promise what will be refused.
+Status ConflictCommands::Restore::check_place() const {
+  const Index& index = commands_.driver_.index();
+  const auto refusal = [this](const std::string& why) {
+    return fail(Error::Code::refused, why + "; choose another path: `syncline conflicts restore " +
+                                          conflict_id(conflict_.loser) + " --as PATH`");
+  };
+  for (auto above = parent_path(reply_.path); !above.empty(); above = parent_path(above)) {
+    const auto live = index.get(folder(), std::string(above)).value_or(PathEntry{}).live;
+    if (live && live->content.kind != Kind::deleted && live->content.kind != Kind::directory)
+      return refusal(std::string(above) + " is not a directory");
+  }
+  if (!index.has_live_child(folder(), reply_.path)) return {};
+  return refusal(reply_.path + " is a directory with files in it");
 }
 
 std::string ConflictCommands::Restore::token() const {
@@ -142,8 +159,8 @@ void ConflictCommands::Restore::plan() {
 void ConflictCommands::Restore::start() {
   const auto path = choose_path();
   if (!path) return answer_(std::unexpected(path.error()));
-  if (const Status can = check_possible(); !can) return answer_(std::unexpected(can.error()));
   reply_.path = *path;
+  if (const Status can = check_possible(); !can) return answer_(std::unexpected(can.error()));
   protect(/*dry_run=*/true, std::bind_front(&Restore::plan, this));
 }
 
