@@ -5,6 +5,7 @@
 
 #include "protocol/control/losses.h"
 #include "protocol/control/recovery.h"
+#include "protocol/control/search.h"
 #include "protocol/record.h"
 #include "protocol/text/diff.h"
 #include "protocol/text/text.h"
@@ -75,6 +76,7 @@ struct ConflictsRequest {
   std::uint64_t offset = 0;
   // With `newest_first`: a part of FOLDER/PATH, in any case of A to Z; or a whole ID.
   std::string search{};
+  SearchTerms terms{};  // with readings, `search` is only compared with the IDs
   bool operator==(const ConflictsRequest&) const = default;
 };
 

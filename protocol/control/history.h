@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "protocol/control/recovery.h"
+#include "protocol/control/search.h"
 #include "protocol/record.h"
 #include "protocol/text/text.h"
 
@@ -75,6 +76,8 @@ struct DeletedRequest {
   // stands for the files that were deleted with it, and renamed files are left out.
   bool recent = false;
   bool directories = false;  // also lists the deleted directories
+  SearchTerms terms{};       // narrows `pattern`
+  bool missed = false;       // lists only the deletions that this node's own history lacks
   bool operator==(const DeletedRequest&) const = default;
 };
 // Returns a bare array.

@@ -57,7 +57,9 @@ template <class Io, json::Is<DeletedRequest> T>
 void fields(Io& io, T& v) {
   io("folder", v.folder, limits::name_bytes), io("pattern", v.pattern, limits::control_path_bytes);
   io("since", v.since), io("after", v.after, limits::kv_key_bytes), io("recent", v.recent);
-  io("directories", v.directories);
+  io("directories", v.directories), io("missed", v.missed);
+  io("readings", v.terms.readings, SearchTerms::kMaxReadings);
+  io("folds", v.terms.folds, SearchTerms::kMaxFolds);
 }
 
 template <class Io, json::Is<RewindReply::Line> T>

@@ -69,6 +69,21 @@ class DeletedRecently(e2e_case.ClusterTest):
             self.assertEqual(set(photos), found)
         self.assertEqual([expected[0], expected[2]], self.listed(self.one))
 
+    def test_a_directory_that_was_deleted_with_stalls_is_one_row(self):
+        photos = [f"album/{n}.jpg" for n in range(135)]
+        self.write([*photos, "album/shell.php", "album/sub/1", "album/sub/2"])
+        shutil.rmtree(self.folder / "album/sub")
+        for burst in ([], photos[:120], ["album/shell.php"], photos[120:]):
+            for path in burst:
+                (self.folder / path).unlink()
+            self.sync()
+            time.sleep(PAUSE_BETWEEN_REMOVALS_S + 0.5)
+        self.remove("album")
+        expected = [("album", 135), ("album/shell.php", 1), ("album/sub", 2)]
+        for node in self.farm.nodes:
+            self.assertEqual(expected, self.listed(node))
+        self.assertEqual(135, self.restore(self.rows(self.one)[0], dry_run=True)["restored"])
+
     def remove(self, directory):
         shutil.rmtree(self.folder / directory)
         self.sync()

@@ -1,5 +1,6 @@
 #include "node/daemon/commands/conflict_commands.h"
 
+#include "node/server/path_search.h"
 #include "protocol/text/ascii.h"
 
 namespace syncline {
@@ -13,7 +14,8 @@ class ConflictCommands::Search {
         selection_(commands.driver_, commands.folders_, commands.ids_,
                    {request.folder, request.names, request.names.empty()},
                    ConflictSelection::Use::list),
-        words_(ascii_lower(request.search)),
+        id_(ascii_lower(request.search)),
+        paths_(request.terms.readings.empty() ? SearchTerms{{request.search}} : request.terms),
         offset_(request.offset),
         limit_(limit),
         answer_(std::move(answer)) {}
@@ -37,9 +39,8 @@ class ConflictCommands::Search {
 
  private:
   bool matches(const Record& loser) const {
-    return ascii_lower(commands_.folders_.name_of(loser.folder) + '/' + loser.path).find(words_) !=
-               std::string::npos ||
-           (words_.size() == kConflictIdDigits && conflict_id(loser) == words_);
+    return paths_.matches(commands_.folders_.name_of(loser.folder), loser.path, false) ||
+           (id_.size() == kConflictIdDigits && conflict_id(loser) == id_);
   }
 
   ConflictsReply page() const {
@@ -57,7 +58,8 @@ class ConflictCommands::Search {
 
   ConflictCommands& commands_;
   ConflictSelection selection_;
-  const std::string words_;
+  const std::string id_;
+  const PathSearch paths_;
   const std::size_t offset_, limit_;
   const ControlAnswer answer_;
   std::set<std::pair<Hlc, ConflictKey>> newest_;  // the oldest first

@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "node/daemon/commands/recent_deletions.h"
+#include "node/server/path_search.h"
 
 namespace syncline {
 
@@ -21,7 +22,14 @@ DeletedEntry HistoryCommands::entry_of(const PastVersion& version) const {
 
 void HistoryCommands::list_recent(FolderId folder, const DeletedRequest& request,
                                   DeletedReply reply, ControlAnswer answer) {
-  const auto search = std::make_shared<RecentDeletions>(driver_.index(), folder, request.pattern,
+  const auto is_wanted = [pattern = IgnoreRules::parse("- " + request.pattern),
+                          takes_all = request.pattern == "*", paths = PathSearch(request.terms),
+                          name = folders_.name_of(folder)](const std::string& path,
+                                                           bool is_directory) {
+    return (takes_all || pattern.ignores(path, is_directory)) &&
+           paths.matches(name, path, is_directory);
+  };
+  const auto search = std::make_shared<RecentDeletions>(driver_.index(), folder, is_wanted,
                                                         request.since.ms, current_time().wall_ms);
   work_.add([this, search, folder, reply = std::move(reply),
              answer = std::move(answer)]() mutable -> std::optional<Clock::duration> {
@@ -45,12 +53,14 @@ DeletedReply HistoryCommands::page_of(const DeletedRequest& request, DeletedRepl
   const IgnoreRules pattern = IgnoreRules::parse("- " + request.pattern);
   const std::string ignore_file = '/' + std::string(kIgnoreFile);  // no pattern matches that
   const std::string name = '/' + request.pattern;  // a file may be named like "scan[1].jpg"
+  const PathSearch search(request.terms);
+  const HistoryTable own(driver_.index(), view.order.folder);
   std::set<std::tuple<std::string, Hash128, std::string>> seen;
   const auto is_first = [&](const Record& record) {
     return seen.emplace(record.path, record.content.hash, record.content.target).second;
   };
   if (!view.order.after.empty()) {  // the last version of the page before
-    const auto previous = HistoryTable(driver_.index(), view.order.folder).get(view.order.after);
+    const auto previous = own.get(view.order.after);
     if (previous) is_first(previous->record);
   }
   for (const PastVersion& version : view.versions) {
@@ -60,6 +70,10 @@ DeletedReply HistoryCommands::page_of(const DeletedRequest& request, DeletedRepl
                          (request.pattern == ignore_file && record.path == kIgnoreFile);
     if (!matches || !(is_first(record) || version.replaced_by == Kind::deleted)) continue;
     if (record.content.kind == Kind::directory && !request.directories) continue;
+    if (!search.matches(reply.folders.front(), record.path, false)) continue;
+    if (request.missed &&
+        (version.replaced_by != Kind::deleted || own.get(history_position(record))))
+      continue;
     if (version.until_ms >= request.since.ms && is_gone_from(driver_.index(), record))
       reply.files.push_back(entry_of(version));
   }

@@ -9,6 +9,8 @@ namespace syncline {
 constexpr std::size_t kRecentRowsOfASlice = 128;
 // A web page repeats the search, so its time and memory must not grow with the history.
 constexpr std::size_t kMaxRecentRowsExamined = 200'000;
+// As in Selection::find_last_removal(), so that a row counts what its restore brings back.
+constexpr std::uint64_t kRecentRemovalReachMs = 600'000;
 
 bool is_gone_from(const Index& index, const Record& version) {
   if (version.content.kind == Kind::deleted) return false;
@@ -36,14 +38,15 @@ std::vector<DirectoryRemoval> removals_among(const Index& index,
   return removals;
 }
 
-RecentDeletions::RecentDeletions(Index& index, FolderId folder, const std::string& pattern,
+RecentDeletions::RecentDeletions(Index& index, FolderId folder, Filter matches,
                                  std::uint64_t since_ms, std::uint64_t now_ms)
     : index_(index),
       folder_(folder),
-      pattern_(pattern == "*" ? std::nullopt : std::optional(IgnoreRules::parse("- " + pattern))),
+      matches_(std::move(matches)),
       since_ms_(since_ms),
       now_ms_(now_ms),
-      end_ms_(Hlc::kMaxMs) {}  // the retention clock may be ahead
+      end_ms_(Hlc::kMaxMs),  // the retention clock may be ahead
+      removals_{kRecentRemovalReachMs} {}
 
 // The table can only be read forwards. So this goes back in spans of time, whose length it adapts
 // until their rows fit a slice.
@@ -66,88 +69,106 @@ std::vector<HistoryRow> RecentDeletions::next_rows(const HistoryTable& table) {
 }
 
 bool RecentDeletions::step() {
-  const HistoryTable table(index_, folder_);
-  const std::vector<HistoryRow> rows = next_rows(table);
+  const std::vector<HistoryRow> rows = next_rows(HistoryTable(index_, folder_));
   examined_ += rows.size();
   if (!rows.empty()) reached_ms_ = rows.front().until_ms;
   for (const HistoryRow& row : rows) {
-    take(table, row);
+    take(row);
     // Only now, or a short-lived file would pass for the target of its own rename.
     rename_targets_.add(row.record.content, row.record.dot.actor, row.from_ms);
   }
-  return is_done();
+  if (!is_done()) return false;
+  for (auto& [path, removal] : removals_.by_path) reject_burst(removal);
+  return true;
 }
 
 // A full list still has to count the rest of its directories' files.
 bool RecentDeletions::is_done() const {
   if (end_ms_ == 0 || examined_ >= kMaxRecentRowsExamined) return true;
-  return found_.size() == kMaxListed && std::ranges::all_of(removals_, [this](const auto& each) {
-           return reached_ms_ + core::Bursts::kPauseMs <= each.second.first_ms;
+  return found_.size() >= kMaxListed &&
+         std::ranges::none_of(removals_.by_path, [this](const auto& each) {
+           return removals_.reaches(each.second.directory, each.second.first_ms, reached_ms_);
          });
 }
 
-bool RecentDeletions::matches(const std::string& path, bool is_directory) const {
-  return !pattern_ || pattern_->ignores(path, is_directory);
+// As for `syncline restore`, a removal has its last burst, and the large ones shortly before that.
+void RecentDeletions::take(const HistoryRow& row) {
+  const Record& record = row.record;
+  if (row.replaced_by != Kind::deleted || record.content.kind == Kind::directory ||
+      row.until_ms < since_ms_ || !matches_(record.path, false) || !is_gone_from(index_, record))
+    return;
+  const File file{row, rename_targets_.was_renamed(row, index_, now_ms_)};
+  Removal* removal = removal_of(file, removals_);
+  if (!removal) {
+    if (found_.size() < kMaxListed) count(file, nullptr);
+    return;
+  }
+  if (file.until_ms + core::Bursts::kPauseMs <= removal->first_ms) reject_burst(*removal);
+  removal->first_ms = std::min(removal->first_ms, file.until_ms);
+  removal->undecided.push_back(file);
+  const bool is_large = removal->undecided.size() >= core::Bursts::kFewestFiles;
+  if (!removal->has_burst && !is_large) return;
+  if (!removal->has_burst && removal->has_renames) return reject_burst(*removal);
+  removal->has_burst = true;
+  for (const File& each : std::exchange(removal->undecided, {})) count(each, removal);
+}
+
+void RecentDeletions::reject_burst(Removal& removal) {
+  removal.has_burst = false;
+  for (const File& file : std::exchange(removal.undecided, {})) {
+    Removal* own = removal_of(file, small_removals_);
+    if (own) own->first_ms = std::min(own->first_ms, file.until_ms);
+    count(file, own);
+  }
 }
 
 // Empty files and symlinks have no contents by which to find their new names. So they count as
-// renamed if other files of their directory were.
-void RecentDeletions::take(const HistoryTable& table, const HistoryRow& row) {
-  const Record& file = row.record;
-  if (row.replaced_by != Kind::deleted || file.content.kind == Kind::directory ||
-      row.until_ms < since_ms_ || !matches(file.path, false) || !is_gone_from(index_, file))
-    return;
-  const bool is_renamed = rename_targets_.was_renamed(row, index_, now_ms_);
-  Removal* removal = known_removal_of(row);
-  if (!removal && found_.size() < kMaxListed) removal = begin_removal(table, row);
-  if (removal) {
-    removal->first_ms = std::min(removal->first_ms, row.until_ms);
-    removal->has_renames |= is_renamed;
-  }
-  const bool has_renames = removal && removal->has_renames;
-  if (!is_renamed && (!has_renames || needs_bytes(file.content))) return count(row, removal);
-  const auto listed = removal ? found_.find(removal->key) : found_.end();
-  if (listed != found_.end() && listed->second.bytes == 0) found_.erase(listed);
-}
-
-// A directory with one file is listed as that file, because sites remove their empty directories.
-void RecentDeletions::count(const HistoryRow& file, const Removal* removal) {
+// renamed if other files of their directory were. A directory with one file is listed as that file,
+// because sites remove their empty directories.
+void RecentDeletions::count(const File& file, Removal* removal) {
   const std::uint64_t bytes = file.record.content.size;
+  if (removal && !removal->paths.insert(std::hash<std::string>{}(file.record.path)).second) return;
+  if (removal) removal->has_renames |= file.is_renamed;
   const auto listed = removal ? found_.find(removal->key) : found_.end();
-  if (listed != found_.end())
+  if (file.is_renamed || (removal && removal->has_renames && !needs_bytes(file.record.content))) {
+    if (listed != found_.end() && listed->second.bytes == 0) found_.erase(listed);
+  } else if (listed != found_.end()) {
     listed->second = {removal->directory, listed->second.files + 1, listed->second.bytes + bytes};
-  else if (found_.size() < kMaxListed)
+  } else {
     found_[removal ? removal->key : next_key_++] = {file, 1, bytes};
-}
-
-// As for `syncline restore`, a file that was deleted before a pause does not belong to the removal.
-RecentDeletions::Removal* RecentDeletions::known_removal_of(const HistoryRow& file) {
-  for (auto above = parent_path(file.record.path); !above.empty(); above = parent_path(above)) {
-    const auto found = removals_.find(std::string(above));
-    if (found != removals_.end() && file.until_ms <= found->second.latest_ms &&
-        file.until_ms + core::Bursts::kPauseMs > found->second.first_ms)
-      return &found->second;
   }
-  return nullptr;
 }
 
-// Finds the highest directory that was deleted with the file, even if an upload has made it again.
-RecentDeletions::Removal* RecentDeletions::begin_removal(const HistoryTable& table,
-                                                         const HistoryRow& file) {
+bool RecentDeletions::Removals::reaches(const PastVersion& directory, std::uint64_t first_ms,
+                                        std::uint64_t ms) const {
+  return ms + core::Bursts::kPauseMs > first_ms || ms + reach_ms >= directory.until_ms;
+}
+
+// A new removal is that of the highest directory, even if an upload has made that one again.
+RecentDeletions::Removal* RecentDeletions::removal_of(const File& file, Removals& removals) {
   constexpr std::size_t kDirectoryRowsSearched = 16;
+  const auto fits = [&](const DirectoryRemoval& removal, std::uint64_t first_ms) {
+    return file.until_ms <= removal.latest_ms &&
+           removals.reaches(removal.directory, first_ms, file.until_ms);
+  };
+  for (auto above = parent_path(file.record.path); !above.empty(); above = parent_path(above)) {
+    const auto known = removals.by_path.find(std::string(above));
+    if (known != removals.by_path.end() && fits(known->second, known->second.first_ms))
+      return &known->second;
+  }
+  if (found_.size() >= kMaxListed) return nullptr;
+  const HistoryTable table(index_, folder_);
   std::optional<DirectoryRemoval> highest;
   for (auto above = parent_path(file.record.path); !above.empty(); above = parent_path(above)) {
-    if (!matches(std::string(above), true)) continue;
+    if (!matches_(std::string(above), true)) continue;
     for (const DirectoryRemoval& removal :
-         removals_among(index_, table.list(above, false, "", kDirectoryRowsSearched))) {
-      if (file.until_ms <= removal.latest_ms &&
-          file.until_ms + core::Bursts::kPauseMs > removal.directory.until_ms)
-        highest = removal;
-    }
+         removals_among(index_, table.list(above, false, "", kDirectoryRowsSearched)))
+      if (fits(removal, removal.directory.until_ms)) highest = removal;
   }
   if (!highest) return nullptr;
-  Removal& removal = removals_[highest->directory.record.path];
-  removal = {*highest, file.until_ms, next_key_++};
+  Removal& removal = removals.by_path[highest->directory.record.path];
+  reject_burst(removal);  // of a later removal of the same directory
+  removal = {*highest, highest->directory.until_ms, next_key_++};
   return &removal;
 }
 
@@ -156,6 +177,7 @@ std::vector<RecentDeletions::Deletion> RecentDeletions::result() const {
   for (const auto& [key, deletion] : found_) deletions.push_back(deletion);
   std::ranges::stable_sort(deletions, std::greater{},
                            [](const Deletion& each) { return each.version.until_ms; });
+  deletions.resize(std::min(deletions.size(), kMaxListed));
   return deletions;
 }
 

@@ -1,8 +1,9 @@
 #pragma once
+#include <functional>
 #include <map>
+#include <set>
 
 #include "node/replica/base/rename_targets.h"
-#include "protocol/ignore.h"
 #include "storage/index/history_table.h"
 
 namespace syncline {
@@ -31,8 +32,10 @@ class RecentDeletions {
     std::uint64_t files = 1, bytes = 0;
   };
 
-  // Looks for deletions from `since_ms` on, of the paths that match `pattern`; "*" matches all.
-  RecentDeletions(Index& index, FolderId folder, const std::string& pattern, std::uint64_t since_ms,
+  using Filter = std::function<bool(const std::string& path, bool is_directory)>;
+
+  // Looks for deletions from `since_ms` on, of the paths that `matches` accepts.
+  RecentDeletions(Index& index, FolderId folder, Filter matches, std::uint64_t since_ms,
                   std::uint64_t now_ms);
 
   // Reads the next slice. Returns true once the search has ended.
@@ -43,23 +46,34 @@ class RecentDeletions {
   std::uint64_t searched_since_ms() const { return end_ms_ == 0 ? 0 : reached_ms_; }
 
  private:
-  // A removal whose files are being counted.
+  struct File : HistoryRow {
+    bool is_renamed = false;
+  };
+  // A removal whose files are being counted, from its last burst backwards.
   struct Removal : DirectoryRemoval {
     std::uint64_t first_ms = 0;  // when its earliest file so far was deleted
     std::size_t key = 0;         // in `found_`
     bool has_renames = false;
+    bool has_burst = true;          // the burst that reaches `first_ms` belongs to it
+    std::vector<File> undecided{};  // that burst's files, while they are too few to belong
+    std::set<std::size_t> paths{};  // hashes, because a restore takes each path once
+  };
+  // Removals by their directory, and how long before its deletion a burst of theirs may have ended.
+  struct Removals {
+    std::uint64_t reach_ms = 0;
+    std::map<std::string, Removal> by_path{};
+    bool reaches(const PastVersion& directory, std::uint64_t first_ms, std::uint64_t ms) const;
   };
   std::vector<HistoryRow> next_rows(const HistoryTable& table);
-  void take(const HistoryTable& table, const HistoryRow& row);
-  Removal* known_removal_of(const HistoryRow& file);
-  Removal* begin_removal(const HistoryTable& table, const HistoryRow& file);
-  void count(const HistoryRow& file, const Removal* removal);
-  bool matches(const std::string& path, bool is_directory) const;
+  void take(const HistoryRow& row);
+  void reject_burst(Removal& removal);
+  Removal* removal_of(const File& file, Removals& removals);
+  void count(const File& file, Removal* removal);
   bool is_done() const;
 
   Index& index_;
   const FolderId folder_;
-  const std::optional<IgnoreRules> pattern_;
+  const Filter matches_;
   const std::uint64_t since_ms_, now_ms_;
   // The rows stored from `end_ms_` on have been read. The next slice covers `span_ms_` before that.
   std::uint64_t end_ms_, span_ms_ = 1;
@@ -69,7 +83,8 @@ class RecentDeletions {
   Bytes after_;  // within one millisecond that has more rows than a slice
   std::size_t examined_ = 0;
   RenameTargets rename_targets_;
-  std::map<std::string, Removal> removals_;
+  // A burst that is too small to belong to a later removal may still be a removal of its own.
+  Removals removals_, small_removals_;
   std::map<std::size_t, Deletion> found_;  // in the order in which they were found
   std::size_t next_key_ = 0;
 };
