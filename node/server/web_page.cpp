@@ -35,8 +35,8 @@ bool page_may_ask(const ControlRequest& request) {
   }
   if (const auto* approve = std::get_if<ApproveRequest>(&request))
     return approve->dry_run || !approve->plan.empty();
-  static constexpr std::string_view kAllowed[] = {"status",  "events",  "conflicts", "diff",
-                                                  "history", "deleted", "explain",   "locate"};
+  static constexpr std::string_view kAllowed[] = {
+      "status", "events", "conflicts", "diff", "history", "deleted", "explain", "locate", "wait"};
   return std::ranges::count(kAllowed, request_name(request)) > 0;
 }
 

@@ -12,17 +12,27 @@
  * @property {(fields: object, onProgress: OnProgress, plan?: Reply) => Promise<Reply>} run
  *   Sends the request with these further fields. `plan` is the one that is being confirmed.
  * @property {(reply: Reply) => any[]} describe Returns elements for a plan or a verdict.
- * @property {(plan: Reply) => boolean} [isEmpty] Whether the plan would change nothing. Only for
- *   an action that can be repeated to get a new verdict.
+ * @property {any[]} recipe Its key for loadResults(), and the arguments that make it again.
+ * @property {(plan: Reply, onProgress: OnProgress) => Promise<Reply>} recover Finds out, without
+ *   changing anything, what a confirmation has done whose answer was lost. Returns its verdict, or
+ *   interruptedVerdict(), or a falsy value if the work is not done.
+ * @property {(verdict: Reply, plan: Reply, onProgress: OnProgress) => Promise<Reply>} [recheck]
+ *   Returns the verdict with what is left now.
+ * @property {(error: any) => any} [explain] Returns elements for a refused plan, or a falsy value.
+ * @property {boolean} [sparesLaterEdits] Whether an unfinished result may offer to start it again.
  *
  * @typedef {object} Result
  * @property {Action} action
+ * @property {Reply} plan `confirmed` has the node's time once the confirmation may have been sent.
+ * @property {Reply} [verdict] The first one, which every later check starts from.
+ * @property {Reply} [shown] The latest one.
+ * @property {string} [refusal]
  * @property {"running" | "unknown" | "ended"} state
- * @property {string} mood
- * @property {string} headline
- * @property {any[]} parts
- * @property {Element} [card] Made anew by each update.
+ * @property {HTMLElement} card
  */
+
+// How the node's advice about a server ends. On the page, "Check again" takes the place of that.
+const REPEAT_ADVICE = /, then run this command again$/;
 
 const dialog = /** @type {HTMLDialogElement} */ ($("dialog"));
 const question = /** @type {HTMLElement} */ ($("question"));
@@ -36,6 +46,16 @@ let dialogTurn = 0;
  * @type {Result[]}
  */
 let results = [];
+/**
+ * The one result that shows its details, so that the results leave most of the page free.
+ * @type {Result | undefined}
+ */
+let openResult;
+/**
+ * What had the focus when the latest action began.
+ * @type {any}
+ */
+let actionOrigin;
 
 const isActing = () => results.some(({state}) => state === "running");
 
@@ -65,7 +85,8 @@ function remarks({warnings = [], servers = [], advice = []}) {
       ...warnings.map((/** @type {Reply} */ {text}) => noteBox("warn", text)),
       ...servers.map((/** @type {Reply} */ {name, reason}) => noteBox("bad", `${name}: ${reason}`)),
     ],
-    advice: advice.map((/** @type {string} */ text) => noteBox("info", text)),
+    advice: advice.map((/** @type {string} */ text) =>
+      noteBox("info", text.replace(REPEAT_ADVICE, ", then check again"))),
   };
 }
 
@@ -121,6 +142,7 @@ function showPlan(action, plan) {
 async function propose(action) {
   if (isActing()) return;
   const turn = ++dialogTurn;
+  if (!dialog.open) actionOrigin = document.activeElement;
   /** @type {OnProgress} */
   const onProgress = (...progress) => {
     if (turn !== dialogTurn) throw new Error("cancelled");  // ends the requests
@@ -131,8 +153,8 @@ async function propose(action) {
     const plan = await action.run({dry_run: true}, onProgress);
     if (turn === dialogTurn) showPlan(action, plan);
   } catch (/** @type {any} */ error) {
-    if (turn === dialogTurn)
-      showDialog(action, [noteBox("bad", error.message), el("p", "Nothing was changed.")]);
+    const why = await action.explain?.(error) || noteBox("bad", error.message);
+    if (turn === dialogTurn) showDialog(action, [why, el("p", "Nothing was changed.")]);
   }
 }
 
@@ -144,19 +166,51 @@ const actionButton = (kind, action) =>
   el(`${kind}.action`, {onclick: () => propose(action)}, action.label);
 
 /**
- * @param {Result} result
- * @param {Partial<Result>} news
+ * @param {Action} action
+ * @param {Reply} plan
+ * @returns {Result}
  */
-function updateResult(result, news) {
-  Object.assign(result, news);
-  result.card = Object.assign(resultCard(result), {identity: Symbol()});
+function addResult(action, plan) {
+  const card = el("article", {identity: Symbol(), tabIndex: -1});
+  results.unshift(openResult = {action, plan, state: "running", card});
+  return openResult;
+}
+
+/** @param {Result} result */
+function focusResult(result) {
+  openResult = result;
   showResults();
+  result.card.focus({preventScroll: true});
+  $("results")?.scrollTo(0, result.card.offsetTop);
+}
+
+/**
+ * @param {Result} result
+ * @param {{state: Result["state"], mood: string, headline: string, parts: any[]}} news
+ */
+function updateResult(result, {state, mood, headline, parts}) {
+  const {card} = result, hadFocus = card.contains(document.activeElement);
+  result.state = state;
+  card.className = `card stack result ${mood}`;
+  fill(card, [
+    el("div.line",
+      el("div.grow", el("h3", headline), el("p", result.action.title)),
+      state !== "running" && [
+        el("button", {onclick: () => dismiss(result)}, "Dismiss"),
+        el("button.unfold", {onclick: () => focusResult(result)}, "Details"),
+      ]),
+    ...parts,
+  ]);
+  showResults();
+  if (hadFocus && !card.contains(document.activeElement)) card.focus({preventScroll: true});
 }
 
 /** @param {Result} result */
 function dismiss(result) {
   results = results.filter((other) => other !== result);
+  if (results.length > 0) return focusResult(results[0]);
   showResults();
+  actionOrigin?.focus({preventScroll: true});
 }
 
 /**
@@ -165,29 +219,54 @@ function dismiss(result) {
  * @returns {OnProgress}
  */
 function beginWork(result, headline) {
-  updateResult(result, {state: "running", mood: "info", headline, parts: progressParts("")});
-  return (...progress) => updateResult(result, {parts: progressParts(...progress)});
+  /** @type {OnProgress} */
+  const onProgress = (...progress) => updateResult(result,
+    {state: "running", mood: "info", headline, parts: progressParts(...progress)});
+  onProgress("");
+  return onProgress;
 }
 
-/** @param {Result} result */
-const checkButton = (result) =>
-  el("button.action", {onclick: () => checkOutcome(result)}, "Check again");
+/**
+ * @param {Result} result
+ * @param {boolean} isUnfinished
+ */
+const checkButtons = (result, isUnfinished) => el("div.buttons",
+  el("button.action", {onclick: () => checkOutcome(result)}, "Check again"),
+  isUnfinished && result.action.sparesLaterEdits && actionButton("button", result.action));
+
+/**
+ * Stands in for a verdict that was lost, if this server shows that the plan was carried out.
+ * @param {Reply} plan
+ */
+const interruptedVerdict = (plan) => ({...plan, dry_run: false, warnings: [], interrupted: true});
 
 /**
  * @param {Result} result
  * @param {Reply} verdict
  */
 function showVerdictOf(result, verdict) {
-  const hasMore = verdict.advice.length > 0 || verdict.later > 0;
-  const [mood, headline] = !verdict.complete ? ["bad", "Incomplete"]
+  const {action} = result, hasMore = verdict.advice.length > 0 || verdict.later > 0;
+  const [mood, headline] =
+    verdict.interrupted && !action.recheck ? ["warn", "Done on this server; the others follow"]
+    : !verdict.complete ? ["bad", "Incomplete"]
     : hasMore ? ["warn", "Done on every server, but something remains to be checked"]
     : ["good", "Done on every server"];
-  const parts = replyParts(result.action, verdict);
-  // The node advises to repeat the command, but the action's own button may be gone with its alarm.
-  if (!verdict.complete && result.action.isEmpty)
-    parts.push(el("div.buttons", checkButton(result)));
-  updateResult(result, {state: "ended", mood, headline, parts});
+  result.verdict ||= verdict;
+  result.shown = verdict;
+  updateResult(result, {state: "ended", mood, headline, parts: [
+    verdict.interrupted ? el("p", "This was interrupted, so the details are those of its plan.")
+                        : verdict.rechecked && el("p", "This was checked again."),
+    ...replyParts(action, verdict),
+    !verdict.complete && action.recheck && checkButtons(result, verdict.failed > 0),
+  ]});
 }
+
+/**
+ * @param {Result} result
+ * @param {string} refusal
+ */
+const showRefusal = (result, refusal) => updateResult(Object.assign(result, {refusal}),
+  {state: "ended", mood: "bad", headline: "Failed", parts: [noteBox("bad", refusal)]});
 
 /**
  * @param {Result} result
@@ -205,47 +284,68 @@ const showUnknown = (result, error) => updateResult(result, {
  */
 async function confirmPlan(action, plan) {
   closeDialog();
-  /** @type {Result} */
-  const result = {action, state: "running", mood: "info", headline: "", parts: []};
-  results.unshift(result);
+  const result = addResult(action, plan), onProgress = beginWork(result, "Working…");
+  focusResult(result);
   try {
-    const reply = await action.run({plan: plan.plan}, beginWork(result, "Working…"), plan);
+    plan.confirmed = (await ask("status")).now;
+    showResults();
+    const reply = await action.run({plan: plan.plan}, onProgress, plan);
     if (!reply.dry_run) return showVerdictOf(result, reply);
     dismiss(result);  // the node has changed nothing, and has sent its new plan
     showPlan(action, reply);
   } catch (/** @type {any} */ error) {
     // Only after a refusal is it certain that the node has not begun.
     if (![400, 403, 404].includes(error.status)) return showUnknown(result, error);
-    updateResult(result,
-      {state: "ended", mood: "bad", headline: "Failed", parts: [noteBox("bad", error.message)]});
+    showRefusal(result, error.message);
   }
 }
 
 /**
- * Finds out what has become of an interrupted or incomplete action, by asking for its plan again.
- * If nothing is left to do, confirming that plan changes nothing, and brings the node's verdict.
+ * Returns the servers that do not have the latest versions at and below a path on their disks.
+ * @param {Place} place
+ * @param {Reply[]} earlier The servers that a verdict has named.
+ */
+async function serversWithout(place, earlier) {
+  const {done, lacking, absent} = await ask("wait", {...exactPlace(place), strict: true});
+  const status = await ask("status"), names = new Set([...lacking, ...absent]);
+  if (!done && names.size === 0) names.add(status.node);
+  /** @type {Reply[]} */
+  const servers = serversOf(status);
+  // A wait does not see every problem by which a disk may differ from the index.
+  const lasting = earlier.filter(({name, state}) => state === "problem" &&
+    servers.find((each) => each.name === name)?.problem_count > 0);
+  for (const {name} of lasting) names.delete(name);
+  return [...lasting, ...[...names].map((name) => {
+    const {state, reason} = servers.find((each) => each.name === name) ?? {};
+    return {name, reason: reason ? `${state}: ${reason}` : "does not have the result yet"};
+  })];
+}
+
+/**
+ * Finds out what has become of an interrupted or incomplete action. It never confirms or shows a
+ * new plan, because that would also undo what has been edited since.
  * @param {Result} result
  */
 async function checkOutcome(result) {
   if (isActing()) return;
-  const {action} = result;
-  const opening = result.state === "unknown" ? "This was interrupted" : "This was checked again";
-  /** @type {(headline: string, parts: any[]) => void} */
-  const conclude = (headline, parts) => updateResult(result, {
-    state: "ended", mood: "warn", headline,
-    parts: [...parts, el("div.buttons", checkButton(result), actionButton("button", action))],
+  const {action, plan} = result;
+  /** @type {(headline: string, parts: any[], isUnfinished: boolean) => void} */
+  const conclude = (headline, parts, isUnfinished) => updateResult(result, {
+    state: "ended", mood: "warn", headline, parts: [...parts, checkButtons(result, isUnfinished)],
   });
   try {
-    const onProgress = beginWork(result, "Checking the outcome…");
-    let reply = await action.run({dry_run: true}, onProgress);
-    if (action.isEmpty?.(reply)) reply = await action.run({plan: reply.plan}, onProgress, reply);
-    if (reply.dry_run) return conclude("This is not done yet", replyParts(action, reply));
-    const note = el("p", `${opening}. Nothing is left to restore.`);
-    showVerdictOf(result, reply);
-    updateResult(result, {parts: [note, ...result.parts]});
+    const onProgress = beginWork(result, "Checking the outcome…"), isLost = !result.verdict;
+    if (isLost && plan.confirmed) result.verdict = await action.recover(plan, onProgress);
+    const {verdict} = result;
+    const note = el("p", "It was interrupted, and may be done in part.");
+    if (!verdict) return conclude("This is not done", [note], true);
+    if (!action.recheck || (isLost && !verdict.interrupted)) return showVerdictOf(result, verdict);
+    showVerdictOf(result, {...await action.recheck(verdict, plan, onProgress), rechecked: true});
   } catch (/** @type {any} */ error) {
     if (!error.status || error.status === 401) return showUnknown(result, error);
-    conclude(`${opening}, and Syncline now answers:`, [noteBox("calm", error.message)]);
+    conclude("The outcome could not be checked",
+      [noteBox("warn", error.message), ...(result.verdict ? action.describe(result.verdict) : [])],
+      false);
   }
 }
 
@@ -255,15 +355,31 @@ function checkUnknownOutcomes() {
   if (result && !dialog.open) checkOutcome(result);
 }
 
-/** @param {Result} result */
-const resultCard = (result) =>
-  el(`article.card.stack.result.${result.mood}`,
-    el("div.line",
-      el("div.grow", el("h3", result.headline), el("p", result.action.title)),
-      result.state !== "running" && el("button", {onclick: () => dismiss(result)}, "Dismiss")),
-    result.parts);
+// The results are kept with the token, so that they last as long as the tab.
+function saveResults() {
+  const saved = results.map(({action: {recipe}, plan, verdict, shown, refusal}) =>
+    ({recipe, plan, verdict, shown, refusal}));
+  try {
+    sessionStorage.results = JSON.stringify(saved);
+  } catch {
+    delete sessionStorage.results;  // they are too large, and older ones would mislead
+  }
+}
+
+/** @param {Record<string, (...args: any[]) => Action>} makers */
+function loadResults(makers) {
+  const saved = JSON.parse(sessionStorage.results ?? "[]");
+  for (const {recipe: [kind, ...args], plan, verdict, shown, refusal} of saved.reverse()) {
+    const result = Object.assign(addResult(makers[kind](...args), plan), {verdict});
+    if (shown) showVerdictOf(result, shown);
+    else if (refusal) showRefusal(result, refusal);
+    else showUnknown(result, new Error("the page was loaded again meanwhile"));
+  }
+}
 
 function showResults() {
+  saveResults();
+  for (const each of results) each.card.classList.toggle("folded", each !== openResult);
   document.body.classList.toggle("acting", isActing());
   // Without a token, not even an action's title may be shown.
   const isPending = results.some(({state}) => state !== "ended");

@@ -1,6 +1,10 @@
 // The list of conflicts. An opened one shows both versions.
 
 const MAX_DISCARDED = 1000;  // in one action
+const COMPARE_AGAIN_MS = 3000;
+
+// The IDs of the ticked conflicts, on all pages.
+const tickedConflicts = new Set();
 
 // The hash makes sure that the bytes are those of the version that the card describes.
 const sideContents = (conflict, side) => ({
@@ -14,17 +18,26 @@ async function sidePicture(conflict, side) {
 }
 
 async function comparison(conflict) {
+  const {hunks, note} = await ask("diff", {id: conflict.id, brief: true});
+  const pictures = await Promise.all(["winner", "loser"].map((s) => sidePicture(conflict, s)));
+  return [
+    pictures.some(Boolean) &&
+      el("div.sides", pictures.map((each) => el("div.preview.quiet", each || "No picture"))),
+    hunks && diffView(hunks),
+    note && noteBox("calm", note),
+  ];
+}
+
+// Tries again while the card is open, because a pause ends and missing contents arrive.
+async function showComparison(frame, conflict) {
+  clearTimeout(frame.timer);
+  if (!frame.isConnected || !frame.closest("details").open) return;
   try {
-    const {hunks, note} = await ask("diff", {id: conflict.id, brief: true});
-    const pictures = await Promise.all(["winner", "loser"].map((s) => sidePicture(conflict, s)));
-    return [
-      pictures.some(Boolean) &&
-        el("div.sides", pictures.map((each) => el("div.preview.quiet", each || "No picture"))),
-      hunks && diffView(hunks),
-      note && noteBox("calm", note),
-    ];
+    fill(frame, await comparison(conflict));
   } catch (error) {
-    return [noteBox("warn", `The versions were not compared: ${error.message}`)];
+    fill(frame, [noteBox("warn", `The versions were not compared: ${error.message}`)]);
+    clearTimeout(frame.timer);
+    frame.timer = setTimeout(showComparison, COMPARE_AGAIN_MS, frame, conflict);
   }
 }
 
@@ -43,6 +56,30 @@ function plannedSides(planned, compared) {
   ];
 }
 
+const namesOfConflicts = (ids) => [...ids].map((id) => ({id}));
+const openConflicts = async (query) => (await ask("conflicts", query)).conflicts;
+const placeOfRestored = ({conflict: {folder}, path, path_hex}) => ({folder, path, path_hex});
+
+// A closed conflict alone proves nothing, because somebody else may have discarded it.
+async function recoverRestore(plan) {
+  const {id, loser} = plan.conflict;
+  if ((await openConflicts({names: [{id}]})).length > 0) return false;
+  const {versions} = await ask("history", exactPlace(placeOfRestored(plan)));
+  const isCopy = (each) => each.id !== id && each.kind === loser.kind && each.hash === loser.hash;
+  return versions.some(isCopy) && interruptedVerdict({...plan, losses: {}});
+}
+
+async function recheckRestore(verdict) {
+  const servers = await serversWithout(placeOfRestored(verdict), verdict.servers);
+  const complete = servers.length === 0;
+  return {...verdict, servers, complete, advice: complete ? [] : verdict.advice};
+}
+
+const keepBothOffer = (conflict, error) => el("div.stack",
+  noteBox("bad", error.message),
+  el("p", "The losing file can be restored beside the directory, under a new name."),
+  el("div.buttons", actionButton("button.primary", restoreAction(conflict, true))));
+
 function restoreAction(conflict, keepsBoth) {
   const {id} = conflict;
   const wording = keepsBoth ? {
@@ -57,7 +94,12 @@ function restoreAction(conflict, keepsBoth) {
   };
   return {
     ...wording,
+    recipe: ["restore", conflict, keepsBoth],
     run: (fields) => ask("restore", {id, keep_both: keepsBoth, ...fields}),
+    recover: recoverRestore,
+    recheck: recheckRestore,
+    explain: (error) => !keepsBoth && conflict.loser.kind === "file" &&
+      conflict.winner.kind === "directory" && error.status && keepBothOffer(conflict, error),
     describe: (reply) => [
       ...(reply.dry_run ? plannedSides(reply.conflict, conflict) : []),
       el("p", reply.dry_run ? "To be restored as " : "Restored as ", el("code", nameOf(reply))),
@@ -67,21 +109,30 @@ function restoreAction(conflict, keepsBoth) {
   };
 }
 
-// `find` returns the conflicts. It is called once, so that the plan and its confirmation agree.
-function discardAction(label, title, find) {
-  let conflicts;
-  const planned = ({dropped, examples}) => (conflicts.length === 1 && examples.length === 1
-    ? plannedSides(examples[0], conflicts[0])
-    : [facts({Folder: [...new Set(conflicts.map(({folder}) => folder))].join(", ")}),
-       lineGroup("Losing versions to discard", dropped, examples.map((each) =>
-         lineRow(placeName(each), `from ${each.loser.node}`)))]);
+// The plan keeps its conflicts in `chosen`, so that the confirmation is about the same ones.
+async function planDiscard(query) {
+  const chosen = (await openConflicts(query)).map(({id, folder, path, path_hex, loser: {node}}) =>
+    ({id, folder, path, path_hex, node}));
+  if (chosen.length === 0) throw new Error("no such conflict is open any more");
+  const names = namesOfConflicts(chosen.map(({id}) => id));
+  return {...await ask("drop", {names, dry_run: true}), chosen, names};
+}
+
+// `query` lists the conflicts. `compared` is the only one, as its card has shown it.
+function discardAction(label, title, query, compared) {
+  const planned = ({dropped, examples, chosen}) => (chosen.length === 1 && examples.length === 1
+    ? [el("p", el("code", placeName(chosen[0]))), ...plannedSides(examples[0], compared ?? {})]
+    : [facts({Folder: [...new Set(chosen.map(({folder}) => folder))].join(", ")}),
+       lineGroup("Losing versions to discard", dropped,
+                 chosen.map((each) => lineRow(placeName(each), `from ${each.node}`)))]);
   return {
     label, title,
     consequence: "The current versions stay, and the conflicts end on all servers.",
-    run: async (fields) => {
-      conflicts ??= await find();
-      return ask("drop", {names: conflicts.map(({id}) => ({id})), ...fields});
-    },
+    recipe: ["discard", label, title, query, compared],
+    run: async (fields, _, {chosen, names} = {}) => (fields.dry_run
+      ? planDiscard(query) : {...await ask("drop", {names, ...fields}), chosen, names}),
+    recover: async (plan) =>
+      (await openConflicts({names: plan.names})).length === 0 && interruptedVerdict(plan),
     describe: (reply) => (reply.dry_run
       ? planned(reply)
       : [el("p", `Discarded ${counted(reply.dropped, "losing version")}.`)]),
@@ -93,7 +144,8 @@ function conflictButtons(conflict) {
   const canKeepBoth = conflict.loser.kind === "file" && conflict.winner.kind !== "deleted";
   return el("div.buttons",
     actionButton("button", discardAction("Discard losing version",
-      `Discard the losing version of ${placeName(conflict)}`, () => [conflict])),
+      `Discard the losing version of ${placeName(conflict)}`, {names: [{id: conflict.id}]},
+      conflict)),
     canKeepBoth && actionButton("button.primary", restoreAction(conflict, true)),
     actionButton(canKeepBoth ? "button" : "button.primary", restoreAction(conflict, false)));
 }
@@ -110,49 +162,78 @@ function conflictBody(conflict) {
   const body = el("div.stack", {identity: JSON.stringify(conflict)},
     el("div.sides", head("good", "current", "winner"), head("warn", "losing", "loser")),
     versions, conflictButtons(conflict));
-  body.onshown = async () => body.parentElement.open && fill(versions, await comparison(conflict));
+  body.onshown = () => showComparison(versions, conflict);
   return body;
 }
 
-// The row stays while the conflict is open, so that it keeps its tick and stays unfolded.
+function showTicks() {
+  for (const box of $("conflicts").querySelectorAll("input"))
+    box.checked = tickedConflicts.has(box.value);
+  for (const button of $("conflicts").querySelectorAll(".for-selection"))
+    button.disabled = tickedConflicts.size === 0;
+  const count = $("ticked");
+  if (count) count.textContent = `${number(tickedConflicts.size)} selected`;
+}
+
+function onTick({target: {value, checked}}) {
+  if (!checked) tickedConflicts.delete(value);
+  else if (tickedConflicts.size < MAX_DISCARDED) tickedConflicts.add(value);
+  showTicks();
+}
+
+async function untickClosedConflicts() {
+  const ids = [...tickedConflicts];
+  if (ids.length === 0) return;
+  const open = new Set((await openConflicts({names: namesOfConflicts(ids)})).map(({id}) => id));
+  for (const id of ids) if (!open.has(id)) tickedConflicts.delete(id);
+  showTicks();
+}
+
+// The row stays while the conflict is open, so that it stays unfolded.
 function conflictRow(conflict) {
-  const {id, folder} = conflict;
+  const {id} = conflict, checked = tickedConflicts.has(id);
   const ontoggle = ({target}) => target.lastChild.onshown();
   return el("li.conflict", {identity: id, follows: true},
-    el("input", {type: "checkbox", ariaLabel: `Select conflict ${id}`, conflict: {id, folder}}),
+    el("input", {type: "checkbox", ariaLabel: `Select conflict ${id}`, value: id, checked,
+                 onchange: onTick}),
     el("details", {identity: "details", follows: true, ontoggle},
       el("summary", el("div.grow", el("code", placeName(conflict)),
                        el("p.quiet", `${conflict.origin} · ${moment(conflict.detected)}`))),
       conflictBody(conflict)));
 }
 
-const findConflicts = (search, offset, limit) =>
-  ask("conflicts", {newest_first: true, search, offset, limit});
-
-function discardButtons(search, matching) {
-  const selected = () => {
-    const conflicts = [...$("conflicts").querySelectorAll(":checked")].map((box) => box.conflict);
-    const title = `Discard ${counted(conflicts.length, "losing version")}`;
-    if (conflicts.length > 0) propose(discardAction("Discard", title, () => conflicts));
+function discardButtons(query, matching) {
+  const selected = () => propose(discardAction("Discard",
+    `Discard ${counted(tickedConflicts.size, "losing version")}`,
+    {names: namesOfConflicts(tickedConflicts)}));
+  const clear = () => {
+    tickedConflicts.clear();
+    showTicks();
   };
-  const count = Math.min(matching, MAX_DISCARDED);
-  const which = `${count < matching ? "the newest" : "all"} ${number(count)}`;
-  const all = () => propose(discardAction("Discard", `Discard ${which} losing versions`,
-    async () => (await findConflicts(search, 0, count)).conflicts));
-  return el("li.buttons", {identity: JSON.stringify([search, which])},
+  const limit = Math.min(matching, MAX_DISCARDED);
+  const which = `${limit < matching ? "the newest" : "all"} ${number(limit)}`;
+  const all = () =>
+    propose(discardAction("Discard", `Discard ${which} losing versions`, {...query, limit}));
+  return el("li.buttons", {identity: JSON.stringify([query.search, which]), onshown: showTicks},
+    el("span.grow.quiet", {id: "ticked"}),
+    el("button.for-selection", {onclick: clear}, "Clear selection"),
     el("button.action.for-selection", {onclick: selected}, "Discard selected"),
-    el("button.action", {onclick: all}, `Discard ${which}`));
+    matching > 1 && el("button.action", {onclick: all}, `Discard ${which}`));
 }
 
+const conflictQuery = (search) => ({newest_first: true, search, ...searchTerms(search)});
+
 const conflictList = new PagedList("conflicts", async (offset) => {
-  const search = $("conflict-search").value.trim();
+  await untickClosedConflicts();
   if (latestStatus.totals.conflicts === 0) return {rows: [], total: 0};
-  const {conflicts, matching, total} = await findConflicts(search, offset, ROWS_PER_PAGE);
+  const query = conflictQuery($("conflict-search").value.trim());
+  const {conflicts, matching, total} =
+    await ask("conflicts", {...query, offset, limit: ROWS_PER_PAGE});
   return {
     rows: conflicts.map(conflictRow), total: matching,
     below: [
-      matching > 1 && discardButtons(search, matching),
       matching === 0 && total > 0 && noteRow(`None of the ${counted(total, "conflict")} matches.`),
+      total > 1 && matching + tickedConflicts.size > 0 && discardButtons(query, matching),
     ],
   };
 });

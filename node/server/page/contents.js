@@ -101,6 +101,25 @@ function downloadButton(contents, {path}, tag) {
 }
 
 /**
+ * Marks the part of each of two lines that lies between their common start and their common end.
+ * @param {Element[]} cells
+ */
+function markChange(cells) {
+  const spans = cells.map((cell) => cell.children[0]);
+  const [a, b] = spans.map((span) => [...span.textContent ?? ""]);
+  const most = Math.min(a.length, b.length);
+  let start = 0, end = 0;
+  while (start < most && a[start] === b[start]) ++start;
+  while (end < most - start && a.at(-1 - end) === b.at(-1 - end)) ++end;
+  if (start + end === 0) return;
+  [a, b].forEach((line, i) => {
+    const part = (/** @type {number[]} */ ...range) => line.slice(...range).join("");
+    const to = line.length - end;
+    spans[i].replaceChildren(part(0, start), el("mark", part(start, to)), part(to));
+  });
+}
+
+/**
  * Lays out a unified diff in two columns. The node has escaped and shortened its lines.
  * @param {string} hunks
  */
@@ -120,8 +139,10 @@ function diffView(hunks) {
     return element;
   };
   const endChange = () => {
-    while (changed[0].length + changed[1].length > 0)
+    while (changed[0].length + changed[1].length > 0) {
+      if (changed.every((cells) => cells.length > 0)) markChange(changed.map(([first]) => first));
       rows.push(el("div.sides", changed.map((cells) => cells.shift() ?? el("div"))));
+    }
   };
   let column = -1;  // of the line before, if that was a changed one
   for (const line of hunks.split("\n")) {

@@ -47,19 +47,68 @@ function explanationRow({server, reason, text, advice, since}) {
        advice && !settled && el("p.quiet", withCommands(advice))));
 }
 
+const MAX_SPELLINGS = 24, MAX_SUGGESTIONS = 5;
+
+// Returns the known paths that are an end of a reading of `typed`: the longest one of the chosen
+// folder, or else of any folder.
+async function knownSpellings({folder, path: typed}) {
+  const ends = readingsOfPasted(typed)
+    .flatMap((text) => [text, text.normalize("NFC"), text.normalize("NFD")])
+    .map((text) => text.split("/").filter((name) => !/^\.{0,2}$/.test(name)))
+    .flatMap((names) => names.map((_, i) => names.slice(i)))
+    .sort((a, b) => b.length - a.length).map((names) => names.join("/"));
+  const elsewhere = [];
+  for (const path of [...new Set(ends)].slice(0, MAX_SPELLINGS)) {
+    const {known_in} = await ask("locate", {path: `./${path}`}).catch(() => ({known_in: []}));
+    if (known_in.includes(folder)) return [{folder, path}];
+    elsewhere.push(...known_in.map((other) => ({folder: other, path})));
+  }
+  return elsewhere.slice(0, 1);
+}
+
+// Returns the question "did you mean ...?" with links that call `choose`, or false. After the
+// spellings it tries the search of the other lists, which ignores case.
+async function suggestionNote(mood, typed, choose) {
+  const {folder, path} = typed;
+  const found = await knownSpellings(typed);
+  if (found.length === 0) {
+    found.push(...await openConflicts({...conflictQuery(path), folder, limit: MAX_SUGGESTIONS}),
+               ...(await ask("deleted", {folder, recent: true, ...searchTerms(path)})).files);
+  }
+  const places = new Map(found.map((place) => [placeName(place), place]));
+  places.delete(placeName(typed));
+  const links = [...places.values()].slice(0, MAX_SUGGESTIONS).flatMap((place) => [", or ",
+    el("button.link", {onclick: () => choose(place)},
+       `${nameOf(place)} in the folder ${place.folder}`)]);
+  return links.length > 0 && el(`p.note.${mood}`, "did you mean ", links.slice(1), "?");
+}
+
+function lookUp(place) {
+  $("folder").value = place.folder;
+  $("path").value = place.path;
+  $("lookup").querySelector("button").focus();
+  showVersions(exactPlace(place));
+}
+
 async function unknownPathRow(asked, place) {
-  const {hint} = await ask("locate", asked);
+  const suggestion = await suggestionNote("info", asked, lookUp);
+  const {hint} = suggestion ? {} : await ask("locate", asked);
   return el("li", "No server has a version of ", el("code", placeName(place)), ".",
-            hint && noteBox("info", hint));
+            suggestion, hint && noteBox("info", hint));
+}
+
+// The node refuses a URL, and an absolute path outside its folders.
+async function refusedPathPage(asked, error) {
+  const isMiss = [400, 404].includes(error.status);
+  const suggestion = isMiss && await suggestionNote("info", asked, lookUp);
+  if (!suggestion) throw error;
+  return {rows: [el("li", "That is no path in this folder.", suggestion)], total: 0};
 }
 
 // The path whose versions are shown, as the request names it.
 let askedPlace;
 
-const versionList = new PagedList("versions", async (offset) => {
-  const asked = askedPlace;
-  const invitation = "Enter the path of an existing or deleted file, or select an event.";
-  if (!asked) return {rows: [noteRow(invitation)], total: 0};
+async function versionPage(asked, offset) {
   const [{folder, path, path_hex, versions, absent, more}, {servers}] =
     await Promise.all([ask("history", asked), ask("explain", asked).catch(() => ({servers: []}))]);
   const place = {folder, path, path_hex};
@@ -77,6 +126,13 @@ const versionList = new PagedList("versions", async (offset) => {
         noteRow(`No answer from ${absent.join(", ")}, which may have more versions.`),
     ],
   };
+}
+
+const versionList = new PagedList("versions", async (offset) => {
+  const asked = askedPlace;
+  const invitation = "Enter the path of an existing or deleted file, or select an event.";
+  if (!asked) return {rows: [noteRow(invitation)], total: 0};
+  return versionPage(asked, offset).catch((error) => refusedPathPage(asked, error));
 });
 
 // Without a place, it clears the list.
@@ -94,12 +150,7 @@ $("lookup").onsubmit = (event) => {
 
 function eventRow(event) {
   const {cursor, time, type, folder, path, server, text} = event;
-  const onclick = () => {
-    $("folder").value = folder;
-    $("path").value = path;
-    $("lookup").querySelector("button").focus();
-    showVersions(exactPlace(event));
-  };
+  const onclick = () => lookUp(event);
   return el("li.line", {identity: cursor},
     pill(EVENT_MOODS.get(type) ?? "calm", EVENT_LABELS.get(type) ?? type),
     el("div.grow",

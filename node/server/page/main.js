@@ -2,6 +2,7 @@
 
 const REFRESH_MS = 1000, HIDDEN_REFRESH_MS = 10000, SILENCE_MS = 5000;
 
+/** @type {Reply} */
 let latestStatus;
 
 function takeToken() {
@@ -16,6 +17,8 @@ function takeToken() {
 function dropToken() {
   delete sessionStorage.token;
   closeDialog();
+  for (const {plan} of results) plan.started = 0;  // a restart ends the runs with the tokens
+  tickedConflicts.clear();
   showResults();
   for (const form of document.forms) form.reset();
   showVersions();
@@ -69,5 +72,8 @@ async function refresh() {
 }
 
 addEventListener("hashchange", takeToken);
+loadResults({
+  rewind: rewindAction, restore: restoreAction, discard: discardAction, approve: approveAction,
+});
 takeToken();
 refresh();

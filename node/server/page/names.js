@@ -58,3 +58,61 @@ const placeName = (place) => `${place.folder}/${nameOf(place)}`;
  */
 const exactPlace = ({folder, path, path_hex}) =>
   ({folder, path: `./${path}`, path_hex: path_hex && `2e2f${path_hex}`});
+
+const MAX_READINGS = 16;  // the node takes no more
+
+/**
+ * Undoes the escapes of a URL, of an access log, and of nameOf().
+ * @param {string} text
+ */
+const unescaped = (text) =>
+  text.replaceAll("\\x", "%").replace(/(%[0-9a-f]{2})+/gi, decodeCharacter)
+    .replace(/\\u\{([0-9a-f]{1,5})\}/g, (_, hex) => String.fromCodePoint(parseInt(hex, 16)));
+
+/**
+ * Returns what a pasted path may stand for. The text itself comes first.
+ * @param {string} text
+ */
+function readingsOfPasted(text) {
+  /** @type {((each: string) => string)[]} */
+  const steps = [
+    (each) => each.replace(/(\.\w+)([?#]| HTTP\/).*/s, "$1"),
+    unescaped,
+    (each) => each.replaceAll("\\", "/"),
+    (each) => each.split("/").map((name) => name.replace(/^[\s"']+|[\s"']+$/g, "")).join("/"),
+    (each) => each.replaceAll("+", " "),
+  ];
+  const readings = steps.reduce((all, step) => [...new Set([...all, ...all.map(step)])], [text]);
+  return readings.filter((each) => each && !/\p{Surrogate}/u.test(each)).slice(0, MAX_READINGS);
+}
+
+/**
+ * The way through upper case also joins "ß" with "ss", and the two forms of sigma.
+ * @param {string} character
+ */
+const foldedCharacter = (character) =>
+  character.normalize("NFKD").toLowerCase().toUpperCase().toLowerCase();
+
+/**
+ * Each character outside ASCII that folding changes, with its result. Made by the first search.
+ * @type {string[][] | undefined}
+ */
+let allFolds;
+
+/**
+ * Returns the fields of a request that searches for this text, in any case and Unicode form. The
+ * node has no Unicode tables, so it gets the part of the browser's tables that the text needs.
+ * @param {string} text
+ */
+function searchTerms(text) {
+  if (!text) return {};
+  allFolds ??= Array.from({length: 0x30000}, (_, code) => String.fromCodePoint(code)).slice(0x80)
+    .map((each) => [each, foldedCharacter(each)]).filter(([each, fold]) => each !== fold);
+  /** @type {Reply} */
+  const home = latestStatus.folders.find((/** @type {Reply} */ {path}) =>
+    `${text}/`.startsWith(`${path}/`));
+  const readings = readingsOfPasted(home ? `/${home.name}${text.slice(home.path.length)}` : text);
+  const wanted = [...readings.join("\n")].map(foldedCharacter).join("");
+  const folds = allFolds.filter(([, fold]) => wanted.includes(fold)).map((pair) => pair.join(""));
+  return {readings, folds};
+}

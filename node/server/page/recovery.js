@@ -1,16 +1,25 @@
 // The ways back for those who know no path: alarms, recently deleted files, and a rewind.
 
 const DELETED_PER_FOLDER = 100;  // the node lists no more
+const MAX_SEARCHED_PAGES = 200;  // of the other servers' histories, with 1,000 versions each
+
+const hasAlarm = (status, folder, server) =>
+  status.folders.some(({name, alarms}) => name === folder && alarms.some((a) => a.node === server));
+
+const approveAction = (folder, server) => ({
+  label: "Approve the changes",
+  title: `Approve the changes of ${server} in ${folder}`,
+  consequence: "The alarm ends, and the previous versions may be deleted when space is needed.",
+  recipe: ["approve", folder, server],
+  run: (fields) => ask("approve", {folder, server, ...fields}),
+  recover: async (plan) =>
+    !hasAlarm(await ask("status"), folder, server) && interruptedVerdict(plan),
+  describe: (reply) =>
+    [facts({Folder: reply.folder, Files: number(reply.files), Since: exactMoment(reply.since)})],
+});
 
 function alarmButtons(folder, server, hasHistory) {
-  const approve = {
-    label: "Approve the changes",
-    title: `Approve the changes of ${server} in ${folder}`,
-    consequence: "The alarm ends, and the previous versions may be deleted when space is needed.",
-    run: (fields) => ask("approve", {folder, server, ...fields}),
-    describe: (reply) =>
-      [facts({Folder: reply.folder, Files: number(reply.files), Since: exactMoment(reply.since)})],
-  };
+  const approve = approveAction(folder, server);
   const reject = rewindAction({
     label: "Bring the files back",
     title: `Undo the changes of ${server} in ${folder}`,
@@ -49,37 +58,50 @@ function deletedRow(file) {
       file, id)));
 }
 
-// The node's patterns are case-sensitive, but people do not remember IMG_1234.JPG that exactly.
-const inAnyCase = (text) =>
-  text.replace(/[[\\]/g, "\\$&")
-    .replace(/[a-z]/gi, (c) => `[${c.toLowerCase()}${c.toUpperCase()}]`);
+const deletedSearch = () => $("deleted-search").value.trim();
 
-// A search without wildcards or slashes is for a part of a name. A path, or a pattern with sets or
-// escapes of its own, is taken as it is.
-function deletedPattern(search) {
-  if (/^$|\//.test(search)) return search;
-  if (!/[*?]/.test(search)) return `*${inAnyCase(search)}*`;
-  return /[[\\]/.test(search) ? search : inAnyCase(search);
+// Returns the deletions that only other servers know, such as those while this one was down. They
+// come by path, so all pages have to be read, which only a search is worth.
+async function missedDeletions(folder, search) {
+  const request = {folder, missed: true, ...searchTerms(search)}, files = [];
+  for (let page = {}, count = 1; ; ++count) {
+    page = await ask("deleted", {...request, after: page.next, after_hex: page.next_hex});
+    files.push(...page.files);
+    if (!page.next || files.length >= DELETED_PER_FOLDER || count === MAX_SEARCHED_PAGES ||
+        search !== deletedSearch())
+      return {...page, files};
+  }
+}
+
+async function deletionsIn(folder, search) {
+  const own = await ask("deleted", {folder, recent: true, ...searchTerms(search)});
+  const missed = search ? await missedDeletions(folder, search) : {files: [], absent: []};
+  return {
+    files: [...own.files, ...missed.files], since: own.since ?? missed.since, absent: missed.absent,
+    isCut: own.files.length >= DELETED_PER_FOLDER || Boolean(missed.next),
+  };
+}
+
+function noDeletionText(search, since) {
+  if (!since) return "The history is off, so deleted files are not kept.";
+  return search ? `No such file was deleted since ${moment(since)}.`
+    : `This server has seen no deletion since ${moment(since)}. A search also asks the others.`;
 }
 
 const deletedList = new PagedList("deleted", async (offset) => {
-  const pattern = deletedPattern($("deleted-search").value.trim());
-  // The first reply names the folders in which the pattern has a meaning, and is for the first one.
-  const first = await ask("deleted", {pattern, recent: true});
-  const others =
-    first.folders.slice(1).map((folder) => ask("deleted", {folder, pattern, recent: true}));
-  const pages = [first, ...await Promise.all(others)];
+  const search = deletedSearch(), pages = [];
+  for (const {name} of latestStatus.folders) pages.push(await deletionsIn(name, search));
   const files = pages.flatMap((page) => page.files).sort((a, b) => b.time.localeCompare(a.time));
   const since = pages.map((page) => page.since).filter(Boolean).sort().at(-1);
-  const nothing = since ? `No ${pattern ? "such " : ""}file was deleted since ${moment(since)}.`
-                        : "The history is off, so deleted files are not kept.";
+  const absent = [...new Set(pages.flatMap((page) => page.absent))];
   const isLastPage = offset + ROWS_PER_PAGE >= files.length;
   return {
     rows: files.slice(offset, offset + ROWS_PER_PAGE).map(deletedRow), total: files.length,
     below: [
-      files.length === 0 && noteRow(nothing),
-      isLastPage && pages.some((page) => page.files.length >= DELETED_PER_FOLDER) &&
-        noteRow("For older deletions, search by name, or run `syncline deleted`."),
+      files.length === 0 && noteRow(noDeletionText(search, since)),
+      absent.length > 0 && noteRow(`No answer from ${absent.join(", ")}, which may know more.`),
+      isLastPage && pages.some((page) => page.isCut) &&
+        noteRow("For more deletions, search by name, or run `syncline deleted`."),
     ],
   };
 });
@@ -94,17 +116,26 @@ function showRewindReadings() {
 }
 $("rewind-time").oninput = showRewindReadings;
 
+function previewRewindOf({folder, path}) {
+  $("rewind-folder").value = folder;
+  $("rewind-path").value = path;
+  $("rewind").requestSubmit();
+}
+
 $("rewind").onsubmit = (event) => {
   event.preventDefault();
   showRewindReadings();
   const folder = $("rewind-folder").value, path = $("rewind-path").value;
   const to = new Date(Number($("rewind-repeat").value)).toISOString();
   const what = path ? `${nameOf({path})} in ${folder}` : `the whole folder ${folder}`;
-  propose(rewindAction({
+  const action = rewindAction({
     label: "Rewind now",
     title: `Rewind ${what} to ${exactMoment(to)}`,
     consequence: "This happens on all servers. First stop the program that made the changes.",
-  }, {action: "rewind", folder, path: path || "./", to}));
+  }, {action: "rewind", folder, path: path || "./", to});
+  const explain = (error) => path && error.status === 404 &&
+    suggestionNote("bad", {folder, path}, previewRewindOf).catch(() => false);
+  propose({...action, explain});
 };
 
 $("rewind-time").defaultValue = fieldTime(Math.floor(Date.now() / 60000 - 60) * 60000);
