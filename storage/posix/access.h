@@ -44,9 +44,9 @@ inline bool only_root_has(mode_t right, int parent, const char* name, const stru
 // That user's program makes up all owners and modes there. The kernel shows who that is as the
 // mount option user_id; see proc_pid_mountinfo(5) and fuse(4).
 inline bool is_on_foreign_fuse_mount(int fd, dev_t device) {
+  constexpr int kFuseMagic = 0x65735546;  // the kernel's headers have it only from 5.17 on
   struct statfs mount{};
-  if (major(device) != 0 || ::fstatfs(fd, &mount) != 0 || mount.f_type != FUSE_SUPER_MAGIC)
-    return false;
+  if (major(device) != 0 || ::fstatfs(fd, &mount) != 0 || mount.f_type != kFuseMagic) return false;
   const std::string wanted = "0:" + std::to_string(minor(device));
   std::ifstream mounts("/proc/self/mountinfo");
   for (std::string id, parent, number, rest;
