@@ -13,8 +13,7 @@ class Restorer {
   // Paths that change after `began` are left alone.
   Restorer(FolderHistory& history, const HistoryOrder& order, Hlc began, HistoryView& view,
            Pacer& pacer)
-      : history_(history),
-        folder_(history.folder),
+      : folder_(history.folder),
         order_(order),
         began_(began),
         view_(view),
@@ -51,7 +50,6 @@ class Restorer {
   void count_space(const FoundVersion& version, const PathEntry& entry);
   void count_permissions(const Record& directory, const Content& live);
 
-  FolderHistory& history_;
   FolderScope& folder_;
   const HistoryOrder& order_;
   const Hlc began_;
