@@ -20,8 +20,8 @@ class Loop {
 
   // Runs `fn` on the loop's thread, soon. These two are the only thread-safe methods.
   void post(std::function<void()> fn);
-  // Runs `fn` in the next turn, however much post() has queued. It is for the questions of health
-  // checks and barriers. The caller must limit how many are open.
+  // Runs `fn` in the next turn, however much post() has queued. It is for the requests of the HTTP
+  // port, such as health checks and barriers. The caller must limit how many are open.
   void post_urgent(std::function<void()> fn);
 
   // Calls `fn` whenever `fd` is readable, until the loop ends. On Windows `fd` must be a socket.

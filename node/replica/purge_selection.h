@@ -13,8 +13,8 @@ namespace syncline {
 struct PurgeTarget {
   FolderId folder = 0;
   std::string path{};  // "" for the whole folder
-  std::string
-      pattern{};  // if not empty, selects only the paths at and below `path` that purge_matches()
+  // If not empty, selects only the paths at and below `path` that purge_matches().
+  std::string pattern{};
   // False if a rename may be an attacker's, who wants the purge to erase the original, too.
   bool trusts_renames = true;
   // What an earlier purge of this target has found related; at most limits::history_listed.

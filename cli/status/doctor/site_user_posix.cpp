@@ -66,13 +66,8 @@ bool is_denied(const std::string& directory, int rights) {
 
 // What keeps one user from writing.
 struct Obstacle {
-  enum class Kind : std::uint8_t {
-    none,
-    below,
-    read_only,
-    folder,
-    above
-  };  // from harmless to worst
+  // From harmless to worst.
+  enum class Kind : std::uint8_t { none, below, read_only, folder, above };
   Kind kind = Kind::none;
   std::string directory{};
 };

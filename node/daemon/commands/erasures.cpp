@@ -156,8 +156,7 @@ std::set<std::string> load_saved_paths(const Index& index, std::string_view list
 std::string left_over_text(const std::set<std::string>& paths, const std::string& root) {
   return fmt::format(
       "some of the contents remain in the history of {}{}; if that is the same file, run `syncline "
-      "history purge {}`, "
-      "and then this command again",
+      "history purge {}`, and then this command again",
       *paths.begin(), paths.size() > 1 ? " and " + counted(paths.size() - 1, "other path") : "",
       shell_word(root + '/' + *paths.begin()));
 }

@@ -64,8 +64,8 @@ class PathReader {
   VanishedRules vanished_rules_{folder_};
   // The paths that were read for a request, but could not be published yet; see FirstContact.
   std::set<std::string> postponed_;
-  std::set<std::string>
-      awaited_rules_;  // the rules and directories that start_reads() is to promote
+  // The rules and directories that start_reads() is to promote.
+  std::set<std::string> awaited_rules_;
   // The last directory above which no access rule had a read, during this call of start_reads().
   std::optional<std::string> free_directory_;
 };
