@@ -36,6 +36,7 @@ void add_all_commands(Command program) {
   add_doctor_command(program);
   add_folder_command(program);
   add_ignore_command(program);
+  add_cache_command(program);
   add_drain_command(program);
   add_resume_command(program);
   add_bootstrap_command(program);

@@ -54,6 +54,7 @@ void add_bootstrap_command(Command above);
 // folders/
 void add_folder_command(Command above);
 void add_ignore_command(Command above);
+void add_cache_command(Command above);
 void add_config_command(Command above);
 void add_verify_command(Command above);
 

@@ -263,10 +263,19 @@ std::string rule_mistake(std::string_view rule, std::string_view folder_path) {
   return fix.why.empty() ? "" : std::string(fix.why) + offer_of_rules(sign, patterns);
 }
 
-std::string ignore_add_command(std::string_view folder, std::string_view rule) {
-  return fmt::format("syncline ignore add {}{}",
+static std::string add_command(std::string_view group, std::string_view folder,
+                               std::string_view rule) {
+  return fmt::format("syncline {} add {}{}", group,
                      folder.empty() ? "" : "--folder " + shell_word(folder) + ' ',
                      rule_mistake(rule, "").empty() ? shell_word(rule) : "PATH");
+}
+
+std::string ignore_add_command(std::string_view folder, std::string_view rule) {
+  return add_command("ignore", folder, rule);
+}
+
+std::string cache_add_command(std::string_view folder, std::string_view rule) {
+  return add_command("cache", folder, rule);
 }
 
 }  // namespace syncline

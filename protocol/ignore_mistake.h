@@ -10,8 +10,9 @@ namespace syncline {
 // begin with that. Looks neither at other rules nor at IgnorePattern's syntax. Thread-safe.
 std::string rule_mistake(std::string_view rule, std::string_view folder_path);
 
-// Returns the advised command that adds a rule which the site may have chosen. `folder` is a name,
-// or "" on a server with one folder. Thread-safe.
+// These return the advised command that adds a rule which the site may have chosen. `folder` is a
+// name, or "" on a server with one folder. Thread-safe.
 std::string ignore_add_command(std::string_view folder, std::string_view rule);
+std::string cache_add_command(std::string_view folder, std::string_view rule);
 
 }  // namespace syncline

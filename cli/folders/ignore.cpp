@@ -184,7 +184,8 @@ int run_ignore_edit(const Context& context, IgnoreEditRequest::Action action,
 
 void declare_ignore_edit(Command command, IgnoreEditRequest::Action action) {
   auto& options = command.values<IgnoreEditOptions>();
-  Option rules = command.arguments("RULE", options.rules, "a pattern, such as /cache/ or '*.tmp'");
+  Option rules =
+      command.arguments("RULE", options.rules, "a pattern, such as /backups/ or '*.tmp'");
   command.option("--folder", options.folder,
                  "the folder's name or absolute path; optional if this server has only one folder");
   if (action == IgnoreEditRequest::Action::add)

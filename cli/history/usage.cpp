@@ -1,5 +1,7 @@
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "cli/commands.h"
 #include "cli/output.h"
 #include "cli/progress.h"
@@ -25,6 +27,8 @@ std::string render_usage_entry(const UsageEntry& entry) {
              ? "    # do not purge while the folder has a mass-change alarm; see: syncline status\n"
              : usage_command("syncline history purge " + shell_word(entry.purge_path));
   if (!entry.rule.empty()) out += usage_command(ignore_add_command(entry.folder, entry.rule));
+  if (!entry.cache_rule.empty())
+    out += usage_command(cache_add_command(entry.folder, entry.cache_rule));
   return out;
 }
 
@@ -46,9 +50,12 @@ std::string render_history_usage(const UsageRequest& request, const UsageReply& 
                          request.folder.empty() ? "" : " --folder " + shell_word(request.folder));
     out += '\n';
   }
-  return out +
-         "`history purge` erases the path's old versions on all servers, which cannot be undone.\n"
-         "`ignore add` stops replicating the path, so use it only for caches, logs and backups.\n";
+  out += "`history purge` erases the path's old versions on all servers, which cannot be undone.\n";
+  if (!std::ranges::all_of(usage.paths, &std::string::empty, &UsageEntry::rule))
+    out += "`ignore add` stops replicating the path, so use it only for logs and backups.\n";
+  if (!std::ranges::all_of(usage.paths, &std::string::empty, &UsageEntry::cache_rule))
+    out += "`cache add` keeps no more old versions, so use it only for files that can be remade.\n";
+  return out;
 }
 
 int show_history_usage(const Context& context, const UsageRequest& request) {

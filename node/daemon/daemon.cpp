@@ -7,6 +7,7 @@
 #include "node/daemon/cluster/previews.h"
 #include "node/daemon/commands/arrivals.h"
 #include "node/daemon/commands/backlog_pages.h"
+#include "node/daemon/commands/cache_commands.h"
 #include "node/daemon/commands/cluster_settings.h"
 #include "node/daemon/commands/conflict_commands.h"
 #include "node/daemon/commands/erasures.h"
@@ -110,7 +111,7 @@ class Daemon final : private ControlHandler {
   ClientRequests clients_{home_, loop_, driver_, members_, folders_, links_, explainer_};
   BarrierRequests barriers_{driver_};
   Availability availability_{loop_, driver_, members_, folders_, links_};
-  HealthPort health_port_{home_, loop_, links_, availability_, *this};
+  HealthPort health_port_{home_, loop_, folders_, links_, availability_, *this};
   Handover handover_{home_, loop_, driver_, members_, folders_, availability_};
   SiteHandovers site_handovers_{loop_, driver_, members_, folders_};
   Arrivals arrivals_{driver_, members_,   folders_,
@@ -120,6 +121,7 @@ class Daemon final : private ControlHandler {
   HistoryCommands history_{loop_, driver_, members_, folders_};
   Recoveries recoveries_{{driver_, members_, folders_, links_, arrivals_}};
   PastSurveys surveys_{loop_, driver_, folders_};
+  CacheCommands caches_{loop_, driver_, members_, folders_, settings_};
   BacklogPages backlog_{home_, driver_, members_, folders_, links_};
   Alarms alarms_{driver_, members_, folders_, events_};
   Verifier verifier_{home_, loop_, scheduler_, driver_, members_, folders_, links_, owners_};
@@ -221,7 +223,7 @@ void Daemon::shut_down() {
   for (const auto& f : folders_.all())
     if (const auto open = folders_.slots()->get(f->id())) open->fs->interrupt();
   http_.reset();
-  health_port_.apply({});
+  health_port_.apply({}, {});
   control_.reset();
   folders_.stop();
   executor_.join();  // the workers' last writes must be part of the final sync
@@ -238,7 +240,7 @@ void Daemon::turn() {
   addresses_.poll();
   folders_.poll();
   settings_.poll();
-  health_port_.apply(settings_.health_port());
+  health_port_.apply(settings_.health_port(), settings_.health_pages());
   arrivals_.poll();
   recoveries_.poll();
   history_.poll();
@@ -356,10 +358,11 @@ StatusReply Daemon::status(bool thorough) {
       {ProblemKind::disk_full, disks_.problem()},
       {ProblemKind::disk_full, history_space_advice(driver_, folders_, disks_)},
       {ProblemKind::index_space, disks_.index_problem()},
-      {ProblemKind::health_port, health_port_.problem()},
       {ProblemKind::discovery, discovery_.problem()},
       {ProblemKind::readable_key, discovery_.mode_problem()},
       {ProblemKind::refused_uploads, barriers_.refusal_problem()}};
+  for (const auto& [folder, text] : health_port_.problems())
+    problems.push_back({ProblemKind::health_port, text, folder});
   for (const std::string& text : hooks_.problems()) problems.push_back({ProblemKind::hook, text});
   StatusReply reply =
       status_.report(availability_.ready(), http_->local_address(), problems, thorough);
@@ -426,6 +429,7 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
       [&](const FolderPauseRequest& r) { answer(folders_.pause(r)); },
       [&](const FolderResumeRequest& r) { answer(folders_.resume(r)); },
       [&](const LossesRequest& r) { survey_losses(r, folders_, driver_, scheduler_, answer); },
+      [&](const CacheRequest& r) { caches_.handle(r, answer); },
       [&](const IgnoreListRequest& r) { answer(list_ignore_rules(r, folders_)); },
       [&](const IgnoreEditRequest& r) {
         change_ignore_rules(r, folders_, driver_, scheduler_, answer);

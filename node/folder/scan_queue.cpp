@@ -75,6 +75,7 @@ ScanOptions ScanQueue::options_for(const Request& request) const {
       RULE(recovery_asks_nobody, context_.index.is_recovering(options.folder)) ||
       RULE(disposable_folder_never_asks, context_.options.is_disposable());
   options.missing_percent = context_.options.missing_percent;
+  options.caches = context_.options.caches();
   // Deletions that the watcher has reported do not count as missing files. That does not hold if
   // the marker file is gone, too, because they may then be part of an `rm -rf` of the whole folder.
   if (request.needs_marker) options.removals = removals_;

@@ -86,10 +86,16 @@ void Replica::set_disposable(FolderId folder, bool disposable, Now now) {
   if (!disposable) {
     folders.erase(folder);
   } else if (folder != kClusterFolder && folders.insert(folder).second) {
-    core_->ledger.conflicts.resolve_all(folder);
+    core_->ledger.conflicts.resolve_expendable(folder);
     for (const auto& [node, peer] : core_->gossip.peers) core_->gossip.roll_calls.start(peer);
   }
 }
+void Replica::set_caches(FolderId folder, const CacheRules& rules, Now now) {
+  if (folder == kClusterFolder || rules == caches(folder)) return;
+  at(now).env.caches[folder] = rules;
+  core_->ledger.conflicts.resolve_expendable(folder);
+}
+const CacheRules& Replica::caches(FolderId folder) const { return core_->env.caches_of(folder); }
 bool Replica::is_disposable(FolderId folder) const {
   return core_->env.disposable.contains(folder);
 }

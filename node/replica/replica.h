@@ -11,6 +11,7 @@
 #include "node/replica/api/invariants.h"
 #include "node/replica/api/options.h"
 #include "node/replica/api/views.h"
+#include "protocol/cache_rules.h"
 #include "protocol/control/erasure.h"
 #include "protocol/error.h"
 
@@ -73,6 +74,10 @@ class Replica {
   // records.
   void set_disposable(FolderId folder, bool disposable, Now now);
   bool is_disposable(FolderId folder) const;
+  // Drops the old versions and conflicts of the paths in these caches, and keeps no new ones. Not
+  // stored, so call it after each start.
+  void set_caches(FolderId folder, const CacheRules& rules, Now now);
+  const CacheRules& caches(FolderId folder) const;  // valid until the next set_caches()
   // Returns the path for use in logs and messages. In a disposable folder the name is hidden,
   // because the name of a session file is a secret.
   std::string shown(FolderId folder, const std::string& path) const;

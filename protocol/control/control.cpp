@@ -58,7 +58,8 @@ std::string_view request_name(const ControlRequest& request) {
       "ignore_check",
       "hand_over",
       "locate",
-      "diff"};
+      "diff",
+      "cache"};
   return words[request.index()];
 }
 
@@ -252,6 +253,7 @@ template Result<BacklogReply> decode_reply(std::string_view);
 template Result<UsageReply> decode_reply(std::string_view);
 template Result<ChunkedUploadsReply> decode_reply(std::string_view);
 template Result<ExplainReply> decode_reply(std::string_view);
+template Result<CacheReply> decode_reply(std::string_view);
 template Result<IgnoreListReply> decode_reply(std::string_view);
 template Result<IgnoreEditReply> decode_reply(std::string_view);
 template Result<IgnoreCheckReply> decode_reply(std::string_view);

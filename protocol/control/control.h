@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "protocol/control/backlog.h"
+#include "protocol/control/caches.h"
 #include "protocol/control/conflicts.h"
 #include "protocol/control/explain.h"
 #include "protocol/control/hook_test.h"
@@ -316,7 +317,7 @@ using ControlRequest = std::variant<
     DeletedRequest, HookTestRequest, BacklogRequest, UsageRequest, ChunkedUploadsRequest,
     KeysRequest, KeyIssueRequest, KeyRevokeRequest, BootstrapRequest, ExplainRequest, RefillRequest,
     LossesRequest, IgnoreListRequest, IgnoreEditRequest, IgnoreCheckRequest, HandOverRequest,
-    LocateRequest, ConflictDiffRequest>;
+    LocateRequest, ConflictDiffRequest, CacheRequest>;
 using ControlReply =
     std::variant<Done, ConfigReply, StatusReply, ReadyReply, MembersReply, InviteReply,
                  ConflictsReply, ConflictShowReply, RestoreReply, DropReply, WaitReply, RevertReply,
@@ -324,7 +325,7 @@ using ControlReply =
                  RewindReply, PreviewReply, EventsReply, UiReply, DeletedReply, HookTestReply,
                  BacklogReply, UsageReply, ChunkedUploadsReply, ApproveReply, KeysReply, KeyReply,
                  ExplainReply, RefillReply, LossesReply, IgnoreListReply, IgnoreEditReply,
-                 IgnoreCheckReply, LocateReply, PurgeReply, DiffReply>;
+                 IgnoreCheckReply, LocateReply, PurgeReply, DiffReply, CacheReply>;
 
 // Convert to and from lines without their newline. Decoding fails with Error::invalid, or with the
 // error that a reply carries. A reply above limits::control_reply_bytes is encoded as Error::full.

@@ -1,6 +1,7 @@
 #pragma once
 #include <array>
 
+#include "protocol/control/cache_fields.h"
 #include "protocol/control/control.h"
 #include "protocol/control/history_fields.h"
 #include "protocol/control/ignore_fields.h"
@@ -416,6 +417,8 @@ void fields(Io& io, T& v) {
   io("names", v.names, limits::conflict_names), io("paged", v.paged);
   io("after", v.after, 2 * limits::control_path_bytes), io("newest_first", v.newest_first);
   io("offset", v.offset, limits::conflicts_listed), io("search", v.search);
+  io("readings", v.terms.readings, SearchTerms::kMaxReadings);
+  io("folds", v.terms.folds, SearchTerms::kMaxFolds);
 }
 template <class Io, json::Is<ConflictDiffRequest> T>
 void fields(Io& io, T& v) {

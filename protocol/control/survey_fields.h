@@ -52,6 +52,7 @@ void fields(Io& io, T& v) {
   io("folder", v.folder), io("path", v.path, limits::path_bytes);
   io("directory", v.is_directory), io("bytes", v.bytes), io("versions", v.versions);
   io("rule", v.rule, limits::control_line_bytes);
+  io("cache_rule", v.cache_rule, limits::control_line_bytes);
   io("purge_path", v.purge_path, limits::control_line_bytes);
 }
 template <class Io, json::Is<UsageReply> T>

@@ -16,8 +16,9 @@ struct UsageEntry {
   std::string folder, path;
   bool is_directory = false;
   std::uint64_t bytes = 0, versions = 0;
-  std::string rule{};        // that ignores the path; empty if it is ignored, or cannot be
+  std::string rule{};        // that ignores the path, if it looks like a log or a backup
   std::string purge_path{};  // absolute; empty while the folder has a mass-change alarm
+  std::string cache_rule{};  // that makes the path a cache, if it looks like one
   bool operator==(const UsageEntry&) const = default;
 };
 struct UsageReply {

@@ -97,7 +97,8 @@ ScanSlice Scanner::step(std::size_t budget) {
 
 bool Scanner::is_too_much_gone() const {
   const std::uint64_t gone = missing_contents_.gone();
-  return gone >= kMassDelete && gone * 100 > known_files_ * options_.missing_percent;
+  return gone >= kMassDelete &&
+         gone * 100 > (known_files_ - cached_files_) * options_.missing_percent;
 }
 
 // Walks the folder once more, and reads only the new files that have the size of a missing one.
@@ -142,7 +143,7 @@ bool Scanner::believes(std::size_t budget, ScanSlice& slice) {
     end(slice, ScanSlice::State::missing,
         fmt::format("{} of {} files have disappeared since the last scan; their deletion has not "
                     "been sent to other servers",
-                    missing_contents_.gone(), known_files_));
+                    missing_contents_.gone(), known_files_ - cached_files_));
   return false;
 }
 
@@ -257,7 +258,10 @@ void Scanner::met(const WalkEntry& entry, const PathEntry* known, ScanSlice& sli
   ++totals_.entries;
   const bool is_reported = std::erase(early_rules_, entry.path) > 0;
   totals_.present += known != nullptr && is_present(*known);
-  known_files_ += known != nullptr && is_file(*known);
+  if (known != nullptr && is_file(*known)) {
+    ++known_files_;
+    cached_files_ += options_.caches.contains(entry.path, Kind::file);
+  }
   if (entry.state == WalkEntry::State::elsewhere) {
     blocked_ = entry.path;
     return slice.elsewhere.push_back(entry.path);
@@ -303,7 +307,9 @@ void Scanner::missing(const Indexed& item) {
     ++totals_.present;
     if (!believed_ && is_file(item.second)) {
       ++known_files_;
-      if (!options_.removals || !options_.removals->contains(item.first))
+      if (options_.caches.contains(item.first, Kind::file))
+        ++cached_files_;
+      else if (!options_.removals || !options_.removals->contains(item.first))
         missing_contents_.add(item.second.disk->state);
     }
   }

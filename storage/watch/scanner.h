@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "protocol/cache_rules.h"
 #include "protocol/error.h"
 #include "protocol/ignore.h"
 #include "storage/index/index.h"
@@ -35,6 +36,7 @@ struct ScanOptions {
   bool accept_deletions = false;
   std::uint32_t missing_percent = 50;        // 100 turns this limit off.
   std::shared_ptr<const Removals> removals;  // may be null
+  CacheRules caches;                         // their files count neither as known nor as gone
 };
 
 inline constexpr std::uint64_t kMassDelete = 100;
@@ -125,7 +127,7 @@ class Scanner {
   bool believed_ = false;  // The mass-deletion check has passed.
   bool counting_ = false;  // This walk only counts missing paths.
   bool ended_ = false;
-  std::uint64_t known_files_ = 0;
+  std::uint64_t known_files_ = 0, cached_files_ = 0;  // the first includes the second
   // How much may still be hashed for a new ctime alone. A backup changes the ctime of all files. If
   // only a few have a new one, they may have been written through a hard link that is gone by now.
   std::uint64_t spare_hash_bytes_ = 4 << 20;

@@ -56,23 +56,23 @@ class HistoryUsage(TwoFoldersTest):
         self.assertIn("debug.log", whole)
         self.assertNotIn("largest of", whole)
 
-        purge, ignore = re.findall(r"(?m)^    (.*)", self.web2.command("history", "usage"))[:2]
+        purge, add_cache = re.findall(r"(?m)^    (.*)", self.web2.command("history", "usage"))[:2]
         self.paste(self.web2, purge + " --yes")
         self.until_listed(others)
         self.make_old_versions({cache / "1.html": 400 * KIB})
-        self.paste(self.web2, ignore)
-        self.until_match("ignored", lambda: self.web1.cli("explain", cache / "1.html").stdout)
         self.assertEqual("", self.usage()["paths"][0]["rule"])
+        self.assertIn("600 files", self.paste(self.web2, add_cache + " --yes"))
+        self.until_listed(others)
 
     def test_no_command_runs_a_name_and_no_secret_is_shown(self):
         self.web1.command("config", "set", "disposable", "true", "--folder", MEDIA)
         self.make_old_versions(
-            {self.web1.folder / "$(reboot)\n/a": KIB, media(self.web1) / "sess_secret": KIB}
+            {self.web1.folder / "$(reboot) logs\n/a": KIB, media(self.web1) / "sess_secret": KIB}
         )
-        self.until_listed([("uploads", "$(reboot)\n", 4)])
+        self.until_listed([("uploads", "$(reboot) logs\n", 4)])
         output = self.web2.command("history", "usage")
         self.assertEqual(["#", "#"], re.findall(r"(?m)^    (\S+)", output))
-        self.assertIn("uploads/$(reboot)\\x0a/\n", output)
+        self.assertIn("uploads/$(reboot) logs\\x0a/\n", output)
         self.assert_refused(self.web2.cli("history", "usage", "--folder", "nowhere"), 1, "nowhere")
 
     def test_no_purge_is_advised_during_an_alarm(self):

@@ -47,11 +47,9 @@ class Ignore(e2e_case.ClusterTest):
                 self.deadline(30),
             )
 
-    def test_the_wordpress_page_leaves_out_backups_logs_and_page_caches(self):
+    def test_the_wordpress_page_leaves_out_backups_and_logs(self):
         a, b, _ = self.farm.nodes
-        (rules,) = manual.blocks(
-            "cli/manual/applications.md", "Leave out backups, logs and page caches"
-        )
+        (rules,) = manual.blocks("cli/manual/applications.md", "Leave out backups and logs")
         self.write(a, ".synclineignore", rules.encode())
         self.wait_rules(sum(line[:1] not in ("", "#") for line in rules.splitlines()))
         ignored = (
@@ -71,10 +69,9 @@ class Ignore(e2e_case.ClusterTest):
             "2026/error_log",
             "2026/error_log.1",
             "2026/error_log-20270109.gz",
-            "cache/page/index.html",
-            "wpo-cache/index.html",
         )
         synced = {
+            "cache/page/index.html",
             "2026/12/backup.zip",
             "2026/12/cache.jpg",
             "2026/12/catalog.pdf",

@@ -26,6 +26,9 @@ static std::string setting_path(FolderId folder, const SettingKey& key) {
   return fmt::format("settings/{:08x}/{}", folder, name);
 }
 
+// It is no key of `syncline config`, because `syncline cache` asks before it drops old versions.
+static std::string caches_path(FolderId folder) { return setting_path(folder, {"caches"}); }
+
 // A stored `health_port` may be split: the setting's own path then has the value without the URL,
 // and the second path has the whole value.
 constexpr const char* kHealthPortPath = "settings/00000000/health_port";
@@ -55,6 +58,8 @@ ClusterSettings::Texts ClusterSettings::read() const {
     for (const ClusterFolder& folder : everywhere)
       if (key.is_per_folder) read_one(setting_path(folder.id, key));
   }
+  for (const auto& folder : folders_.all()) read_one(caches_path(folder->id()));
+  for (const ClusterFolder& folder : everywhere) read_one(caches_path(folder.id));
   read_one(kHealthUrlPath);
   // The whole value counts only while the two agree.
   if (const auto whole = texts.extract(kHealthUrlPath); whole && texts.contains(kHealthPortPath)) {
@@ -151,14 +156,42 @@ void ClusterSettings::log_changes(const Texts& texts) {
   }
 }
 
+// An archive has only its own rules, or any member could make it drop the whole history.
+void ClusterSettings::update_caches(FolderId folder) {
+  const auto found =
+      texts_.find((home_.config.archive ? kTypedSettings : "") + caches_path(folder));
+  const std::string text = found == texts_.end() ? "" : found->second;
+  if (text == driver_.replica().caches(folder).text()) return;
+  const CacheRules caches(text);
+  if (const std::string name = folders_.name_of(folder); !name.empty())
+    spdlog::info("folder {}: {} for caches; see: syncline cache list", name,
+                 counted(caches.rules().size(), "rule"));
+  driver_.replica().set_caches(folder, caches, current_time());
+}
+
+Status ClusterSettings::set_caches(FolderId folder, const CacheRules& rules) {
+  if (Status member = check_is_member(); !member) return member;
+  const Bytes text(rules.text());
+  if (home_.config.archive)
+    driver_.index().put_meta(kTypedSettings + caches_path(folder), text);
+  else
+    driver_.replica().put_value(caches_path(folder),
+                                text.empty() ? std::nullopt : std::optional(text), current_time());
+  update();
+  driver_.post(Tick{});
+  return {};
+}
+
 void ClusterSettings::update() {
   Texts texts = read();
   if (texts != texts_) log_changes(texts);
   texts_ = std::move(texts);
+  health_pages_.clear();
   for (const ClusterFolder& folder : folders_.cluster_folders()) {
     if (folders_.find(folder.id)) continue;
     const bool is_disposable = in_force({}, folder.id, texts_, false).values.history.disposable;
     driver_.replica().set_disposable(folder.id, is_disposable, current_time());
+    update_caches(folder.id);
   }
   for (const auto& folder : folders_.all()) {
     if (folder->home.removing) continue;
@@ -166,12 +199,14 @@ void ClusterSettings::update() {
     const SettingValues values = in_force(*folder, texts_).values;
     driver_.replica().set_history(folder->id(), values.history, current_time());
     driver_.replica().set_disposable(folder->id(), values.history.disposable, current_time());
+    update_caches(folder->id());
     folder->runner->set_options(values.attributes,
                                 static_cast<std::uint32_t>(values.mass_delete_percent),
                                 std::chrono::seconds(values.rescan_seconds));
     links_.set_bandwidth(values.bandwidth);  // these three are the same for every folder
     set_log_level(values.log);
     health_port_ = values.health_port;
+    if (!values.health_page.empty()) health_pages_[folder->home.name] = values.health_page;
   }
 }
 
@@ -216,12 +251,23 @@ Status ClusterSettings::check_retention(const LocalFolder& folder, const Texts& 
   return kept;
 }
 
+// An evicted archive must be able to undo an intruder's settings before it rewinds.
+Status ClusterSettings::check_is_member() const {
+  if (!members_.is_gone() || home_.config.archive) return {};
+  return fail(Error::Code::refused,
+              "this server is no longer in the cluster; run the command on another one");
+}
+
+std::vector<std::string> ClusterSettings::absent_servers() const {
+  std::vector<NodeId> absent = members_.peers();
+  for (const PeerView& peer : driver_.replica().peers())
+    if (peer.linked) std::erase(absent, peer.node);
+  return members_.names_of(absent);
+}
+
 // The request's folder must exist.
 Status ClusterSettings::change(const ConfigRequest& request, const SettingKey& key) {
-  // An evicted archive must be able to undo an intruder's settings before it rewinds.
-  if (members_.is_gone() && !home_.config.archive)
-    return fail(Error::Code::refused,
-                "this server is no longer in the cluster; run the command on another one");
+  if (Status member = check_is_member(); !member) return member;
   const FolderId scope = request.folder.empty() ? kClusterFolder : *folders_.id_of(request.folder);
   const std::string path = setting_path(scope, key);
   Texts next = texts_;
@@ -266,10 +312,7 @@ Result<ConfigReply> ClusterSettings::carry_out(const ConfigRequest& request) {
   if (request.action == Action::set || request.action == Action::unset) {
     if (const Status done = change(request, keys.front()); !done)
       return std::unexpected(done.error());
-    std::vector<NodeId> absent = members_.peers();
-    for (const PeerView& peer : driver_.replica().peers())
-      if (peer.linked) std::erase(absent, peer.node);
-    reply.absent = members_.names_of(absent);
+    reply.absent = absent_servers();
     if (!is_attribute_key(keys.front())) reply.archives = members_.other_archives();
   }
   const SettingValues defaults = setting_values(Config{}, FolderSettings{});
@@ -291,9 +334,13 @@ void ClusterSettings::handle(const ConfigRequest& request, ControlAnswer answer)
   poll();
   const auto reply = carry_out(request);
   if (!reply) return answer(std::unexpected(reply.error()));
-  const bool is_change = request.action >= ConfigRequest::Action::set;
-  driver_.defer([this, answer, is_change, reply = *reply] {
-    if (const std::string& why = driver_.problem(); is_change && !why.empty())
+  if (request.action < ConfigRequest::Action::set) return answer(*reply);
+  answer_when_stored(*reply, std::move(answer));
+}
+
+void ClusterSettings::answer_when_stored(ControlReply reply, ControlAnswer answer) {
+  driver_.defer([this, answer = std::move(answer), reply = std::move(reply)] {
+    if (const std::string& why = driver_.problem(); !why.empty())
       return answer(
           fail(Error::Code::full, why + "; the other servers will receive the change later"));
     answer(reply);

@@ -24,7 +24,16 @@ class ClusterSettings {
   void mark_dirty() { dirty_ = true; }  // the cluster's own folder has changed
   void poll();                          // updates if so; call every turn
   void handle(const ConfigRequest& request, ControlAnswer answer);
+  // Stores the rules for all servers but archives, or on an archive only for that one. Fails with
+  // Error::refused if this server has left the cluster.
+  Status set_caches(FolderId folder, const CacheRules& rules);
+  // Answers a change once it has been committed, or with the reason why it has not.
+  void answer_when_stored(ControlReply reply, ControlAnswer answer);
+  // Returns the servers that get a change only when they have reconnected.
+  std::vector<std::string> absent_servers() const;
   HealthPortSetting health_port() const { return health_port_; }  // as of the last update()
+  // The values of `health_page` that are set, by folder. May name a folder that has been removed.
+  const std::map<std::string, std::string>& health_pages() const { return health_pages_; }
 
  private:
   using Source = SettingEntry::Source;
@@ -45,6 +54,8 @@ class ClusterSettings {
   void save_own(const Texts& texts);
   Status check_retention(const LocalFolder& folder, const Texts& next) const;
   void log_changes(const Texts& texts);
+  void update_caches(FolderId folder);
+  Status check_is_member() const;
   Result<std::vector<const LocalFolder*>> folders_of(const ConfigRequest& request) const;
   Status change(const ConfigRequest& request, const SettingKey& key);
   Result<ConfigReply> carry_out(const ConfigRequest& request);
@@ -56,6 +67,7 @@ class ClusterSettings {
   Links& links_;
   Texts texts_;  // as of the last update()
   HealthPortSetting health_port_;
+  std::map<std::string, std::string> health_pages_;
   bool dirty_ = false;
 };
 

@@ -77,25 +77,6 @@ Status check_may_edit_rules(const LocalFolder& folder, ReplicaDriver& driver) {
   return {};
 }
 
-// A rule is no path, so one that `ignore check` would resolve through the site's symlink, or by the
-// folder's name, matches nothing. rule_mistake() knows the folder's own path.
-Status check_is_no_path(const std::string& rule, LocalFolder& folder, const CommandPaths& paths) {
-  const std::size_t sign = rule.starts_with("+ ") || rule.starts_with("- ") ? 2 : 0;
-  const std::string text = rule.substr(sign);
-  const std::string inside = text.substr(text.starts_with('/') ? 1 : 0);
-  if (!inside.contains('/') || !rule_mistake(rule, folder.path()).empty() ||
-      paths.is_known({&folder, inside.substr(0, inside.find('/'))}))
-    return {};
-  const auto place = paths.locate(folder.home.name, text);
-  if (!place || place->path.empty() || inside.starts_with(place->path) ||
-      !inside.contains('/' + place->path))
-    return {};
-  return fail(Error::Code::invalid,
-              fmt::format("{}: a path must begin at the top of the folder, and not include the way "
-                          "to the folder; write `{}/{}{}`",
-                          rule, rule.substr(0, sign), place->path, text.ends_with('/') ? "/" : ""));
-}
-
 // Counts the replicated files that each added rule excludes. Its tasks keep it alive.
 struct IgnoredFileCount {
   IndexReader index;
@@ -173,6 +154,25 @@ struct IgnoreQuestion {
 };
 
 }  // namespace
+
+// A rule is no path, so one that `ignore check` would resolve through the site's symlink, or by the
+// folder's name, matches nothing. rule_mistake() knows the folder's own path.
+Status check_is_no_path(const std::string& rule, LocalFolder& folder, const CommandPaths& paths) {
+  const std::size_t sign = rule.starts_with("+ ") || rule.starts_with("- ") ? 2 : 0;
+  const std::string text = rule.substr(sign);
+  const std::string inside = text.substr(text.starts_with('/') ? 1 : 0);
+  if (!inside.contains('/') || !rule_mistake(rule, folder.path()).empty() ||
+      paths.is_known({&folder, inside.substr(0, inside.find('/'))}))
+    return {};
+  const auto place = paths.locate(folder.home.name, text);
+  if (!place || place->path.empty() || inside.starts_with(place->path) ||
+      !inside.contains('/' + place->path))
+    return {};
+  return fail(Error::Code::invalid,
+              fmt::format("{}: a path must begin at the top of the folder, and not include the way "
+                          "to the folder; write `{}/{}{}`",
+                          rule, rule.substr(0, sign), place->path, text.ends_with('/') ? "/" : ""));
+}
 
 Result<ControlReply> list_ignore_rules(const IgnoreListRequest& request, const Folders& folders) {
   const auto named = folders.named(request.folder);

@@ -1,10 +1,13 @@
 #pragma once
-#include "node/daemon/folders/folders.h"
+#include "node/daemon/folders/command_paths.h"
 #include "protocol/control/ignore.h"
 
 // Carries out `syncline ignore`. Call these on the loop thread. The references must live as long as
 // the scheduler.
 namespace syncline {
+
+// Fails with Error::invalid, and the rule that was meant, if a path was typed in a rule's place.
+Status check_is_no_path(const std::string& rule, LocalFolder& folder, const CommandPaths& paths);
 
 Result<ControlReply> list_ignore_rules(const IgnoreListRequest& request, const Folders& folders);
 

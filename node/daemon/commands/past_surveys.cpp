@@ -3,6 +3,7 @@
 #include "node/daemon/commands/chunk_detector.h"
 #include "node/daemon/folders/chosen_folders.h"
 #include "node/daemon/folders/command_paths.h"
+#include "node/daemon/monitoring/path_purpose.h"
 #include "protocol/access_rule.h"
 #include "protocol/ignore.h"
 
@@ -30,8 +31,12 @@ UsageEntry PastSurveys::entry_of(const UsageTally::Sum& sum, const LocalFolder& 
   Replica& replica = driver_.replica();
   const Kind kind = sum.is_directory ? Kind::directory : Kind::file;
   if (sum.path != kIgnoreFile && !is_access_rule(sum.path) &&
-      replica.explain(sum.folder, sum.path, kind, current_time()).reason != PathReason::ignored)
-    entry.rule = literal_pattern(sum.path) + (sum.is_directory ? "/" : "");
+      replica.explain(sum.folder, sum.path, kind, current_time()).reason != PathReason::ignored) {
+    const std::string rule = literal_pattern(sum.path) + (sum.is_directory ? "/" : "");
+    const PathPurpose purpose = purpose_of_path(sum.path, sum.is_directory);
+    if (purpose == PathPurpose::server_output) entry.rule = rule;
+    if (purpose == PathPurpose::cache) entry.cache_rule = rule;
+  }
   // A purge could erase the way back from an attack.
   if (replica.history_summary(sum.folder).alarms.empty())
     entry.purge_path = folder.path() + '/' + sum.path;

@@ -159,6 +159,10 @@ void add_result(RewindReply& reply, const HistoryView& view, const ShownPath& sh
                 fmt::format("not restored: {} that had only been renamed or moved; to get a copy "
                             "under the old name, restore that path",
                             counted(view.renamed, "file")));
+  if (view.cached > 0)
+    add_warning(reply.plan, "cached_files",
+                fmt::format("left alone: {} in a cache; flush the application's cache afterwards",
+                            counted(view.cached, "newer file")));
   add_guidance(reply, view, folders.name_of(view.order.folder));
 }
 

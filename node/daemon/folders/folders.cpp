@@ -286,6 +286,7 @@ LocalFolder& Folders::open_folder(HomeFolder home) {
   };
   options.check_path = [path = f.path()] { return check_writable_directory(path); };
   options.is_disposable = [this, id = f.id()] { return driver_.replica().is_disposable(id); };
+  options.caches = [this, id = f.id()] { return driver_.replica().caches(id); };
   options.is_index_stalled = [this] { return driver_.stalled(); };
   options.scan_backlog = [this, id = f.id()] {
     const core::PathTable* table = driver_.replica().path_table(id);

@@ -4,6 +4,7 @@
 #include <spdlog/spdlog.h>
 
 #include "node/daemon/folders/command_paths.h"
+#include "node/daemon/monitoring/path_purpose.h"
 #include "protocol/ignore_mistake.h"
 #include "protocol/text/plural.h"
 #include "protocol/text/text.h"
@@ -29,6 +30,25 @@ void add_history(FolderStatus& status, const HistorySummary& summary, const Memb
     status.alarms.push_back(alarm_status(alarm, members));
 }
 
+// Returns a sentence on how to keep the directory's old versions out of the history, or "".
+static std::string advice_for_directory(const std::string& folder, const std::string& directory) {
+  constexpr std::size_t kLongestName = 200;  // an application chooses it, and status has a limit
+  if (directory.empty() || directory.size() > kLongestName) return "";
+  const std::string rule = literal_pattern(directory) + '/';
+  const std::string origin = fmt::format(". Most old versions are from {}/", printable(directory));
+  switch (purpose_of_path(directory, true)) {
+    case PathPurpose::cache:
+      return fmt::format("{}. If the application can make these files again, run `{}`", origin,
+                         cache_add_command(folder, rule));
+    case PathPurpose::server_output:
+      return fmt::format("{}. If that directory contains only backups or logs, first run `{}`",
+                         origin, ignore_add_command(folder, rule));
+    case PathPurpose::unknown:
+      break;
+  }
+  return origin;
+}
+
 std::string alarm_text(const AlarmStatus& alarm, const std::string& folder,
                        const HistorySummary& history) {
   const std::string& directory = history.main_directory;
@@ -39,17 +59,16 @@ std::string alarm_text(const AlarmStatus& alarm, const std::string& folder,
     text += fmt::format("; its changes are held on {}", fmt::join(alarm.held_on, ", "));
   text += fmt::format("; to undo that, run `syncline reject --folder {} --server {}`",
                       shell_word(folder), shell_word(alarm.node));
-  if (!alarm.over_quota && alarm.held_on.empty())
-    return text + ". If it was intended, you need not do anything, because the alarm ends in a day";
-  text += fmt::format("; to accept it, run `syncline approve --folder {} --server {}`",
-                      shell_word(folder), shell_word(alarm.node));
-  constexpr std::size_t kLongestName = 200;  // an application chooses it, and status has a limit
-  if (directory.empty() || directory.size() > kLongestName) return text;
-  return text + fmt::format(
-                    ". Most old versions are from {}/. If that directory contains only backups, "
-                    "logs or caches, run `{}` before you approve",
-                    printable(directory),
-                    ignore_add_command(folder, literal_pattern(directory) + '/'));
+  if (alarm.over_quota || !alarm.held_on.empty())
+    return text +
+           fmt::format("; to accept it, run `syncline approve --folder {} --server {}`",
+                       shell_word(folder), shell_word(alarm.node)) +
+           advice_for_directory(folder, directory);
+  text += ". If it was intended, you need not do anything, because the alarm ends in a day";
+  // A flush would raise this alarm again and again.
+  if (purpose_of_path(directory, true) == PathPurpose::cache)
+    text += advice_for_directory(folder, directory);
+  return text;
 }
 
 // All servers that have a folder list the same alarms.

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "node/daemon/monitoring/log_pattern.h"
+#include "node/daemon/monitoring/path_purpose.h"
 #include "protocol/access_rule.h"
 #include "protocol/ignore_mistake.h"
 #include "protocol/text/text.h"
@@ -58,9 +59,14 @@ std::string repeated_conflicts_text(const std::string& folder, const std::string
         "several servers write to this access rule, and only its newest conflicts stay open; make "
         "sure that they all write the same text, and then run `syncline conflicts drop {}`",
         shell_word(root + '/' + path));
+  if (purpose_of_path(path, false) == PathPurpose::cache)
+    return fmt::format(
+        "several servers write to this file, and only its newest conflicts stay open; if the "
+        "application can make it again, run `{}`",
+        cache_add_command(folder, log_pattern(path)));
   return fmt::format(
       "several servers write to this file, and only its newest conflicts stay open; if it is a "
-      "log or a cache, run `{}`, and then `syncline conflicts drop {}`",
+      "log, run `{}`, and then `syncline conflicts drop {}`",
       ignore_add_command(folder, log_pattern(path)), shell_word(root + '/' + path));
 }
 

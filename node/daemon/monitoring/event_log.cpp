@@ -90,7 +90,10 @@ void EventLog::before_commit() {
     event.server = node == self ? home_.config.name : members_.name_of(node);
     if (loser) event.server = members_.writer_name(*loser);
     event.folder = folders_.name_of(folder);
-    if (!event.folder.empty() && !driver_.replica().is_disposable(folder)) append(event, wall_ms);
+    const Replica& replica = driver_.replica();
+    if (!event.folder.empty() && !replica.is_disposable(folder) &&
+        !replica.caches(folder).contains(event.path, Kind::file))
+      append(event, wall_ms);
   }
   journal_->flush();
 }

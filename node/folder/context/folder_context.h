@@ -12,6 +12,7 @@
 #include "node/replica/api/copy_lookup.h"
 #include "node/replica/api/events.h"
 #include "node/replica/api/queue_limits.h"
+#include "protocol/cache_rules.h"
 #include "storage/index/index.h"
 
 namespace syncline {
@@ -45,6 +46,7 @@ struct FolderOptions {
   std::function<Status()> check_path = [] { return Status{}; };
   // These call the Replica's methods of the same names, for this folder.
   std::function<bool()> is_disposable = [] { return false; };
+  std::function<CacheRules()> caches = [] { return CacheRules(); };
   std::function<std::size_t()> scan_backlog = [] { return 0U; };  // PathTable::scan_backlog()
   std::function<std::string(const std::string& path)> shown = std::identity{};
   std::function<bool()> is_busy = [] { return false; };

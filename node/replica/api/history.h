@@ -151,6 +151,7 @@ struct HistoryView {
   std::vector<std::string> kept_rules;  // which stay despite `remove_new`; as many at most
   bool undoes_rule_deletion = false;    // one of `returning_rules` was deleted on purpose
   std::uint64_t renamed = 0;  // files that a pattern leaves out, as they were only renamed
+  std::uint64_t cached = 0;   // files that are newer than `at_ms`, but stay, as they are in a cache
   // The order replaces the ignore rules; and those rules are newer than `at_ms`.
   bool changes_rules = false, has_newer_rules = false;
 

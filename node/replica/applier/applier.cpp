@@ -258,7 +258,8 @@ bool Applier::try_move(Task& task) {
   // of the source, and the source itself may be what blocks the new path.
   if (RULE(failed_move_becomes_copy, retries.failures(path) >= kFailuresUntilCopy)) return false;
   const auto found = std::ranges::find_if(*task.local_copies, [&](const std::string& copy) {
-    return is_move_source(copy, task.target.content);
+    return is_move_source(copy, task.target.content) &&
+           !RULE(file_is_copied_into_cache, folder_.enters_cache(copy, task.target));
   });
   if (found == task.local_copies->end()) return false;
   const std::string source = *found;

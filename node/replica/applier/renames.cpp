@@ -119,6 +119,8 @@ bool Renames::has_moved(const PathEntry& source, const PathEntry& target) const 
     if (folder_.problems.is_unreadable(entry->live->path)) return false;
   }
   if (!folder_.policy.traits.refusal(target.live->path, target.live->content).empty()) return false;
+  if (RULE(directory_is_copied_into_cache, folder_.enters_cache(source.live->path, *target.live)))
+    return false;
   const Content& content = source.disk->state.content;
   if (content.kind == Kind::directory)
     return live_kind(target) == Kind::directory &&

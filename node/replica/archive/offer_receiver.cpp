@@ -126,7 +126,8 @@ std::optional<HistoryRow> OfferReceiver::record(const HistoryOffer::Item& item) 
   // node to node would never expire.
   if (!row.has_bytes)
     row.stored_ms = std::max(row.stored_ms, std::min(item.stored_ms, store_.clock.timestamp_ms()));
-  if (purges_.covers(row) || retention_.is_released(row) || retention_.has_expired(row))
+  if (purges_.covers(row) || retention_.is_released(row) || retention_.has_expired(row) ||
+      retention_.is_cached(row))
     return std::nullopt;
   if (known == row) return row;
   if (known) {

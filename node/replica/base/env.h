@@ -1,5 +1,6 @@
 #pragma once
 #include <deque>
+#include <map>
 #include <random>
 #include <set>
 #include <utility>
@@ -9,6 +10,7 @@
 #include "node/replica/api/invariants.h"
 #include "node/replica/api/options.h"
 #include "node/replica/base/internal_events.h"
+#include "protocol/cache_rules.h"
 #include "protocol/hidden_name.h"
 #include "protocol/messages.h"
 #include "protocol/packing.h"
@@ -44,6 +46,20 @@ class Env {
   std::uint64_t last_change = 0;  // the latest sequence number in any folder's ChangeQueue
   std::set<FolderId> disposable;  // the folders for session files; see Replica::set_disposable()
   bool has_upload_limit = false;  // see UploadLimit
+  std::map<FolderId, CacheRules> caches;  // see Replica::set_caches()
+
+  const CacheRules& caches_of(FolderId folder) const {
+    static const CacheRules none;
+    const auto found = caches.find(folder);
+    return found == caches.end() ? none : found->second;
+  }
+  bool is_cached(const Record& version) const {
+    return caches_of(version.folder).contains(version);
+  }
+  // True if nobody misses the version when it loses a conflict.
+  bool is_expendable(const Record& version) const {
+    return disposable.contains(version.folder) || is_cached(version);
+  }
 
   // Returns the path for use in logs and messages. The names of session files are secret.
   std::string shown(FolderId folder, const std::string& path) const {

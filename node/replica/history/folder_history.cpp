@@ -55,7 +55,9 @@ HistoryRow FolderHistory::row_of(const Record& version, const Record& successor)
 // Stores the row, or loads the stored one into `row` if the version already has one. Returns false
 // if the version does not belong in the history.
 bool FolderHistory::record(HistoryRow& row) {
-  if (store.policy.days == 0 || row.record.dot.seq == 0 || purges.covers(row)) return false;
+  if (store.policy.days == 0 || row.record.dot.seq == 0 || purges.covers(row) ||
+      retention.is_cached(row))
+    return false;
   if (auto known = store.table.get(history_position(row.record)))
     row = *std::move(known);
   else
@@ -77,12 +79,18 @@ void FolderHistory::on_replaced(const VersionReplaced& event) {
   const bool was_directory = version && version->content.kind == Kind::directory;
   if (was_directory && version->content == successor.content) return;
   if (was_directory && is_overruled_copy(*version, successor)) return;
-  if (version && needs_bytes(version->content)) store.ages.on_replaced(version->content.hash);
-  if (needs_bytes(successor.content))
+  const Kind kind = version ? version->content.kind : Kind::deleted;
+  const bool was_cached = version && folder.env.caches_of(folder.id).contains(
+                                         version->path, kind_of_past(kind, successor.content.kind));
+  const bool had_bytes = version && needs_bytes(version->content);
+  if (had_bytes && !was_cached) store.ages.on_replaced(version->content.hash);
+  // A file that is moved into a cache is as good as deleted, so that counts as no rename.
+  if (needs_bytes(successor.content) &&
+      !RULE(move_into_cache_is_damage, folder.env.is_cached(successor))) {
     store.ages.on_arrived(successor, store.table.references(successor.content.hash) > 0);
-  if (needs_bytes(successor.content) && !(version && needs_bytes(version->content)))
-    guard.on_new_file(successor);
-  if (version) {
+    if (!had_bytes) guard.on_new_file(successor);
+  }
+  if (version && !RULE(flush_raises_no_alarm, was_cached)) {
     HistoryRow row = row_of(*version, successor);
     row.until_ms = std::max(row.until_ms, dates.date_of(successor));
     row.is_protected = !store.ages.is_recent(*version);

@@ -145,7 +145,7 @@ bool Run::take_step() {
     list(*std::move(version));
   } else if (order.what != Action::check) {
     consider(*std::move(version));
-  } else if (selection_.has(*version)) {
+  } else if (selection_.has(*version) && !history_.retention.is_cached(*version)) {
     // Such a folder is skipped if the request covers several, but its files may be damaged, too.
     const bool is_too_young = order.writer.is_zero() && order.at_ms < view_.since_ms;
     if (is_too_young && version->is_live() && version->record.content.kind == Kind::file)
@@ -252,6 +252,11 @@ void Run::consider(FoundVersion version) {
 bool Run::prefers(const FoundVersion& version) {
   const Record& record = version.record;
   if (!selection_.has(version)) return false;
+  if (RULE(rewind_leaves_caches_alone, history_.retention.is_cached(version))) {
+    view_.cached += version.is_live() && version.from_ms > order.at_ms &&
+                    record.content.kind != Kind::directory;
+    return false;
+  }
   // If several past versions were current at the target time, take the one that would win a
   // conflict between them.
   if (order.what == Action::rewind)

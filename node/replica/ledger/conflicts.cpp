@@ -33,9 +33,9 @@ std::optional<Conflict> Conflicts::find_open(FolderId folder, const std::string&
   return conflict && !conflict->resolved ? conflict : std::nullopt;
 }
 
-void Conflicts::resolve_all(FolderId folder) {
+void Conflicts::resolve_expendable(FolderId folder) {
   for (const Conflict& conflict : index_.conflicts(folder, false, limits::conflicts_listed))
-    resolve(conflict);
+    if (env_.is_expendable(conflict.loser)) resolve(conflict);
 }
 
 // True for two different versions with the same id (dot). A machine that was reverted with its
@@ -91,8 +91,7 @@ std::vector<Conflict> Conflicts::related_to(const Record& loser) const {
 
 void Conflicts::open(const Record& loser, const Record& winner) {
   // A restored backup brings back files that were overwritten on purpose. Those are not listed.
-  if (loser.folder == kClusterFolder || env_.disposable.contains(loser.folder) ||
-      was_overwritten_here(loser) ||
+  if (loser.folder == kClusterFolder || env_.is_expendable(loser) || was_overwritten_here(loser) ||
       RULE(known_old_bytes_are_not_listed, has_known_bytes(loser, winner)))
     return;
   Conflict conflict{.loser = loser, .winner = winner.dot, .detected = Hlc::at_ms(env_.now.wall_ms)};
@@ -181,7 +180,7 @@ void Conflicts::accept(const Conflict& conflict) {
   if (known && !has_twin && (known->resolved || !conflict.resolved)) return;
   env_.post(loser.folder, loser.path, ConflictChanged{conflict, !conflict.resolved});
   if (conflict.resolved) return;
-  if (env_.disposable.contains(loser.folder)) return resolve(conflict);
+  if (env_.is_expendable(loser)) return resolve(conflict);
   // The peer could not know that an application here has overwritten the loser on purpose.
   if (RULE(overwritten_loser_is_no_conflict, was_overwritten_here(loser))) return resolve(conflict);
   // The version that makes the conflict needless may have arrived before the conflict. For an old

@@ -22,9 +22,9 @@ class Conflicts {
   std::optional<Conflict> find_open(FolderId folder, const std::string& path,
                                     const Dot& loser) const;
 
-  // Resolves the open conflicts of a folder that has just become disposable (a folder for session
-  // files), because such a folder keeps no conflicts.
-  void resolve_all(FolderId folder);
+  // Resolves the open conflicts that Env::is_expendable() now rules out. Call it when a folder has
+  // become disposable (a folder for session files), or has got a cache.
+  void resolve_expendable(FolderId folder);
 
   // Opens a conflict for `loser`. Does nothing if it has one already, if a writer that had seen the
   // loser has overwritten it, or if it comes from a restored backup and repeats a known version.

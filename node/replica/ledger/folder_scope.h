@@ -92,6 +92,11 @@ class FolderScope {
   // These call the methods of the same names in Ledger and Index, for this folder.
   PathEntry get(std::string_view path) const { return ledger.get(id, path); }
   IndexCounts counts() const { return index.counts(id); }
+  // True if a move would take a file into a cache, where no history would notice its deletion. Such
+  // a file is copied instead, so that the history gets it under its old name.
+  bool enters_cache(std::string_view source, const Record& target) const {
+    return env.is_cached(target) && !env.caches_of(id).contains(source, target.content.kind);
+  }
   bool has_live_child(const std::string& path) const { return index.has_live_child(id, path); }
   std::vector<Conflict> open_conflicts_of(const std::string& path) const {
     return index.open_conflicts_of(id, path);

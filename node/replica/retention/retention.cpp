@@ -93,6 +93,12 @@ bool Retention::has_expired(const HistoryRow& row) const {
   return row.stored_ms + policy_.days * kDayMs <= store_.clock.now_ms();
 }
 
+bool Retention::is_cached(const PastVersion& version) const {
+  const Record& record = version.record;
+  return folder_.env.caches_of(folder_.id)
+      .contains(record.path, kind_of_past(record.content.kind, version.replaced_by));
+}
+
 Retention::Rank Retention::rank_of(const HistoryRow& row) const {
   if (protects(row) || is_needed(row)) return Rank::kept;
   if (row.record.content.size > store_.space.quota().bytes) return Rank::oversized;
@@ -152,7 +158,7 @@ void Retention::tick() {
   }
   const Bytes renewed = age_position(store_.take_renewed_ms());
   for (Bytes& cursor : cursors_) cursor = std::min(cursor, renewed);
-  has_more_ = store_.table.totals().versions > 0 && (expire() || shrink());
+  has_more_ = store_.table.totals().versions > 0 && (drop_cached() || expire() || shrink());
   if (!has_more_ && !store_.needs_flush()) store_.space.on_trimmed();
   if (!has_more_) is_over_limit_ = !fits();
   const bool may_have_changed =
@@ -191,6 +197,18 @@ bool Retention::expire() {
     if (!is_in_use(row)) drop(row, true);
     return true;
   });
+}
+
+// The history is no shorter for that, because no rewind asks for these versions.
+bool Retention::drop_cached() {
+  const CacheRules& caches = folder_.env.caches_of(folder_.id);
+  if (std::exchange(swept_caches_, caches) != caches) cached_cursor_.emplace();
+  const auto visit = [&](HistoryRow& row) {
+    if (RULE(new_cache_loses_its_history, is_cached(row)) && !is_in_use(row)) store_.erase(row);
+    return true;
+  };
+  if (cached_cursor_ && !walk(*cached_cursor_, visit)) cached_cursor_.reset();
+  return cached_cursor_.has_value();
 }
 
 // True if the history is larger than the folder, on a node whose disk is discarded with it. Such a

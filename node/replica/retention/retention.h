@@ -6,6 +6,11 @@
 
 namespace syncline::core {
 
+// Returns the kind by which the rules of a cache judge a past version. A tombstone has none itself.
+inline Kind kind_of_past(Kind version, Kind successor) {
+  return version == Kind::deleted ? successor : version;
+}
+
 // Decides which past versions are dropped from one folder's history, and drops them, a page of rows
 // (one for each version) at a time.
 //
@@ -42,6 +47,8 @@ class Retention {
   // True if an administrator's restore or approval has ended the row's protection.
   bool is_released(const HistoryRow& row) const;
   bool has_expired(const HistoryRow& row) const;
+  // True if the version is in a cache, so that the history does not keep it.
+  bool is_cached(const PastVersion& version) const;
   // Returns how much space protected versions may use without an alarm. That is the quota, or less
   // if the disk is at its minimum free space.
   Footprint allowance() const;
@@ -75,9 +82,10 @@ class Retention {
   bool is_in_use(const HistoryRow& row) const;
   Footprint used() const { return store_.table.totals().kept - store_.conflicts.used(); }
   bool has_too_many() const { return store_.table.totals().versions > policy_.max_versions; }
-  // These three handle one page of rows, and return true if there is more to do.
+  // These four handle one page of rows, and return true if there is more to do.
   bool walk(Bytes& cursor, const std::function<bool(HistoryRow&)>& visit);
   bool expire();
+  bool drop_cached();
   bool shrink();
   // Drops rows of the same path as `row`, up to `rank`, that are at least `distance` versions
   // older, if the path has many versions.
@@ -101,6 +109,8 @@ class Retention {
   // first is for expire(). The others are for shrink(), which makes a separate walk for each kind
   // of contents or rows that it may drop.
   std::array<Bytes, 12> cursors_;
+  CacheRules swept_caches_;             // those that drop_cached() has last begun a walk for
+  std::optional<Bytes> cached_cursor_;  // of that walk, until it has ended
   bool has_more_ = true, flush_failed_ = false, is_over_limit_ = false;
 };
 
