@@ -142,7 +142,7 @@ class TwoSites(Farm):
         for file in (file for file in out.glob("*/**/*") if file.is_file()):
             self.assertRegex(file.read_text(), r"\A(<\?php\n)?# syncline lb haproxy --barrier ")
 
-    def test_a_page_is_advised_only_for_a_server_with_one_site(self):
+    def test_one_of_several_sites_is_advised_a_page_of_its_own(self):
         page = "open+web:http://forum.example.com/"
         all_folders = [f"--folder={name}" for names in SITES.values() for name in names]
         for kind in ("haproxy", "caddy"):
@@ -150,8 +150,20 @@ class TwoSites(Farm):
             self.assertIn(page, self.one.command(*words, *all_folders))
             self.assertNotIn(page, self.one.command(*words, "--folder=avatars"))
         self.one.command("config", "set", "health_port", page)
-        output = self.one.command("lb", "haproxy", "--folder=photos")
-        self.assertEqual(["open+web:80"], re.findall("config set health_port (.*)", output))
+        words = ("lb", "haproxy", "--folder=photos", "--site=gallery.example.com")
+        advice = re.findall("syncline (config set .*)", self.one.command(*words))
+        self.assertEqual(
+            ["config set health_page http://gallery.example.com/ --folder photos"], advice
+        )
+        self.one.command(*shlex.split(advice[0]))
+        self.assertNotIn("config set", self.one.command(*words))
+
+        self.say("checks through the web server go to the health port, which knows the page")
+        self.one.command("config", "set", "health_port", "open")
+        out = self.farm.directory / "out"
+        self.one.command(*words, "--checks=app", "--output-dir", out)
+        checks = "".join(file.read_text() for file in out.rglob("*checks*") if file.is_file())
+        self.assertIn(f":{self.one.port}/readyz", checks)
 
     def test_fetch_on_miss_for_one_site_says_how_to_cover_all(self):
         advice = "generate those files once, without --folder"

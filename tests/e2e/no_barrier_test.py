@@ -184,15 +184,20 @@ class Application(QuietHandler):
     do_OPTIONS = do_GET
 
 
+def start_site(test):
+    site = http.server.ThreadingHTTPServer(("127.0.0.1", ports.free_port()), Application)
+    site.status, site.requests, site.may_answer = 200, [], threading.Event()
+    site.may_answer.set()
+    threading.Thread(target=site.serve_forever, daemon=True).start()
+    for cleanup in (site.server_close, site.shutdown, site.may_answer.set):
+        test.addCleanup(cleanup)
+    return site
+
+
 class ApplicationCheck(NoBarrierTest):
     def setUp(self):
         super().setUp()
-        self.site = http.server.ThreadingHTTPServer(("127.0.0.1", ports.free_port()), Application)
-        self.site.status, self.site.requests, self.site.may_answer = 200, [], threading.Event()
-        self.site.may_answer.set()
-        threading.Thread(target=self.site.serve_forever, daemon=True).start()
-        for cleanup in (self.site.server_close, self.site.shutdown, self.site.may_answer.set):
-            self.addCleanup(cleanup)
+        self.site = start_site(self)
         self.host = f"www.example.com:{self.site.server_port}"
         self.set_health_port(f"open+web:http://{self.host}/up?a=1")
         self.node = self.farm.nodes[1]
@@ -245,6 +250,83 @@ class ApplicationCheck(NoBarrierTest):
         self.site.status = 504
         self.site.may_answer.set()
         self.await_status(self.node, 503)
+
+
+class SitePages(NoBarrierTest):
+    """The shop has the folder uploads, and the forum has the folder avatars."""
+
+    def setUp(self):
+        super().setUp()
+        self.shop, self.forum = start_site(self), start_site(self)
+        self.node = self.farm.nodes[1]
+        for node in self.farm.nodes:
+            node.command("folder", "add", node.folder.with_name("avatars"))
+        self.set_page("avatars", self.forum)
+        self.until(lambda: self.forum.requests, "the forum's page is requested")
+        self.node.wait_ready(self.deadline(30))
+
+    def set_page(self, folder, site):
+        page = f"http://{folder}.example.com:{site.server_port}/up"
+        self.farm.nodes[0].command("config", "set", "health_page", page, "--folder", folder)
+        self.until(
+            lambda: page in self.node.command("config", "get", "health_page", "--folder", folder),
+            "the setting arrives",
+        )
+
+    def await_checks(self, statuses):
+        for folders, status in statuses.items():
+            self.await_status(self.node, status, f"/readyz?folder={folders}&peek")
+
+    def await_verdict(self, status, *options):
+        self.until(
+            lambda: self.node.cli("status", "--check", *options).returncode == status,
+            lambda: self.node.cli("status", "--check", *options).stdout,
+        )
+
+    def test_a_dead_application_fails_only_its_own_site(self):
+        self.set_health_port(f"open+web:http://shop.example.com:{self.shop.server_port}/")
+        self.forum.status = 503
+        self.await_checks({"avatars": 503, "uploads": 200, "uploads,avatars": 503})
+        self.await_status(self.node, 200)
+
+        self.say("the page in health_port counts only for a site without a page")
+        self.forum.status, self.shop.status = 200, 502
+        self.await_checks({"uploads": 503, "avatars": 200})
+        self.shop.status = 200
+        self.await_verdict(0)
+
+        self.say("all pages of the named folders count")
+        self.set_page("uploads", self.shop)
+        self.shop.status = 502
+        self.await_checks({"uploads,avatars": 503, "avatars": 200})
+        self.farm.nodes[0].command("config", "unset", "health_page", "--folder", "uploads")
+        self.set_health_port("open")
+        self.await_checks({"uploads,avatars": 200})
+        hosts = {host for _, host, _ in self.forum.requests}
+        self.assertEqual({f"avatars.example.com:{self.forum.server_port}"}, hosts)
+
+    def test_status_reports_a_dead_application_without_a_balancer(self):
+        self.forum.status = 502
+        self.await_verdict(1, "--folder", "avatars")
+        self.until(
+            lambda: "/up gets status 502" in self.node.cli("status", "--check").stdout,
+            "status names the page",
+        )
+        self.await_verdict(0, "--folder", "uploads")
+
+        self.say("a removed folder's page does not count")
+        for node in self.farm.nodes:
+            node.command("folder", "remove", "avatars", "--force")
+        self.await_verdict(0)
+
+    def test_a_page_must_be_a_plain_url(self):
+        for value, why in (
+            ("https://a.example/", "without TLS"),
+            ("/up.php", "must be a page"),
+            ("http:///up", "host name"),
+            ("http://a.example/\r\nX: y", "special characters"),
+        ):
+            self.assert_refused(self.node.cli("config", "set", "health_page", value), 1, why)
 
 
 class Stop(NoBarrierTest):
