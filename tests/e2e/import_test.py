@@ -5,6 +5,7 @@ Both must leave the same files on both servers. The servers are two directories 
 """
 import json
 import os
+import re
 import shlex
 import shutil
 import socket
@@ -326,8 +327,63 @@ class Oracle(e2e_case.ClusterTest):
         )
 
 
+class Input(e2e_case.ClusterTest):
+    nodes = 0
+    JOB = "rsync -a /srv/up/ web2:/srv/up/"
+
+    def named_lines(self, name, lines):
+        file = self.farm.directory / name
+        file.write_text("\n".join(lines))
+        done = self.farm.syncline("import", "--client", file)
+        self.assertIn("syncline init /srv/up", done.stdout, done.stderr)
+        return {int(number) for number in re.findall(rf"{name}:(\d+)[^\n]* left out", done.stdout)}
+
+    def test_every_line_with_rsync_is_translated_or_named(self):
+        table = [f"#* * * * * {self.JOB}", "RSYNC=/bin/rsync", "# other", "MAILTO=root"]
+        table.append(f"* * * * * {self.JOB}; $RSYNC -a /srv/more/ web2:/srv/more/")
+        self.assertEqual({1, 2, 5}, self.named_lines("table", table))
+        batch = ["rem rsync -a a b", "call rsync-more.bat", "cd up", self.JOB, "rsync-last ^"]
+        self.assertEqual({1, 2, 5}, self.named_lines("pull.bat", batch))
+        many = 70 * ["* * * * * true"] + [f"* * * * * {self.JOB}"]
+        self.assertEqual(set(range(1, 71)), self.named_lines("many", many))
+
+    def test_a_crontab_from_a_pipe(self):
+        for name in ("-", "/dev/stdin"):
+            done = self.farm.syncline("import", "--client", name, input=f"* * * * * {self.JOB}\n")
+            self.assertIn("syncline init /srv/up", done.stdout)
+        self.assert_refused(self.farm.syncline("import", "-", "--client", "-", input=""), 2, "once")
+
+    def test_a_missing_file_is_called_missing(self):
+        for name in ("jobs", "my jobs/pull.bat"):
+            done = self.farm.syncline("import", "--client", self.farm.directory / name)
+            self.assert_refused(done, 1, name, "no such file")
+
+
 class Limits(e2e_case.ClusterTest):
     nodes = 0
+
+    def assert_too_large(self, why, *words):
+        capped = ["sh", "-c", 'ulimit -v 1000000; exec "$@"', "sh", e2e_case.BINARIES / "syncline"]
+        done = subprocess.run([*capped, "import", *words], capture_output=True, text=True)
+        self.assertEqual(1, done.returncode, done.stderr)
+        self.assertIn(why, done.stdout + done.stderr)
+
+    def test_large_input_is_refused_within_a_gigabyte(self):
+        conf, rules = self.farm.directory / "conf", self.farm.directory / "rules"
+        rules.write_text(9000 * f"{100 * 'x'}\n")
+        modules = "".join(f"[m{n}]\n" for n in range(9000))
+        for why, text in {
+            "inherit more than": f"path = /a\nexclude = {30000 * 'a '}\n{modules}",
+            "together larger than": f"path = /a\nexclude from = {rules}\n{modules}",
+            "more than 10000 rules": f"[m]\npath = /a\nexclude = {30000 * 'a '}\n",
+            "longer than 64 KiB": f"[m]\npath = /a\nhosts allow = {400000 * 'a '}\n",
+            "write a section as": f"[{60000 * 'm'}]\n" + 9000 * "x\n",
+            "10000 lines": 400000 * "x\n",
+        }.items():
+            with self.subTest(why):
+                conf.write_text(text)
+                self.assert_too_large(why, conf)
+        self.assert_too_large("larger than 1048576 bytes", "--client", "/dev/zero")
 
     def test_more_rules_than_fit_an_ignore_file(self):
         rules = self.farm.directory / "rules"
