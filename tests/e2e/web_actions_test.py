@@ -106,6 +106,7 @@ class Actions(PageTest):
         self.shows(".result.bad", "(?s)Incomplete.*folder resume uploads.*Check again")
         third.command("folder", "resume", "uploads")
         self.wait_equal()
+        self.shows("#verdict", "All is well")  # web1 has heard that the pause is over
         self.click(".result button", "Check again")
         self.shows(".result.good", DONE)
         self.verdict("good", "checked again")

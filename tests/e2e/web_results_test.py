@@ -52,6 +52,7 @@ class Results(PageTest):
         self.shows(".result.bad", incomplete)
         third.command("folder", "resume", "uploads")
         self.wait_equal()
+        self.shows("#verdict", "All is well")  # web1 has heard that the pause is over
         self.click(".result button", "Check again")
         self.shows(".result.good", DONE)
         self.assertNotIn("Rewind now", self.verdict("good", r"Reverted\n2 files"))
