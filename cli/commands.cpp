@@ -51,7 +51,7 @@ std::span<const HelpGroup> help_groups() {
       {"Monitor and troubleshoot", "status ui explain backlog doctor conflicts"},
       {"Recover files", "deleted restore rewind"},
       {"Manage servers", "drain resume restart cluster key"},
-      {"Manage folders and settings", "folder ignore config verify"},
+      {"Manage folders and settings", "folder ignore cache config verify"},
       {"Manage the history", "history approve reject"},
       {"Integrate with other programs", "wait events hook monitoring"},
   };

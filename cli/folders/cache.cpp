@@ -28,13 +28,12 @@ std::string render_cache_list(const CacheReply& reply) {
 
 std::string render_cache_edit(const CacheReply& reply, bool adds) {
   const bool is_plan = !reply.questions.empty();
+  const char* change = adds ? "added" : "removed";
+  if (is_plan) change = adds ? "would add" : "would remove";
   std::string out;
   for (const CacheReply::Folder& folder : reply.folders) {
     for (const CacheReply::Rule& rule : folder.rules) {
-      const char* verb = !adds           ? "removed"
-                         : !rule.changed ? "has"
-                         : is_plan       ? "would add"
-                                         : "added";
+      const char* verb = rule.changed ? change : "has";
       out += fmt::format("{}: {} `{}`: {}\n", printable(folder.folder), verb, printable(rule.text),
                          cache_matches_text(rule));
     }
@@ -66,8 +65,7 @@ void declare_cache_edit(Command command, CacheRequest::Action action) {
   command.arguments("RULE", request.rules, "a pattern, such as /cache/ or '*.thumb'").required();
   command.option("--folder", request.folder,
                  "the folder's name; optional if this server has only one folder");
-  if (action == CacheRequest::Action::add)
-    command.flag("--yes", request.yes, "do not ask before old versions are dropped");
+  command.flag("--yes", request.yes, "do not ask before old versions are dropped");
   command.runs([&request](const Context& context) { return run_cache_edit(context, request); });
 }
 

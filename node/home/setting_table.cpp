@@ -105,8 +105,8 @@ Settings folder_settings(FolderSettings& folder) {
        "send-receive, receive-only (local changes are not published), or send-only (remote changes "
        "are\nnot applied). `syncline folder list` shows what is held back."},
       {"health_page", health_page_field(folder.health_page), Setting::cluster,
-       "A page of this folder's site. /readyz?folder=NAME fails while it gets 502 to 504 on this "
-       "server.",
+       "A page of this folder's site. On the health port, /readyz?folder=NAME fails while that "
+       "page gets\n502 to 504 on this server.",
        folder.health_page.empty() ? "# health_page = \"http://www.example.com/up.php\"\n"
                                   : nullptr},
 

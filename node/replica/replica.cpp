@@ -93,6 +93,7 @@ void Replica::set_disposable(FolderId folder, bool disposable, Now now) {
 void Replica::set_caches(FolderId folder, const CacheRules& rules, Now now) {
   if (folder == kClusterFolder || rules == caches(folder)) return;
   at(now).env.caches[folder] = rules;
+  if (core::FolderHistory* history = core_->histories.find(folder)) history->guard.load();
   core_->ledger.conflicts.resolve_expendable(folder);
 }
 const CacheRules& Replica::caches(FolderId folder) const { return core_->env.caches_of(folder); }

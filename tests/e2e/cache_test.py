@@ -68,6 +68,15 @@ class Caches(TwoFoldersTest):
         self.assertIn("1 file", self.add("/cache/", "--yes"))
         self.until(lambda: self.web2.json("history", "usage")["versions"] == 0, "it is dropped")
 
+    def test_the_removal_of_an_exception_asks_too(self):
+        self.add("/cache/*")
+        self.add("+ /cache/0.html")
+        for _ in range(2):
+            self.fill(1)
+        refused = self.web1.cli("cache", "remove", "--folder", "uploads", "+ /cache/0.html")
+        self.assertEqual(1, refused.returncode)
+        self.assertIn("1 old version would be dropped", refused.stdout)
+
     def test_add_asks_about_a_rule_that_matches_most_files(self):
         refused = self.web1.cli("cache", "add", "--folder", "uploads", "*.jpg")
         self.assertEqual(1, refused.returncode)
@@ -121,15 +130,23 @@ class Caches(TwoFoldersTest):
         self.assertEqual(["/cache/"], self.rules(self.web1)["uploads"])
 
     def test_only_a_name_that_suggests_it_gets_advice_to_keep_no_history(self):
-        names = ("styles/large", "wc-logs", "catalog/2026", "backups")
+        expected = (
+            dict.fromkeys(("styles/large", "wpo-cache"), "cache_rule")
+            | dict.fromkeys(("wc-logs", "wpvividbackups", "backwpup-1a2b"), "rule")
+            | dict.fromkeys(("catalog/2026", "log-cabins", "hair-styles", "geocache"), None)
+        )
         for _ in range(2):
-            self.put({self.web1.folder / name / "a": os.urandom(9) for name in names})
+            self.put({self.web1.folder / name / "a": os.urandom(9) for name in expected})
         advice = {
-            entry["path"]: (bool(entry["cache_rule"]), bool(entry["rule"]))
+            entry["path"]: next((field for field in ("cache_rule", "rule") if entry[field]), None)
             for entry in self.web2.json("history", "usage")["paths"]
         }
-        expected = [(True, False), (False, True), (False, False), (False, True)]
-        self.assertEqual(dict(zip(names, expected)), advice)
+        self.assertEqual(expected, advice)
+
+    def test_a_suggestion_prefers_the_named_folder(self):
+        self.put({folder / "docs/a b": b"x" for folder in (self.web1.folder, media(self.web1))})
+        done = self.web1.cli("restore", "--folder", MEDIA, "docs/a%20b")
+        self.assertIn(f"docs/a b in the folder {MEDIA}?", done.stderr)
 
 
 class Guides(WatchingTest):
@@ -192,6 +209,9 @@ class Guides(WatchingTest):
         for path in ("a.jpg", thumbnail):
             (web3.folder / path).unlink()
         self.assert_everywhere(thumbnail, None)
+        self.write(web1, "php/twig/page/.htaccess", "deny")
+        self.settle()
+        self.assertFalse((web2.folder / "php").exists())
         web1.command("restore", web1.folder / "a.jpg")
         self.assert_everywhere("a.jpg", "photo")
 

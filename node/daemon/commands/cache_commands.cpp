@@ -20,7 +20,7 @@ class CacheCommands::Survey {
         before_(std::move(before)),
         after_(std::move(after)),
         counted_(is_removal ? before_ : after_) {
-    if (!is_removal && before_ != after_) row_after_.emplace();
+    if (before_ != after_) row_after_.emplace();  // a cache also grows when an exception is removed
   }
 
   const FolderId folder;
@@ -56,10 +56,10 @@ bool CacheCommands::Survey::read_files(const Index& index) {
   for (const auto& [path, entry] : page) {
     if (!core::exists(entry) || core::live_kind(entry) == Kind::directory) continue;
     ++files_;
+    cached_files_ += after_.contains(*entry.live);
+    added_files_ += is_added(*entry.live);
     const IgnoreRule* rule = counted_.rule_for(path, Kind::file);
     if (!rule) continue;
-    ++cached_files_;
-    added_files_ += is_added(*entry.live);
     ++matches_[rule->line].files;
     matches_[rule->line].bytes += entry.live->content.size;
   }

@@ -29,17 +29,21 @@ void PastSurveys::walk(std::vector<FolderId> folders, VisitRow visit, std::funct
 UsageEntry PastSurveys::entry_of(const UsageTally::Sum& sum, const LocalFolder& folder) const {
   UsageEntry entry{folder.home.name, sum.path, sum.is_directory, sum.bytes, sum.versions};
   Replica& replica = driver_.replica();
+  // A purge, or a new cache, could erase the way back from an attack.
+  const bool may_erase = replica.history_summary(sum.folder).alarms.empty();
   const Kind kind = sum.is_directory ? Kind::directory : Kind::file;
   if (sum.path != kIgnoreFile && !is_access_rule(sum.path) &&
       replica.explain(sum.folder, sum.path, kind, current_time()).reason != PathReason::ignored) {
     const std::string rule = literal_pattern(sum.path) + (sum.is_directory ? "/" : "");
     const PathPurpose purpose = purpose_of_path(sum.path, sum.is_directory);
     if (purpose == PathPurpose::server_output) entry.rule = rule;
-    if (purpose == PathPurpose::cache) entry.cache_rule = rule;
+    // What a cache still has in the history are its access rules, which no rule would drop.
+    const std::string file = sum.path + (sum.is_directory ? "/file" : "");
+    if (purpose == PathPurpose::cache && may_erase &&
+        !replica.caches(sum.folder).contains(file, Kind::file))
+      entry.cache_rule = rule;
   }
-  // A purge could erase the way back from an attack.
-  if (replica.history_summary(sum.folder).alarms.empty())
-    entry.purge_path = folder.path() + '/' + sum.path;
+  if (may_erase) entry.purge_path = folder.path() + '/' + sum.path;
   return entry;
 }
 

@@ -107,6 +107,19 @@ static void add_some_warnings(Plan& plan, const char* code, const std::vector<st
                 fmt::format("and at least {} more like that", texts.size() - Plan::kFewLines));
 }
 
+static void add_cached_files(Plan& plan, const HistoryView& view, const ShownPath& shown) {
+  std::vector<std::string> scripts;
+  for (const std::string& path : view.cached_scripts)
+    scripts.push_back(shown(path) +
+                      " is newer and stays in a cache, but a web server may run it; after a "
+                      "break-in, delete it");
+  add_some_warnings(plan, "cached_files", scripts);
+  if (view.cached > 0)
+    add_warning(plan, "cached_files",
+                fmt::format("left alone: {} in a cache; flush the application's cache afterwards",
+                            counted(view.cached, "newer file")));
+}
+
 void add_bursts(Plan& plan, const HistoryView& view, const ShownPath& shown) {
   const auto text_of = [&](const Burst& burst) {
     return fmt::format("the mass change includes {} in {} at {}", counted(burst.files, "change"),
@@ -159,10 +172,7 @@ void add_result(RewindReply& reply, const HistoryView& view, const ShownPath& sh
                 fmt::format("not restored: {} that had only been renamed or moved; to get a copy "
                             "under the old name, restore that path",
                             counted(view.renamed, "file")));
-  if (view.cached > 0)
-    add_warning(reply.plan, "cached_files",
-                fmt::format("left alone: {} in a cache; flush the application's cache afterwards",
-                            counted(view.cached, "newer file")));
+  add_cached_files(reply.plan, view, shown);
   add_guidance(reply, view, folders.name_of(view.order.folder));
 }
 

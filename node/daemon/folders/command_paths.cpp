@@ -239,7 +239,7 @@ std::string CommandPaths::known_form_of(LocalFolder* folder, const std::string& 
 }
 
 // The longest known end of the path wins.
-std::string CommandPaths::suggestion_for(const std::string& given) const {
+std::string CommandPaths::suggestion_for(const std::string& given, const std::string& name) const {
   constexpr std::size_t kLongestPasted = 2048, kMostAttempts = 256;  // this runs on the loop
   if (given.size() > kLongestPasted) return {};
   std::vector<std::string> ends;
@@ -252,9 +252,12 @@ std::string CommandPaths::suggestion_for(const std::string& given) const {
     }
   }
   std::ranges::stable_sort(ends, std::greater{}, depth_of);
+  std::vector<LocalFolder*> folders;
+  for (const auto& f : folders_.all())
+    folders.insert(f->home.name == name ? folders.begin() : folders.end(), f.get());
   for (const std::string& path : ends) {
-    for (const auto& f : folders_.all()) {
-      const std::string known = f->home.removing ? "" : known_form_of(f.get(), path);
+    for (LocalFolder* f : folders) {
+      const std::string known = f->home.removing ? "" : known_form_of(f, path);
       if (!known.empty())
         return fmt::format("did you mean {} in the folder {}?", known, f->home.name);
     }
@@ -263,7 +266,7 @@ std::string CommandPaths::suggestion_for(const std::string& given) const {
 }
 
 std::string CommandPaths::hint_for(const std::string& name, const std::string& given) const {
-  if (std::string known = suggestion_for(given); !known.empty()) return known;
+  if (std::string known = suggestion_for(given, name); !known.empty()) return known;
   if (!folders_.has_several() || is_absolute_path(given) || names_folder(name, given)) return {};
   return "to search another folder than " + folders_.all().front()->home.name + ", add --folder";
 }

@@ -57,8 +57,8 @@ class CommandPaths {
   // may have been meant, or else that other folders were not searched.
   Error with_hint(Error miss, const std::string& name, const std::string& given) const;
   // For a path that this node does not know: returns "did you mean 2026/a b.jpg in the folder
-  // uploads?" for a spelling such as "/media/2026/a%20b.jpg?v=2", or "".
-  std::string suggestion_for(const std::string& given) const;
+  // uploads?" for a spelling such as "/media/2026/a%20b.jpg?v=2", or "". Prefers the folder `name`.
+  std::string suggestion_for(const std::string& given, const std::string& name = "") const;
   Result<ControlReply> describe(const LocateRequest& request) const;
   // The path of a folder's root is "". Error::invalid: the path has two meanings, and both exist,
   // or it leads to a folder's root by a symlink that is not trusted.

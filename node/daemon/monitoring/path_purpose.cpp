@@ -2,35 +2,37 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
-#include <ranges>
 #include <string>
+
+#include "protocol/record.h"
+#include "protocol/text/ascii.h"
 
 namespace syncline {
 
-static PathPurpose purpose_of_word(std::string_view word, bool names_directory) {
-  static constexpr auto kOutput = std::to_array<std::string_view>(
-      {"backup", "backups", "bak", "dump", "dumps", "log", "logs", "sql", "updraft"});
-  static constexpr auto kCacheDirectories = std::to_array<std::string_view>(
-      {"cached", "caches", "styles", "thumb", "thumbnails", "thumbs", "twig"});
-  if (std::ranges::contains(kOutput, word)) return PathPurpose::server_output;
-  const bool is_cache = word.ends_with("cache") ||
-                        (names_directory && std::ranges::contains(kCacheDirectories, word));
+// Only a name's last word says what it holds: "error-logs" are logs, and "log-cabins" are not.
+static PathPurpose purpose_of_name(std::string_view name, bool is_directory) {
+  static constexpr auto kOutput =
+      std::to_array<std::string_view>({"bak", "dumps", "log", "logs", "sql", "updraft"});
+  static constexpr auto kCaches =
+      std::to_array<std::string_view>({"cache", "caches", "imagecache", "thumbnails", "thumbs"});
+  constexpr std::string_view kLetters = "abcdefghijklmnopqrstuvwxyz";
+  std::string_view word = name.substr(0, name.find_last_of(kLetters) + 1);
+  word.remove_prefix(word.find_last_not_of(kLetters) + 1);
+  if (std::ranges::contains(kOutput, word) || word.ends_with("backup") ||
+      word.ends_with("backups") || name.starts_with("backwpup"))
+    return PathPurpose::server_output;
+  const bool is_cache = std::ranges::contains(kCaches, word) || (is_directory && name == "styles");
   return is_cache ? PathPurpose::cache : PathPurpose::unknown;
 }
 
 PathPurpose purpose_of_path(std::string_view path, bool is_directory) {
-  const auto simplify = [](unsigned char c) {
-    return std::isalpha(c) ? static_cast<char>(std::tolower(c)) : ' ';
-  };
-  const auto words = path | std::views::transform(simplify) | std::ranges::to<std::string>();
-  const char* file_name = words.data() + (is_directory ? path.size() : path.rfind('/') + 1);
-  PathPurpose purpose = PathPurpose::unknown;
-  for (const auto word : std::views::split(words, ' ')) {
-    const PathPurpose own = purpose_of_word(std::string_view(word), word.data() < file_name);
-    if (own != PathPurpose::unknown) purpose = own;
+  const std::string lower = ascii_lower(std::string(path));
+  for (std::string_view rest = lower; !rest.empty(); rest = parent_path(rest)) {
+    const PathPurpose purpose = purpose_of_name(rest.substr(rest.rfind('/') + 1),
+                                                is_directory || rest.size() < lower.size());
+    if (purpose != PathPurpose::unknown) return purpose;
   }
-  return purpose;
+  return PathPurpose::unknown;
 }
 
 }  // namespace syncline

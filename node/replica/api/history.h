@@ -152,6 +152,7 @@ struct HistoryView {
   bool undoes_rule_deletion = false;    // one of `returning_rules` was deleted on purpose
   std::uint64_t renamed = 0;  // files that a pattern leaves out, as they were only renamed
   std::uint64_t cached = 0;   // files that are newer than `at_ms`, but stay, as they are in a cache
+  std::vector<std::string> cached_scripts{};  // the first of those that a web server may run
   // The order replaces the ignore rules; and those rules are newer than `at_ms`.
   bool changes_rules = false, has_newer_rules = false;
 

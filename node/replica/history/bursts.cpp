@@ -66,7 +66,7 @@ void Bursts::find_mass_change(const Period& alarm, HistoryView& view) const {
 }
 
 // Apache's AddHandler goes by any of a name's extensions, as in shell.php.jpg.
-static bool may_be_run(std::string_view path) {
+bool may_be_run(std::string_view path) {
   constexpr std::array<std::string_view, 22> kExtensions{
       "php",   "php3", "php4", "php5", "php7", "php8", "pht", "phtml", "phar",   "cgi",  "pl",
       "shtml", "py",   "asp",  "aspx", "ashx", "asmx", "cfm", "jsp",   "cshtml", "jspx", "stm"};

@@ -31,6 +31,9 @@ class Bursts {
 // Returns the times between the bursts, less a margin that is shorter than `pause_ms` on each side.
 Pauses pauses_between(std::span<const Burst> bursts, std::uint64_t pause_ms = Bursts::kPauseMs);
 
+// True if a web server may run the file, to judge by its name.
+bool may_be_run(std::string_view path);
+
 // Picks the changes of a plan that its user is least likely to expect: returning files that a web
 // server may run, and what undoes something outside the largest burst, which is taken for the
 // damage.

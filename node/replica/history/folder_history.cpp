@@ -15,11 +15,14 @@ void FolderHistory::deliver(const InternalEvent& event) {
     if (store.policy != kNoHistory) on_conflict(changed->conflict);
     if (!changed->conflict.resolved) close_surplus_conflicts(folder, store, event.path);
   }
-  if (store.policy == kNoHistory) return;
-  if (const auto* replaced = std::get_if<VersionReplaced>(&event.body)) {
+  const auto* replaced = std::get_if<VersionReplaced>(&event.body);
+  if (!replaced) return;
+  if (store.policy != kNoHistory) {
     on_replaced(*replaced);
     close_conflicts(*replaced);
   }
+  const auto& [version, successor] = *replaced->versions;
+  cached_bytes.on_replaced(version ? &*version : nullptr, successor);
 }
 
 HistoryRow FolderHistory::row_of(const Record& version, const Record& successor) const {
@@ -95,7 +98,9 @@ void FolderHistory::on_replaced(const VersionReplaced& event) {
     row.until_ms = std::max(row.until_ms, dates.date_of(successor));
     row.is_protected = !store.ages.is_recent(*version);
     row.is_overruled = successor.cause == Cause::restore;
-    guard.on_replaced(row, successor, event.folder_bytes);
+    const std::uint64_t cached = std::min(event.folder_bytes, cached_bytes.total());
+    guard.on_replaced(row, successor,
+                      event.folder_bytes - (RULE(cache_hides_no_damage, cached > 0) ? cached : 0));
     // A hostile member could backdate its change, so that an old purge erases the replaced version.
     if (folder.env.options.archive && purges.covers(row))
       row.until_ms = std::max(row.until_ms, store.clock.timestamp_ms());

@@ -1,6 +1,7 @@
 #pragma once
 #include "node/replica/archive/offer_receiver.h"
 #include "node/replica/archive/offer_sender.h"
+#include "node/replica/mass_change/cached_bytes.h"
 #include "node/replica/mass_change/mass_change_guard.h"
 #include "node/replica/tree/tree.h"
 
@@ -31,6 +32,7 @@ class FolderHistory {
   AlarmBook book{folder.env, folder.ledger, folder.id};
   Retention retention{folder, store, book};
   MassChangeGuard guard{folder, store, book, retention};
+  CachedBytes cached_bytes{folder};
   OfferSender sender;
   OfferReceiver receiver;
 

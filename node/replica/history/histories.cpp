@@ -210,6 +210,7 @@ void Histories::tick(bool trusts_clock) {
   for (auto& [id, history] : folders_) {
     history.dates.tick();
     history.purges.tick(peers_);
+    history.cached_bytes.tick();
     history.guard.tick(peers_);
     if (trusts_clock) history.retention.tick();
   }
@@ -221,7 +222,8 @@ std::uint64_t Histories::next_tick_ms() const {
   std::uint64_t due = kNever;
   for (const auto& [id, history] : folders_) {
     due = std::min({due, history.purges.next_tick_ms(), history.guard.next_tick_ms(),
-                    history.sender.next_tick_ms(), history.receiver.next_tick_ms(),
+                    history.cached_bytes.next_tick_ms(), history.sender.next_tick_ms(),
+                    history.receiver.next_tick_ms(),
                     trusts_clock_ ? history.retention.next_tick_ms() : kNever});
   }
   for (const auto& [id, run] : runs_) due = std::min(due, run.next_tick_ms());

@@ -253,8 +253,11 @@ bool Run::prefers(const FoundVersion& version) {
   const Record& record = version.record;
   if (!selection_.has(version)) return false;
   if (RULE(rewind_leaves_caches_alone, history_.retention.is_cached(version))) {
-    view_.cached += version.is_live() && version.from_ms > order.at_ms &&
-                    record.content.kind != Kind::directory;
+    const bool is_newer = version.is_live() && version.from_ms > order.at_ms &&
+                          record.content.kind != Kind::directory;
+    view_.cached += is_newer;
+    if (is_newer && may_be_run(record.path) && view_.cached_scripts.size() < limits::history_listed)
+      view_.cached_scripts.push_back(record.path);
     return false;
   }
   // If several past versions were current at the target time, take the one that would win a

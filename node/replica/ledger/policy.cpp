@@ -116,7 +116,8 @@ PathReason Policy::reason_of_hold(const PathEntry& entry) const {
 bool Policy::is_by_held_writer(const PathEntry& entry) const {
   return !held_writers.empty() && is_on_disk(entry) && entry.live->cause != Cause::restore &&
          !same_data(entry.disk->state.content, entry.live->content) &&
-         held_writers.contains(members_.node_of(author_of(*entry.live).actor));
+         held_writers.contains(members_.node_of(author_of(*entry.live).actor)) &&
+         !RULE(flush_is_not_held, caches.contains(entry.live->path, disk_kind(entry)));
 }
 
 // A directory is never held for space, because other servers' uploads into it need the directory

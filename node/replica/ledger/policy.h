@@ -3,6 +3,7 @@
 
 #include "node/replica/base/entries.h"
 #include "node/replica/ledger/member_ids.h"
+#include "protocol/cache_rules.h"
 #include "protocol/path_reason.h"
 
 namespace syncline::core {
@@ -22,6 +23,7 @@ class Policy {
   // Servers with a mass-change alarm, whose changes may not replace or delete anything on this
   // disk.
   std::set<NodeId> held_writers;
+  CacheRules caches;  // their changes are not held, because a held flush serves stale files
   // Servers with a mass-change alarm, whose changes may not use the disk's minimum free space.
   std::set<NodeId> space_limited_writers;
 

@@ -208,7 +208,9 @@ void MassChangeGuard::load() {
     if (alarm.is_mass || alarm.over_quota) space_limited_writers.insert(alarm.writer);
   }
   Policy& policy = folder_.policy;
-  if (held_writers != policy.held_writers || space_limited_writers != policy.space_limited_writers)
+  const CacheRules& caches = folder_.env.caches_of(folder_.id);
+  if (std::exchange(policy.caches, caches) != caches || held_writers != policy.held_writers ||
+      space_limited_writers != policy.space_limited_writers)
     release_after_.emplace();
   policy.held_writers = std::move(held_writers);
   policy.space_limited_writers = std::move(space_limited_writers);
@@ -244,7 +246,11 @@ void MassChangeGuard::end_census(const Peers& peers) {
     // If this node's history begins after the alarm did, its count is incomplete.
     if (counted.files == 0 || retention_.since_ms().value_or(kNever) > counted.period.first_ms)
       continue;
-    if (book_.recount(counted)) publish_ms_ = folder_.now_ms() + kCountSettlesMs;
+    // A server with other rules for caches may have reported files that have no rows here.
+    const bool may_lack_rows =
+        !folder_.policy.caches.text().empty() && !book_.own(counted.writer).is_mass;
+    if (!RULE(reporter_of_a_flush_counts_it, may_lack_rows) && book_.recount(counted))
+      publish_ms_ = folder_.now_ms() + kCountSettlesMs;
     end_if_undone(counted, peers);
   }
   const auto excess = census_->find_excess(store_.policy.max_versions);

@@ -26,7 +26,7 @@ class MassChangeGuard {
   // rename is not counted as damage.
   void on_new_file(const Record& file);
 
-  void load();  // reads the alarms again; call it when the policy has changed
+  void load();  // reads the alarms again; call it when the policy or a cache changes
   // Call this before Retention::tick(), so that an approval can free space in the same tick.
   void tick(const Peers& peers);
   std::uint64_t next_tick_ms() const;

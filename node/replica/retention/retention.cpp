@@ -199,16 +199,35 @@ bool Retention::expire() {
   });
 }
 
+// The row of a renamed file has no contents, because those of its new path will have. If that path
+// has just become a cache, the row needs its own reference.
+void Retention::claim_moved_contents(const HistoryRow& row) {
+  constexpr std::size_t kCopiesSearched = 8;
+  const Content& content = row.record.content;
+  if (row.has_bytes || !needs_bytes(content) || is_cached(row)) return;
+  const auto is_in_cache = [this](const std::string& path) {
+    return swept_caches_.contains(path, Kind::file);
+  };
+  const auto copies = folder_.index.paths_with(folder_.id, content.hash, kCopiesSearched);
+  if (RULE(file_moved_before_the_rule_is_kept,
+           store_.table.keeps(content.hash) || std::ranges::any_of(copies, is_in_cache)))
+    store_.share(row);
+}
+
 // The history is no shorter for that, because no rewind asks for these versions.
 bool Retention::drop_cached() {
   const CacheRules& caches = folder_.env.caches_of(folder_.id);
-  if (std::exchange(swept_caches_, caches) != caches) cached_cursor_.emplace();
+  if (std::exchange(swept_caches_, caches) != caches) claiming_after_ = dropping_after_ = Bytes();
+  std::optional<Bytes>& cursor = claiming_after_ ? claiming_after_ : dropping_after_;
   const auto visit = [&](HistoryRow& row) {
-    if (RULE(new_cache_loses_its_history, is_cached(row)) && !is_in_use(row)) store_.erase(row);
+    if (claiming_after_)
+      claim_moved_contents(row);
+    else if (RULE(new_cache_loses_its_history, is_cached(row)) && !is_in_use(row))
+      store_.erase(row);
     return true;
   };
-  if (cached_cursor_ && !walk(*cached_cursor_, visit)) cached_cursor_.reset();
-  return cached_cursor_.has_value();
+  if (cursor && !walk(*cursor, visit)) cursor.reset();
+  return dropping_after_.has_value();
 }
 
 // True if the history is larger than the folder, on a node whose disk is discarded with it. Such a

@@ -87,6 +87,7 @@ class Retention {
   bool expire();
   bool drop_cached();
   bool shrink();
+  void claim_moved_contents(const HistoryRow& row);
   // Drops rows of the same path as `row`, up to `rank`, that are at least `distance` versions
   // older, if the path has many versions.
   void drop_older(const HistoryRow& row, std::size_t distance, Rank rank, bool with_row);
@@ -109,8 +110,10 @@ class Retention {
   // first is for expire(). The others are for shrink(), which makes a separate walk for each kind
   // of contents or rows that it may drop.
   std::array<Bytes, 12> cursors_;
-  CacheRules swept_caches_;             // those that drop_cached() has last begun a walk for
-  std::optional<Bytes> cached_cursor_;  // of that walk, until it has ended
+  // The caches that drop_cached() has last begun for, and the positions of its two walks, each
+  // until that has ended.
+  CacheRules swept_caches_;
+  std::optional<Bytes> claiming_after_, dropping_after_;
   bool has_more_ = true, flush_failed_ = false, is_over_limit_ = false;
 };
 

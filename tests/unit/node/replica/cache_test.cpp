@@ -95,6 +95,54 @@ TEST_F(CacheTest, FilesBesideACacheKeepTheirHistoryAndTheirAlarm) {
   EXPECT_EQ(farm_.shown(0, "photos/0"), "photos/0");
 }
 
+TEST_F(CacheTest, ALargeCacheDoesNotHideTheDeletionOfAllUploads) {
+  set_caches("");
+  farm_.upload(0, "cache/before", std::string(5'000, 'a'));
+  settle();
+  set_caches("/cache/\n");
+  farm_.upload(0, "cache/after", std::string(5'000, 'b'));
+  remove(fill("photos"));
+  EXPECT_EQ(history().alarms.size(), 1u);
+}
+
+TEST_F(CacheTest, AFlushIsNotHeldWithAMassChange) {
+  for (auto& machine : farm_.machines) {
+    machine.replica->set_history(1, {.mass_change = MassChangeMode::hold, .mass_change_files = 3},
+                                 farm_.now());
+  }
+  const auto cached = fill("cache");
+  remove(fill("photos"));
+  remove(cached);
+  EXPECT_EQ(farm_.shown(1, "photos/9"), "photos/9");
+  EXPECT_EQ(farm_.shown(1, "cache/9"), "(nothing)");
+}
+
+TEST_F(CacheTest, TheAlarmOfAServerWithoutTheRuleKeepsItsCount) {
+  farm_.machines[1].replica->set_caches(1, {}, farm_.now());
+  auto paths = fill("cache");
+  paths.push_back(fill("photos").front());
+  remove(paths);
+  settle();
+  EXPECT_EQ(farm_.machines[0].replica->history_summary(1).alarms.at(0).files, 11u);
+}
+
+TEST_F(CacheTest, FilesThatWereMovedBeforeTheRuleCanBeRestored) {
+  set_caches("");
+  fill("photos");
+  for (const std::string name : {"/0", "/1"}) {
+    disk().app_rename("photos" + name, "cache" + name);
+    for (const std::string& path : {"cache" + name, "photos" + name}) farm_.observe(0, path);
+  }
+  settle();
+  remove({"cache/0"});
+  set_caches("/cache/\n");
+  remove({"cache/1"});
+  for (const char* path : {"photos/0", "photos/1"}) {
+    undelete(path);
+    EXPECT_EQ(farm_.shown(0, path), path);
+  }
+}
+
 TEST_F(CacheTest, OnlyFilesBesideACacheHaveConflicts) {
   write_on_both("cache/page");
   EXPECT_EQ(farm_.shown(0, "cache/page"), "second");
@@ -156,8 +204,11 @@ TEST_F(CacheTest, ARewindLeavesACacheAlone) {
   const std::uint64_t before_ms = farm_.now().wall_ms;
   settle();
   fill("cache");
+  farm_.upload(0, "cache/shell.php", "<?php");
   fill("photos");
-  EXPECT_EQ(run({.what = What::rewind, .at_ms = before_ms, .remove_new = true}).cached, 10u);
+  const HistoryView done = run({.what = What::rewind, .at_ms = before_ms, .remove_new = true});
+  EXPECT_EQ(done.cached, 11u);
+  EXPECT_EQ(done.cached_scripts, std::vector<std::string>{"cache/shell.php"});
   EXPECT_EQ(farm_.shown(0, "cache/0"), "cache/0");
   EXPECT_EQ(farm_.shown(0, "photos/0"), "(nothing)");
 }
