@@ -1,67 +1,105 @@
 #include "node/replica/history/renamed_files.h"
 
+#include <ranges>
+
 #include "node/replica/base/access_rules.h"
 #include "protocol/former_directory.h"
 
 namespace syncline::core {
 
-// Also true for a directory that has lost its rule, or has been deleted.
-static bool is_private_directory(const FolderScope& folder, std::string_view path) {
-  const auto directory = folder.peek(path).live.and_then(last_directory);
-  const auto is_known = [&](const std::string& rule) { return folder.peek(rule).live.has_value(); };
-  return (directory && (directory->mode & 0001) == 0) ||
-         !find_rule_in(folder.index, folder.id, path, is_known).empty();
+constexpr std::size_t kRenamedCopiesChecked = 64;
+
+RenamedFiles::RenamedFiles(const FolderScope& folder, const Peers& peers, Survey::Ask ask,
+                           std::uint64_t since_ms, std::uint64_t timeout_ms, bool awaits_all)
+    : survey(folder, peers, {.folder = folder.id, .subtree = true, .period = {since_ms, kNever}},
+             std::move(ask), timeout_ms, awaits_all),
+      folder_(folder) {
+  survey.live = Survey::Live::none;
 }
 
-// Returns the innermost one, or "".
-std::string_view RenamedFiles::private_directory_above(std::string_view path) {
-  std::string_view above = parent_path(path);
-  if (const auto known = private_directories_.find(above); known != private_directories_.end())
-    return known->second;
-  while (!above.empty() && !is_private_directory(history_.folder, above))
-    above = parent_path(above);
-  return private_directories_.emplace(parent_path(path), above).first->second;
-}
-
-bool RenamedFiles::read_page() {
-  constexpr std::size_t kMaxRenameTargets = 500'000;  // about 80 MB
-  if (!after_) return true;
-  const auto rows = history_.store.table.oldest(*after_, kPageEntries);
-  for (const HistoryRow& row : rows) {
-    const Record& record = row.record;
-    if (!needs_bytes(record.content)) continue;
-    past_.add(record.content, record.dot.actor, row.from_ms, row.until_ms);
-    if (const auto directory = private_directory_above(record.path); !directory.empty())
-      private_copies_.emplace(record.content.hash, directory);
-  }
-  if (rows.size() < kPageEntries || past_.size() >= kMaxRenameTargets)
-    after_.reset();
-  else
-    after_ = age_position(rows.back());
-  return !after_;
-}
-
-// True if the file's contents are, or were, in a private directory that the file was not in.
-bool RenamedFiles::has_private_copy(const Record& file) {
-  constexpr std::size_t kCopiesChecked = 64;
-  const FolderScope& folder = history_.folder;
-  const Hash128& hash = file.content.hash;
-  const auto is_other = [&](std::string_view directory) {
-    return !directory.empty() && !is_below(file.path, directory);
+// A directory that was renamed has the same rules as before, under other paths.
+bool RenamedFiles::Protection::exceeds(const Protection& other) const {
+  const auto is_known = [&](const Hash128& content) {
+    return !content.is_zero() && std::ranges::contains(other.rules | std::views::join, content);
   };
-  auto copy = private_copies_.lower_bound({hash, ""});
-  for (; copy != private_copies_.end() && copy->first == hash; ++copy) {
-    if (is_other(copy->second)) return true;
+  const auto is_new = [&](const auto& rule) { return std::ranges::none_of(rule, is_known); };
+  return (is_closed && !other.is_closed) || std::ranges::any_of(rules, is_new);
+}
+
+const RenamedFiles::Protection& RenamedFiles::protection_of(std::string_view directory) {
+  if (const auto known = protections_.find(directory); known != protections_.end())
+    return known->second;
+  Protection protection;
+  for (auto above = directory; !above.empty(); above = parent_path(above)) {
+    const auto content = folder_.peek(above).live.and_then(last_directory);
+    protection.is_closed |= content && (content->mode & 0001) == 0;
+    find_rule_in(folder_.index, folder_.id, above, [&](const std::string& rule) {
+      if (const auto& live = folder_.peek(rule).live)
+        protection.rules.push_back({live->content.hash, live->base});
+      return false;
+    });
   }
-  return std::ranges::any_of(
-      folder.index.paths_with(folder.id, hash, kCopiesChecked),
-      [&](const std::string& path) { return is_other(private_directory_above(path)); });
+  return protections_.emplace(directory, std::move(protection)).first->second;
+}
+
+bool RenamedFiles::read_some() {
+  constexpr std::size_t kMaxTargets = 500'000;  // about 70 MB
+  for (std::size_t n = 0; n < kPageEntries && !is_read_; ++n) {
+    if (!survey.fill()) {
+      has_more_ = survey.has_local_work();
+      return false;
+    }
+    const auto version = survey.next();
+    is_read_ = !version || targets_.size() == kMaxTargets;
+    if (is_read_ || !needs_bytes(version->record.content)) continue;
+    const Record& file = version->record;
+    Target target{&protection_of(parent_path(file.path)), version->until_ms};
+    if (version->replaced_by == Kind::deleted) target.deleted_on = version->replaced_on;
+    targets_.emplace(
+        Key(file.content.hash, file.content.mtime_ns, file.dot.actor, version->from_ms), target);
+  }
+  has_more_ = true;
+  return is_read_;
+}
+
+void RenamedFiles::add_live_copies(const Hash128& content) {
+  if (!looked_up_.insert(content).second) return;
+  for (const auto& path : folder_.index.paths_with(folder_.id, content, kRenamedCopiesChecked)) {
+    if (const auto live = folder_.get(path).live)
+      targets_.emplace(Key(live->content.hash, live->content.mtime_ns, live->dot.actor,
+                           arrival_ms(*live, folder_.env.now.wall_ms)),
+                       Target{&protection_of(parent_path(path))});
+  }
+}
+
+// Follows the file from one rename to the next.
+bool RenamedFiles::has_gained_protection(const PastVersion& deleted) {
+  constexpr int kRenamesFollowed = 8;
+  constexpr std::uint64_t kSpreadMs = RenameTargets::kSpreadMs;
+  const Content& content = deleted.record.content;
+  add_live_copies(content.hash);
+  const Protection& original = protection_of(parent_path(deleted.record.path));
+  Target source{&original, deleted.until_ms, deleted.replaced_on};
+  for (int renames = 0; renames < kRenamesFollowed && source.deleted_on; ++renames) {
+    const auto at = [&](std::uint64_t ms) {
+      return targets_.lower_bound({content.hash, content.mtime_ns, *source.deleted_on, ms});
+    };
+    const std::uint64_t ms = source.until_ms;
+    const std::ranges::subrange nearby(at(ms - std::min(ms, kSpreadMs)), at(ms + kSpreadMs + 1));
+    source = {};
+    for (const auto& [key, target] : nearby | std::views::take(kRenamedCopiesChecked)) {
+      if (target.until_ms <= ms) continue;
+      if (target.protection->exceeds(original)) return true;
+      if (target.deleted_on) source = target;
+    }
+  }
+  return false;
 }
 
 bool RenamedFiles::contains(const PastVersion& deleted) {
-  const FolderScope& folder = history_.folder;
-  if (live_.was_renamed(deleted, folder.index, folder.env.now.wall_ms)) return true;
-  return past_.has_target_of(deleted) && has_private_copy(deleted.record);
+  return needs_bytes(deleted.record.content) &&
+         (live_.was_renamed(deleted, folder_.index, folder_.env.now.wall_ms) ||
+          has_gained_protection(deleted));
 }
 
 }  // namespace syncline::core

@@ -2,34 +2,57 @@
 #include <map>
 
 #include "node/replica/base/rename_targets.h"
-#include "node/replica/history/folder_history.h"
+#include "node/replica/history/survey.h"
 
 namespace syncline::core {
 
 // Finds the deleted files that a restore by pattern must skip, because they were only renamed:
 // - The file still exists under its new name.
-// - Or it has gone on into a private directory. A copy would make it public again, whatever has
-//   become of it there.
+// - Or its renames have led to a directory with more protection. A copy would make it public again,
+//   whatever has become of it there.
 // Any other renamed file comes back, because ransomware renames a file before it encrypts it.
 class RenamedFiles {
  public:
-  // Considers the renames since `since_ms`, in ms since 1970. `history` must outlive this object.
-  RenamedFiles(const FolderHistory& history, std::uint64_t since_ms)
-      : history_(history), after_(age_position(since_ms)) {}
+  // Considers the renames since `since_ms`, in ms since 1970. It asks all members, because this
+  // node may have joined later. The references must outlive this object.
+  RenamedFiles(const FolderScope& folder, const Peers& peers, Survey::Ask ask,
+               std::uint64_t since_ms, std::uint64_t timeout_ms, bool awaits_all);
 
-  // Reads a page of this node's history. Call it until it returns true, before contains().
-  bool read_page();
+  Survey survey;
+
+  // Takes some of the survey's versions. Call it until it returns true, before contains().
+  bool read_some();
+  // True if read_some() can go on without waiting for a member.
+  bool has_local_work() const { return has_more_; }
   bool contains(const PastVersion& deleted);
 
  private:
-  std::string_view private_directory_above(std::string_view path);
-  bool has_private_copy(const Record& file);
+  // What protects the files of one directory, or did so before it was deleted.
+  struct Protection {
+    bool is_closed = false;  // others cannot enter it
+    // The contents of each rule above it, and those that the rule's last change has replaced.
+    std::vector<std::array<Hash128, 2>> rules{};
+    bool exceeds(const Protection& other) const;
+  };
+  // Contents and mtime, the server that has written or deleted them, and when.
+  using Key = std::tuple<Hash128, std::int64_t, ActorId, std::uint64_t>;
+  // A version that a rename may have made.
+  struct Target {
+    const Protection* protection = nullptr;
+    std::uint64_t until_ms = PastVersion::kStillLive;
+    std::optional<ActorId> deleted_on{};
+  };
 
-  const FolderHistory& history_;
-  std::optional<Bytes> after_;  // a position by age; nullopt once all pages have been read
-  RenameTargets live_, past_;
-  std::map<std::string, std::string, std::less<>> private_directories_;  // by a directory in them
-  std::set<std::pair<Hash128, std::string_view>> private_copies_;  // points into the map above
+  const Protection& protection_of(std::string_view directory);
+  void add_live_copies(const Hash128& content);
+  bool has_gained_protection(const PastVersion& deleted);
+
+  const FolderScope& folder_;
+  bool has_more_ = true, is_read_ = false;
+  RenameTargets live_;
+  std::multimap<Key, Target> targets_;
+  std::set<Hash128> looked_up_;  // the contents whose current files are in `targets_`
+  std::map<std::string, Protection, std::less<>> protections_;  // by directory
 };
 
 }  // namespace syncline::core

@@ -64,7 +64,7 @@ Run::Run(FolderHistory& history, const Peers& peers, Requests& requests, Survey:
       pacer(history.folder, peers, requests),
       history_(history),
       restorer_(history, order, began, view_, pacer),
-      protector_(history.folder, peers, survey, std::move(ask), order, restorer_),
+      protector_(history.folder, peers, survey, ask, order, restorer_),
       await_until_ms_(history.folder.now_ms() + kRequestTimeoutMs) {
   view_.order = order;
   view_.began = began;
@@ -74,7 +74,8 @@ Run::Run(FolderHistory& history, const Peers& peers, Requests& requests, Survey:
   if (order.what == Action::check) survey.live = Survey::Live::with_tombstones;
   for (const auto& [node, peer] : peers) awaited_.merge(peer.vector);
   if (selection_.has_patterns() && order.what != Action::check)
-    renamed_.emplace(history, order.at_ms);
+    renamed_.emplace(history.folder, peers, std::move(ask), order.at_ms,
+                     order.writes() ? kWriteTimeoutMs : kReadTimeoutMs, resumed);
   if (order.what == Action::protect) {
     const Record file{.folder = order.folder, .path = order.path, .content = {.kind = Kind::file}};
     ended_.emplace(order.path, FoundVersion{{file, order.at_ms, order.at_ms, {}, Kind::file}});
@@ -87,6 +88,7 @@ Run::Run(FolderHistory& history, const Peers& peers, Requests& requests, Survey:
 void Run::on_link_up(const Peer& peer) {
   survey.on_link_up(peer.node);
   protector_.on_link_up(peer.node);
+  if (renamed_) renamed_->survey.on_link_up(peer.node);
   if (++link_ups_[peer.node] > kMaxAwaitedLinkUps) return;
   awaited_.merge(peer.vector);
   await_until_ms_ = history_.folder.now_ms() + kWriteTimeoutMs;
@@ -105,7 +107,7 @@ bool Run::may_go_on() {
 void Run::tick() {
   has_more_ = false;
   if (view_.over || (!surveyed_ && !pacer.begin_batch()) || !may_go_on()) return;
-  if (renamed_ && !renamed_->read_page()) return void(has_more_ = true);
+  if (renamed_ && !renamed_->read_some()) return void(has_more_ = renamed_->has_local_work());
   take_slice();
   history_.folder.ledger.log.sign_deferred();
 }

@@ -553,6 +553,35 @@ TEST_F(RestoredProtectionTest, APatternRestoresAFileThatWasRenamedAndThenDestroy
   expect_everywhere("d/old.pdf", "old");
 }
 
+TEST_F(RestoredProtectionTest, NeitherARenamedRuleNorAPrivateCopyMakesAPatternSkipAFile) {
+  is_private_ = false;
+  make_directory(0, "backup", 0700);
+  upload(0, "backup/copy", "old");
+  mark();
+  disk(0).app_rename("d", "locked");
+  for (const char* path : {"locked", "locked/.htaccess", "locked/old.pdf"}) farm_.observe(0, path);
+  farm_.observe(0, "d");
+  settle(5);
+  upload(0, "locked/old.pdf", "encrypted");
+  EXPECT_EQ(run(1, undelete("", "*.pdf")).renamed, 0u);
+  expect_everywhere("d/old.pdf", "old");
+}
+
+TEST_F(RestoredProtectionTest, ANodeThatHasMissedAMoveIntoAPrivateDirectorySkipsTheFileToo) {
+  upload(0, "moved.pdf", "moved");
+  mark();
+  cut_off(2);
+  for (const auto& [from, to] : {std::pair{"moved.pdf", "draft"}, {"draft", "d/moved.pdf"}}) {
+    disk(0).app_rename(from, to);
+    for (const char* path : {to, from}) farm_.observe(0, path);
+    mark();
+  }
+  upload(0, "d/moved.pdf", "edited");
+  connect(2);
+  EXPECT_EQ(run(2, undelete("", "*.pdf")).renamed, 1u);
+  expect_everywhere("moved.pdf", kNothing);
+}
+
 TEST_F(RestoredProtectionTest, APatternThatMatchesOnlyRenamedFilesSaysSo) {
   upload(0, "moved.pdf", "moved");
   mark();
