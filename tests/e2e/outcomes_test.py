@@ -88,7 +88,7 @@ class Restores(Outcomes):
             [loser, loser], [(node.folder / "a").read_text() for node in self.farm.nodes]
         )
         self.two.command("folder", "pause")
-        self.assert_refused(self.two.cli("conflicts", "restore", "b"), 1, "not in service")
+        self.assert_refused(self.two.cli("conflicts", "restore", "b"), 1, "is paused here")
         self.assert_refused(
             self.one.cli("conflicts", "restore", "b"),
             1,
