@@ -13,11 +13,7 @@ class Restorer {
   // Paths that change after `began` are left alone.
   Restorer(FolderHistory& history, const HistoryOrder& order, Hlc began, HistoryView& view,
            Pacer& pacer)
-      : folder_(history.folder),
-        order_(order),
-        began_(began),
-        view_(view),
-        pacer_(pacer) {}
+      : folder_(history.folder), order_(order), began_(began), view_(view), pacer_(pacer) {}
 
   // Restores one path to `version`. Pass the paths in preorder, and call finish() after the last.
   // The new versions have no cryptographic signature yet, so call OwnLog::sign_deferred() before

@@ -6,6 +6,9 @@ namespace {
 
 using What = HistoryOrder::What;
 
+// Large enough for an alarm's percentage to count.
+std::string bytes_of(const std::string& path) { return path + std::string(100, '.'); }
+
 // Two linked nodes have the directories `cache` and `photos`. Node 0 runs the application.
 class CacheTest : public ::testing::Test {
  protected:
@@ -37,8 +40,9 @@ class CacheTest : public ::testing::Test {
     std::vector<std::string> paths;
     for (int n = 0; n < 10; ++n) {
       paths.push_back(directory + '/' + std::to_string(n));
-      farm_.upload(0, paths.back(), paths.back());
+      farm_.upload(0, paths.back(), bytes_of(paths.back()));
     }
+    farm_.now_ms += 50;  // the peer moves only a file whose timestamps vouch for it
     settle();
     return paths;
   }
@@ -80,7 +84,7 @@ class CacheTest : public ::testing::Test {
 TEST_F(CacheTest, AFlushIsReplicatedAndLeavesNothingBehind) {
   const std::uint64_t versions = history().versions;
   const auto paths = fill("cache");
-  EXPECT_EQ(farm_.shown(1, "cache/0"), "cache/0");
+  EXPECT_EQ(farm_.shown(1, "cache/0"), bytes_of("cache/0"));
   remove(paths);
   EXPECT_EQ(farm_.shown(1, "cache/0"), "(nothing)");
   EXPECT_EQ(history().versions, versions);
@@ -92,7 +96,7 @@ TEST_F(CacheTest, FilesBesideACacheKeepTheirHistoryAndTheirAlarm) {
   remove(fill("photos"));
   EXPECT_EQ(history().alarms.size(), 1u);
   undelete("photos/0");
-  EXPECT_EQ(farm_.shown(0, "photos/0"), "photos/0");
+  EXPECT_EQ(farm_.shown(0, "photos/0"), bytes_of("photos/0"));
 }
 
 TEST_F(CacheTest, ALargeCacheDoesNotHideTheDeletionOfAllUploads) {
@@ -113,7 +117,7 @@ TEST_F(CacheTest, AFlushIsNotHeldWithAMassChange) {
   const auto cached = fill("cache");
   remove(fill("photos"));
   remove(cached);
-  EXPECT_EQ(farm_.shown(1, "photos/9"), "photos/9");
+  EXPECT_EQ(farm_.shown(1, "photos/9"), bytes_of("photos/9"));
   EXPECT_EQ(farm_.shown(1, "cache/9"), "(nothing)");
 }
 
@@ -131,7 +135,7 @@ TEST_F(CacheTest, FilesThatWereMovedBeforeTheRuleCanBeRestored) {
   fill("photos");
   for (const std::string name : {"/0", "/1"}) {
     disk().app_rename("photos" + name, "cache" + name);
-    for (const std::string& path : {"cache" + name, "photos" + name}) farm_.observe(0, path);
+    notice_move("photos" + name, "cache" + name);
   }
   settle();
   remove({"cache/0"});
@@ -139,7 +143,7 @@ TEST_F(CacheTest, FilesThatWereMovedBeforeTheRuleCanBeRestored) {
   remove({"cache/1"});
   for (const char* path : {"photos/0", "photos/1"}) {
     undelete(path);
-    EXPECT_EQ(farm_.shown(0, path), path);
+    EXPECT_EQ(farm_.shown(0, path), bytes_of(path));
   }
 }
 
@@ -170,13 +174,13 @@ TEST_F(CacheTest, FilesThatAreMovedIntoACacheCountAsDeleted) {
   for (const std::string& path : fill("photos")) {
     moved.push_back("cache/" + path.substr(path.find('/') + 1));
     disk().app_rename(path, moved.back());
-    for (const std::string& name : {moved.back(), path}) farm_.observe(0, name);
+    notice_move(path, moved.back());
   }
   settle();
   remove(moved);
   EXPECT_EQ(history().alarms.size(), 1u);
   undelete("photos/0");
-  EXPECT_EQ(farm_.shown(0, "photos/0"), "photos/0");
+  EXPECT_EQ(farm_.shown(0, "photos/0"), bytes_of("photos/0"));
 }
 
 TEST_F(CacheTest, ADirectoryThatIsMovedIntoACacheCanBeRestored) {
@@ -189,7 +193,7 @@ TEST_F(CacheTest, ADirectoryThatIsMovedIntoACacheCanBeRestored) {
   settle();
   remove(moved);
   undelete("photos/0");
-  EXPECT_EQ(farm_.shown(0, "photos/0"), "photos/0");
+  EXPECT_EQ(farm_.shown(0, "photos/0"), bytes_of("photos/0"));
 }
 
 TEST_F(CacheTest, AnAccessRuleInACacheCanBeRestored) {
@@ -209,7 +213,7 @@ TEST_F(CacheTest, ARewindLeavesACacheAlone) {
   const HistoryView done = run({.what = What::rewind, .at_ms = before_ms, .remove_new = true});
   EXPECT_EQ(done.cached, 11u);
   EXPECT_EQ(done.cached_scripts, std::vector<std::string>{"cache/shell.php"});
-  EXPECT_EQ(farm_.shown(0, "cache/0"), "cache/0");
+  EXPECT_EQ(farm_.shown(0, "cache/0"), bytes_of("cache/0"));
   EXPECT_EQ(farm_.shown(0, "photos/0"), "(nothing)");
 }
 

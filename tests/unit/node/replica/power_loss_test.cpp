@@ -187,6 +187,7 @@ TEST_F(PowerLossTest, ANewFileDoesNotOvertakeTheChmodOfItsDirectory) {
   farm_.machines[1].never_syncs = false;
   farm_.run();
   EXPECT_EQ(disk(1).app_stat("d")->mode, 0700u);
+  farm_.advance(core::kMinRetryMs);  // the file is tried again once its directory is closed
   EXPECT_EQ(farm_.shown(1, "d/secret"), "secret");
 }
 
