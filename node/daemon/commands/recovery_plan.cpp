@@ -234,8 +234,8 @@ Result<PinnedRecovery> RecoveryPlanner::pin(const RewindRequest& request) const 
   if (request.action == RewindRequest::Action::reject) return pin_alarm(request, *common);
   PinnedRecovery pinned;
   std::optional<Error> first_error;
-  for (const auto& [path] :
-       request.paths.empty() ? std::vector{NamedPath{request.path}} : request.paths) {
+  const std::vector single{NamedPath{request.path}};
+  for (const auto& [path] : request.paths.empty() ? single : request.paths) {
     const Status added = add_argument(request, path, *common, pinned);
     if (added) continue;
     if (!first_error) first_error = added.error();
