@@ -88,7 +88,8 @@ class Contents(PackageTest):
                 self.assertIn(package(processor, pattern).name, summed)
 
     def test_the_check_of_the_programs_can_fail(self):
-        said = hardening.main(["--shipped", "/usr/lib/x86_64-linux-gnu/libstdc++.so.6"])
+        # Debian 12's own library, because libstdc++.so.6 may lead to that of the newer compiler.
+        said = hardening.main(["--shipped", "/usr/lib/x86_64-linux-gnu/libstdc++.so.6.0.30"])
         self.assertIn("needs libgcc_s.so.1", said)
         self.assertIn("needs GLIBC_2.36 (arc4random)", said)
         shutil.copy("/bin/true", self.directory / "synclined")
