@@ -178,13 +178,18 @@ class WebServer:
         return done.returncode, done.stdout + done.stderr
 
     def listening(self, port):
-        """A condition: somebody takes connections there."""
+        """A condition: somebody takes connections there, and on HAProxy's admin socket, which it
+        opens after its ports.
+        """
+        places = [(socket.AF_INET, ("127.0.0.1", port))]
+        if self.kind == "haproxy" and "log /dev/log local0" in "".join(self.files.values()):
+            places.append((socket.AF_UNIX, str(self.directory / "s")))
 
-        def connects():
-            with socket.socket() as probe:
-                return probe.connect_ex(("127.0.0.1", port)) == 0
+        def connects(family, address):
+            with socket.socket(family) as probe:
+                return probe.connect_ex(address) == 0
 
-        return connects
+        return lambda: all(connects(*place) for place in places)
 
     def reload(self, parts):
         """Other parts, as an administrator puts them in: no request is lost."""
