@@ -1,12 +1,13 @@
 #include "protocol/former_directory.h"
 
 #include "protocol/codec.h"
+#include "protocol/extension_field.h"
 #include "protocol/limits.h"
 
 namespace syncline {
 namespace {
 
-constexpr std::uint64_t kFormerDirectoryTag = 3;  // in Record::extensions
+constexpr std::uint64_t kFormerDirectoryTag = 3, kRevivedTag = 7;  // in Record::extensions
 
 struct SplitExtensions {
   BytesView field{};  // empty if there is none
@@ -45,6 +46,15 @@ void remember_directory(Record& record, Content directory) {
   extensions.varint(kFormerDirectoryTag), extensions.bytes(field.data());
   extensions.raw(split_at_former_directory(record.extensions).later);
   record.extensions = extensions.take();
+}
+
+bool is_revived(const Record& record) {
+  return record.content.kind == Kind::directory &&
+         (record.cause == Cause::revival || number_field(record, kRevivedTag));
+}
+
+void set_revived(Record& record, bool revived) {
+  set_number_field(record, kRevivedTag, revived ? std::optional(1u) : std::nullopt);
 }
 
 }  // namespace syncline

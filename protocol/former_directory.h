@@ -16,4 +16,10 @@ std::optional<Content> last_directory(const Record& record);
 // If the metadata of both exceed limits::metadata_bytes, only the owner's mode bits are remembered.
 void remember_directory(Record& record, Content directory);
 
+// True for a revival, and for a later change of its attributes. No application has made such a
+// directory anew. See PROTOCOL.md, "Revived directory".
+bool is_revived(const Record& record);
+// Call it for a directory that is no revival itself, before the record is signed.
+void set_revived(Record& record, bool revived);
+
 }  // namespace syncline

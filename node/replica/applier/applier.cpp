@@ -270,10 +270,13 @@ bool Applier::try_move(Task& task) {
 }
 
 // True if the index has recorded another state of the disk since the task began, such as an
-// application's write. The task's version may have lost against that write.
+// application's write. The task's version may have lost against that write. Also true if the task
+// would leave a directory more open than the live version has it.
 bool Applier::is_outdated(const Task& task) const {
   const PathEntry& entry = folder_.peek(task.target.path);
-  return !entry.behind() || dot_on_disk(entry) != task.began_on;
+  return !entry.behind() || dot_on_disk(entry) != task.began_on ||
+         RULE(wider_mode_is_not_applied,
+              closes_directory(task.target.content, entry.live->content));
 }
 
 void Applier::on_turn(const std::string& path) {

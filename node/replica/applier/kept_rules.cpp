@@ -1,6 +1,7 @@
 #include "node/replica/applier/kept_rules.h"
 
 #include "node/replica/base/access_rules.h"
+#include "protocol/former_directory.h"
 #include "protocol/rule.h"
 
 namespace syncline::core {
@@ -76,8 +77,7 @@ static std::uint64_t delay_of_kept_rule(const FolderScope& folder, const Peers& 
   if (folder.has_live_child(directory))
     return peers.has_all_announced() ? kRevivalSettlesMs : 2 * kRevivalSettlesMs;
   const PathEntry& entry = folder.peek(directory);
-  return entry.live && entry.live->cause == Cause::revival ? 2 * kRevivalSettlesMs
-                                                           : kDirectoryStaysMs;
+  return entry.live && is_revived(*entry.live) ? 2 * kRevivalSettlesMs : kDirectoryStaysMs;
 }
 
 void KeptRules::tick() {

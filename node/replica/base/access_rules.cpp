@@ -1,5 +1,6 @@
 #include "node/replica/base/access_rules.h"
 
+#include "protocol/former_directory.h"
 #include "protocol/rule.h"
 #include "storage/index/codec.h"
 
@@ -41,7 +42,7 @@ bool is_deleted_with_directory(const Index& index, FolderId folder, const PathEn
   const PathEntry* directory = index.peek(folder, path);
   if (!directory || live_kind(*directory) != Kind::directory) return !path.empty();
   const bool is_newer =
-      directory->live->cause != Cause::revival && origin_of(*directory->live).hlc > *went_with;
+      !is_revived(*directory->live) && origin_of(*directory->live).hlc > *went_with;
   return !RULE(new_directory_voids_the_mark, is_newer || went_with == kDirectoryMadeAnew);
 }
 

@@ -169,9 +169,21 @@ std::string Restorer::find_obstacle(const FoundVersion& version, const PathEntry
   return {};
 }
 
+// A chmod that has lost against the deletion of its directory is in no history. Only a revision of
+// the tombstone remembers it, and its server may still have ignored files in the directory.
+static Content content_when_deleted(const Record& version, const PathEntry& entry) {
+  const auto last =
+      has_tombstone(entry) && entry.live->revision ? last_directory(*entry.live) : std::nullopt;
+  return RULE(restore_keeps_losing_chmod, last && closes_directory(version.content, *last))
+             ? *last
+             : version.content;
+}
+
 void Restorer::write(const Record& version) {
   const PathEntry entry = folder_.get(version.path);
-  Draft draft(folder_.id, version.path, version.content);
+  Draft draft(folder_.id, version.path,
+              order_.what == HistoryOrder::What::undelete ? content_when_deleted(version, entry)
+                                                          : version.content);
   draft.record.extensions = version.extensions;
   // A rule that goes with its directory stays on each disk for as long as that directory does.
   const std::string directory = parent_of(version.path);

@@ -94,6 +94,12 @@ static void note_rules_above(const Index& index, Draft& draft) {
   set_written_under(record, rules);
 }
 
+// A revival has the origin of the version that had replaced the directory, and so has its chmod.
+static bool revises_revival(const Record& directory, const PathEntry& entry) {
+  return directory.revision && entry.live && origin_of(*entry.live) == origin_of(directory) &&
+         (live_kind(entry) != Kind::directory || is_revived(*entry.live));
+}
+
 void Ledger::write(Draft draft, PathEntry entry) {
   Record& record = draft.record;
   record.hlc = time_of(draft);
@@ -112,6 +118,8 @@ void Ledger::write(Draft draft, PathEntry entry) {
     if (!draft.former_directory) draft.former_directory = last_directory(*entry.live);
     if (draft.former_directory) remember_directory(record, *std::move(draft.former_directory));
   }
+  if (record.content.kind == Kind::directory && record.cause != Cause::revival)
+    set_revived(record, RULE(chmod_keeps_directory_revived, revises_revival(record, entry)));
   note_rules_above(index_, draft);
   set_found_ms(record, draft.is_found ? std::optional(env_.now.wall_ms) : std::nullopt);
   const bool defers_signature = draft.on_disk || draft.defers_signature;

@@ -82,8 +82,12 @@ void Debouncer::on(const std::vector<WatchEvent>& events) {
   forget_published_moves();
   for (const WatchEvent& event : events) {
     if (event.kind != EventKind::vanished &&
-        (!scans_.empty() || table_.is_being_scanned(event.path)))
-      read_protection_of(event.path);
+        (!scans_.empty() || table_.is_being_scanned(event.path))) {
+      // Once the directory has a read of its own, a later upload would not look for its rules.
+      const bool is_chmod = RULE(chmod_of_moved_directory_reads_rules,
+                                 event.kind == EventKind::attributes && event.directory);
+      read_protection_in(is_chmod ? event.path : parent_of(event.path));
+    }
     on(event);
     const bool removes_old_parent =
         event.kind == EventKind::vanished && !event.subtree && moves_.has_moved_from(event.path);
@@ -107,9 +111,9 @@ void Debouncer::on(const WatchEvent& event) {
 
 // A file may be written into a directory that has just moved here. The scan can reach that
 // directory much later, so its attributes and its access rules are read now, before the file.
-void Debouncer::read_protection_of(const std::string& path) {
+void Debouncer::read_protection_in(const std::string& directory) {
   const auto is_known = std::bind_front(&Debouncer::is_known_on_disk, this);
-  for (auto above = parent_of(path); !above.empty() && !is_known(above); above = parent_of(above)) {
+  for (auto above = directory; !above.empty() && !is_known(above); above = parent_of(above)) {
     const auto covers = [&](const Scan& scan) {
       return !scan.directory.empty() && is_at_or_below(above, scan.directory);
     };

@@ -40,7 +40,7 @@ class Debouncer {
   };
 
   void on(const WatchEvent& event);
-  void read_protection_of(const std::string& path);
+  void read_protection_in(const std::string& directory);
   bool backs_off(const WatchEvent& event);
   void on_modified(const WatchEvent& event);
   bool leaves_deletion_to_scan(const WatchEvent& event);

@@ -231,6 +231,14 @@ void Publisher::publish_parents(const std::string& child) {
   }
 }
 
+// A directory that an apply has made for its files is no version on the disk yet. It stands for the
+// live one.
+static Hlc origin_of_removed(const PathEntry& directory) {
+  if (RULE(made_directory_stands_for_live_one, !shows_version(directory) && directory.live))
+    return origin_of(*directory.live).hlc;
+  return origin_of(directory.disk.value_or(OnDisk{})).hlc;
+}
+
 void Publisher::remove(const std::string& path, const PathEntry& entry, const RemovalTime& time,
                        std::optional<Hlc> interrupted) {
   if (folder_.policy.ignores(path, entry)) return;
@@ -275,8 +283,7 @@ void Publisher::remove(const std::string& path, const PathEntry& entry, const Re
     draft.date_after(entry.disk->hlc, Lead::watched_change);
   }
   if (RULE(rule_goes_with_its_directory, is_rule && time.with_directory)) {
-    const OnDisk directory = folder_.peek(parent_path(path)).disk.value_or(OnDisk{});
-    set_went_with_directory(draft.record, origin_of(directory).hlc);
+    set_went_with_directory(draft.record, origin_of_removed(folder_.peek(parent_path(path))));
   } else if (RULE(rule_goes_with_a_replaced_directory, is_rule && time.in_new_directory)) {
     set_went_with_directory(draft.record, kDirectoryMadeAnew);
   }

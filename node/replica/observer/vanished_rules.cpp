@@ -22,8 +22,11 @@ void VanishedRules::note_departure(const WatchEvent& event) {
   const std::string& path = event.kind == WatchEvent::Kind::moved ? event.from : event.path;
   if (event.directory) {
     if (event.subtree || waits_.contains(path)) wait_in(path).has_gone = true;
-  } else if (is_access_rule(path) && is_leaf_on_disk(folder_.peek(path))) {
-    wait_in(parent_of(path));
+  } else if (is_access_rule(path)) {
+    // The job that has put the rule there may not have reported back yet.
+    const PathEntry& rule = folder_.peek(path);
+    if (is_leaf_on_disk(rule) || RULE(arriving_rule_can_vanish, exists(rule)))
+      wait_in(parent_of(path));
   }
 }
 

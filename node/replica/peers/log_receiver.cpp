@@ -182,7 +182,8 @@ void LogReceiver::take_ahead(Peer& peer, Entries& entries) {
   const auto is_taken = [&](const Entries::Item& item) {
     const auto* record = std::get_if<Record>(&item.entry);
     if (!record || record->folder == kClusterFolder) return false;
-    return is_rule_to_take_ahead(*record, is_fully_synced, entries.actor != peer.actor) ||
+    return (is_rule_to_take_ahead(*record, is_fully_synced, entries.actor != peer.actor) &&
+            !is_expected_revival(env_.index, *record)) ||
            (takes_uploads && record->content.kind != Kind::deleted &&
             !env_.index.peek(record->folder, record->path));
   };

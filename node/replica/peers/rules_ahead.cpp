@@ -3,13 +3,13 @@
 #include <set>
 
 #include "node/replica/base/access_rules.h"
+#include "protocol/former_directory.h"
 #include "protocol/rule.h"
 
 namespace syncline::core {
 
 static bool is_private_directory(const Record& version) {
-  return version.content.kind == Kind::directory && (version.content.mode & 0001) == 0 &&
-         version.cause == Cause::edit;
+  return version.content.kind == Kind::directory && (version.content.mode & 0001) == 0;
 }
 
 std::vector<Record> rules_covering(const Index& index, std::span<const Entries::Item> items) {
@@ -46,6 +46,13 @@ bool is_rule_to_take_ahead(const Record& version, bool is_fully_synced, bool is_
     return true;
   if (version.content.kind == Kind::deleted) return went_with_directory(version).has_value();
   return is_access_rule(version.path) || (!is_fully_synced && version.path == kIgnoreFile);
+}
+
+bool is_expected_revival(const Index& index, const Record& version) {
+  if (version.cause != Cause::revival) return false;
+  const PathEntry* entry = index.peek(version.folder, version.path);
+  const auto known = entry ? entry->live.and_then(last_directory) : std::nullopt;
+  return !RULE(narrowed_revival_is_taken_ahead, known != version.content);
 }
 
 }  // namespace syncline::core

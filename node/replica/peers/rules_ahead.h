@@ -18,4 +18,8 @@ std::vector<Record> rules_covering(const Index& index, std::span<const Entries::
 // `is_relayed`: the sender is not the version's writer, who sends a directory before its files.
 bool is_rule_to_take_ahead(const Record& version, bool is_fully_synced, bool is_relayed);
 
+// True for a revival with the attributes that this index would give the directory itself. Merged
+// ahead of its files, it would only be undone as needless.
+bool is_expected_revival(const Index& index, const Record& version);
+
 }  // namespace syncline::core
