@@ -47,8 +47,9 @@ std::string find_access_rule_in(std::string_view directory, Predicate&& holds,
 // The tombstone of a rule is *marked* if the rule was deleted along with its directory, so that
 // nobody has meant to lift the protection. See PROTOCOL.md, "Rule that went with its directory".
 
-// The mark of a rule whose directory had been made anew when the deletion was published.
-inline constexpr Hlc kDirectoryMadeAnew{1};
+// The mark of a rule whose directory had been made anew when the deletion was published. No version
+// has this timestamp: the earliest, such as a new member's directories, have 1.
+inline constexpr Hlc kDirectoryMadeAnew{0};
 
 // Returns the origin's timestamp of the directory that the rule went with, or nullopt if the record
 // is no marked tombstone.

@@ -114,7 +114,11 @@ void Ledger::narrow_revived_mode(const Record& unseen) {
   const bool is_deleted =
       RULE(tombstone_remembers_losing_chmod,
            has_tombstone(entry) && !policy.send_only() && !policy.receive_only());
-  if ((live.cause != Cause::revival && !is_deleted) || live.context.covers(unseen.dot)) return;
+  const bool has_come_back =
+      live.cause == Cause::revival ||
+      RULE(restored_directory_takes_unseen_chmod,
+           live.cause == Cause::restore && live.content.kind == Kind::directory);
+  if ((!has_come_back && !is_deleted) || live.context.covers(unseen.dot)) return;
   const auto wide = last_directory(live);
   auto narrow = last_directory(unseen);
   if (!wide || !narrow || (wide->mode & ~narrow->mode & kGroupAndOthers) == 0 ||
@@ -132,7 +136,7 @@ void Ledger::narrow_revived_mode(const Record& unseen) {
   } else {
     // Keep the revival itself out of the context, for the reason given in undo_needless_revival().
     closed.record.context = live.context;
-    closed.record.cause = Cause::revival;
+    closed.record.cause = live.cause;
   }
   write(std::move(closed), entry);
 }

@@ -55,8 +55,10 @@ std::optional<std::uint64_t> VanishedRules::postponement(const Observation& seen
   if (!is_leaf_on_disk(entry) || folder_.policy.ignores(seen.path, entry) ||
       disk_kind(folder_.peek(directory)) != Kind::directory)
     return std::nullopt;
-  // What the first scan finds has happened a while ago.
-  if (!seen.is_directory_gone && (!folder_.scanned || folder_.recovering)) return std::nullopt;
+  // What the first scan finds has happened a while ago, unless the watcher has reported it too.
+  if (!seen.is_directory_gone && (!folder_.scanned || folder_.recovering) &&
+      !RULE(rule_waits_during_first_scan, waits_.contains(directory)))
+    return std::nullopt;
   PathTable& table = folder_.table;
   const std::uint64_t now_ms = folder_.now_ms();
   const Wait& wait = wait_in(directory);
