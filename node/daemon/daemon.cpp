@@ -5,23 +5,23 @@
 #include "node/daemon/cluster/addresses.h"
 #include "node/daemon/cluster/discovery.h"
 #include "node/daemon/cluster/previews.h"
-#include "node/daemon/commands/arrivals.h"
-#include "node/daemon/commands/backlog_pages.h"
-#include "node/daemon/commands/cache_commands.h"
-#include "node/daemon/commands/cluster_settings.h"
-#include "node/daemon/commands/conflict_commands.h"
-#include "node/daemon/commands/erasures.h"
-#include "node/daemon/commands/explainer.h"
-#include "node/daemon/commands/folder_generations.h"
-#include "node/daemon/commands/folder_removals.h"
-#include "node/daemon/commands/history_commands.h"
-#include "node/daemon/commands/ignore_commands.h"
-#include "node/daemon/commands/losses.h"
-#include "node/daemon/commands/past_surveys.h"
-#include "node/daemon/commands/recoveries.h"
-#include "node/daemon/commands/refiller.h"
-#include "node/daemon/commands/revert.h"
-#include "node/daemon/commands/verifier.h"
+#include "node/daemon/commands/conflicts/conflict_commands.h"
+#include "node/daemon/commands/explain/backlog_pages.h"
+#include "node/daemon/commands/explain/explainer.h"
+#include "node/daemon/commands/folder/folder_generations.h"
+#include "node/daemon/commands/folder/folder_removals.h"
+#include "node/daemon/commands/folder/losses.h"
+#include "node/daemon/commands/folder/refiller.h"
+#include "node/daemon/commands/folder/revert.h"
+#include "node/daemon/commands/folder/verifier.h"
+#include "node/daemon/commands/history/history_commands.h"
+#include "node/daemon/commands/history/past_surveys.h"
+#include "node/daemon/commands/purge/purge_command.h"
+#include "node/daemon/commands/recovery/recoveries.h"
+#include "node/daemon/commands/runs/arrivals.h"
+#include "node/daemon/commands/settings/cache_commands.h"
+#include "node/daemon/commands/settings/cluster_settings.h"
+#include "node/daemon/commands/settings/ignore_commands.h"
 #include "node/daemon/first_start.h"
 #include "node/daemon/folders/more_folders.h"
 #include "node/daemon/monitoring/alarms.h"
@@ -117,7 +117,7 @@ class Daemon final : private ControlHandler {
   Arrivals arrivals_{driver_, members_,   folders_,
                      links_,  explainer_, [this] { return status(false); }};
   ConflictCommands conflicts_{loop_, scheduler_, driver_, members_, folders_, links_, arrivals_};
-  Erasures erasures_{loop_, scheduler_, driver_, members_, folders_, links_};
+  PurgeCommand purges_{loop_, scheduler_, driver_, members_, folders_, links_};
   HistoryCommands history_{loop_, driver_, members_, folders_};
   Recoveries recoveries_{{driver_, members_, folders_, links_, arrivals_}};
   PastSurveys surveys_{loop_, driver_, folders_};
@@ -244,7 +244,7 @@ void Daemon::turn() {
   arrivals_.poll();
   recoveries_.poll();
   history_.poll();
-  erasures_.poll();
+  purges_.poll();
   alarms_.poll();
   availability_.poll();
   handover_.poll();
@@ -409,7 +409,7 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
       [&](const DeletedRequest& r) { history_.list(r, answer); },
       [&](const RewindRequest& r) { recoveries_.rewind(r, answer); },
       [&](const LocateRequest& r) { answer(CommandPaths(driver_, folders_).describe(r)); },
-      [&](const PurgeRequest& r) { erasures_.purge(r, answer); },
+      [&](const PurgeRequest& r) { purges_.purge(r, answer); },
       [&](const ApproveRequest& r) { recoveries_.approve(r, answer); },
       [&](const WaitRequest& r) { clients_.wait(r, answer); },
       [&](const ExplainRequest& r) { explainer_.handle(r, answer); },

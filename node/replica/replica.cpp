@@ -224,7 +224,7 @@ Result<Hlc> Replica::purge_history(FolderId folder, const std::string& path, Now
 
 Hlc Replica::timestamp(Now now) { return at(now).ledger.clock.tick(); }
 
-Remainder Replica::purge_remainder(const ErasureQuery& purge) const {
+Remainder Replica::purge_remainder(const PurgeQuery& purge) const {
   const core::FolderHistory* history = core_->histories.find(purge.folder);
   return history ? history->purges.remainder(purge.path, purge.ordered)
                  : Remainder{Remainder::What::stopped};

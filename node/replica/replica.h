@@ -12,7 +12,7 @@
 #include "node/replica/api/options.h"
 #include "node/replica/api/views.h"
 #include "protocol/cache_rules.h"
-#include "protocol/control/erasure.h"
+#include "protocol/control/purge_messages.h"
 #include "protocol/error.h"
 
 namespace syncline {
@@ -160,7 +160,7 @@ class Replica {
   Hlc timestamp(Now now);
   // Returns what this node may still have of the contents that the purge of that time covers.
   // Recovery copies and retired files are unknown to the replica, so the caller must look for them.
-  Remainder purge_remainder(const ErasureQuery& purge) const;
+  Remainder purge_remainder(const PurgeQuery& purge) const;
   // Approves a mass change, in which the server `writer` has deleted or rewritten many files. This
   // ends the writer's alarm on all members, which then apply the changes that they have held back.
   // Fails with Error::busy while this node is restoring files, because the approval would release

@@ -8,8 +8,8 @@
 
 #include "node/daemon/run.h"
 #include "node/link/transport.h"
-#include "protocol/control/erasure.h"
 #include "protocol/control/explain.h"
+#include "protocol/control/purge_messages.h"
 #include "protocol/control/report.h"
 #include "protocol/statement.h"
 #include "tests/sim/next_release.h"
@@ -32,12 +32,12 @@ class NextReleaseTransport final : public Transport {
       write_extensions(w, next_release::fields_of({}));
       return real_->send(peer, lane, w.take());
     }
-    auto erasure = loses_patterns ? decode_erasure_message(bytes) : std::nullopt;
-    if (auto* query = erasure ? std::get_if<ErasureQuery>(&*erasure) : nullptr) {
+    auto purge = loses_patterns ? decode_purge_message(bytes) : std::nullopt;
+    if (auto* query = purge ? std::get_if<PurgeQuery>(&*purge) : nullptr) {
       query->pattern.clear();
-      return real_->send(peer, lane, encode_erasure_message(*query));
+      return real_->send(peer, lane, encode_purge_message(*query));
     }
-    if (is_proof(bytes) || is_explain_message(bytes) || is_erasure_message(bytes))
+    if (is_proof(bytes) || is_explain_message(bytes) || is_purge_message(bytes))
       return real_->send(peer, lane, parts);
     Message message = decode(bytes).value();
     auto* entries = std::get_if<Entries>(&message);

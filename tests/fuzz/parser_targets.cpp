@@ -6,7 +6,7 @@
 #include "protocol/address.h"
 #include "protocol/codec.h"
 #include "protocol/control/control.h"
-#include "protocol/control/erasure.h"
+#include "protocol/control/purge_messages.h"
 #include "protocol/control/report.h"
 #include "protocol/ignore.h"
 #include "protocol/token.h"
@@ -26,8 +26,8 @@ bool run_control(BytesView input) {
             "an explanation survives the wire");
     return true;
   }
-  if (const auto message = decode_erasure_message(input)) {
-    require(decode_erasure_message(encode_erasure_message(*message)) == message,
+  if (const auto message = decode_purge_message(input)) {
+    require(decode_purge_message(encode_purge_message(*message)) == message,
             "a message about a purge survives the wire");
     return true;
   }
@@ -49,10 +49,10 @@ Seeds control_seeds() {
               {"stopped", "why", "1.0", {1, 2}, 3, {4, 5, 6}, 7, {{"f", "p", "x", {8}}}, {{9, 1}}}),
           encode_explain_message(ExplainQuery{1, 1, "d/f"}),
           encode_explain_message(ExplainAnswer{1, {PathReason::transfer, "5 % done", {2}}}),
-          encode_erasure_message(ErasureQuery{1, "d/f", {2}}),
-          encode_erasure_message(ErasureQuery{1, "d/f", {2}, "/d/f*"}),
-          encode_erasure_message(ErasureAnswer{{2}, {Remainder::What::unapplied, "d/f"}}),
-          encode_erasure_message(ErasureAnswer{{2}, {Remainder::What::unfinished, "", 1000}}),
+          encode_purge_message(PurgeQuery{1, "d/f", {2}}),
+          encode_purge_message(PurgeQuery{1, "d/f", {2}, "/d/f*"}),
+          encode_purge_message(PurgeAnswer{{2}, {Remainder::What::unapplied, "d/f"}}),
+          encode_purge_message(PurgeAnswer{{2}, {Remainder::What::unfinished, "", 1000}}),
           encode_reply(ControlReply(status)),
           encode_reply(ControlReply(conflicts))};
 }

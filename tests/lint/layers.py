@@ -80,6 +80,7 @@ REPLICA_PARTS = [
     "queries",
     "dispatcher.h",
     "replica.h",
+    "runs",
 ]
 # The same for node/daemon.
 DAEMON_PARTS = ["drivers", "cluster", "folders", "monitoring", "commands", "traffic"]

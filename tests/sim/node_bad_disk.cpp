@@ -82,7 +82,7 @@ bool Node::touches_rot(const std::string& path) {
   });
 }
 
-// Mirrors node/daemon/commands/verifier.cpp.
+// Mirrors node/daemon/commands/folder/verifier.cpp.
 void Node::verify() {
   if (!process_ || !process_->scanned || process_->paused) return;
   world_.trace(name_ + " verifies its folder");

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "node/replica/purge_run.h"
+#include "node/replica/runs/purge_run.h"
 
 namespace syncline::sim {
 namespace {
@@ -55,7 +55,7 @@ class PurgeDrill {
       }
       return ids;
     };
-    const auto ask = [this](const NodeId& member, const ErasureQuery& query) {
+    const auto ask = [this](const NodeId& member, const PurgeQuery& query) {
       Node& node =
           **std::ranges::find(members_, member, [](Node* n) { return node_id(n->number()); });
       if (node.running())

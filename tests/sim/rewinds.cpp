@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
-#include "node/replica/history/arrival_goal.h"
-#include "node/replica/wait_group.h"
+#include "node/replica/runs/arrival_goal.h"
+#include "node/replica/runs/wait_group.h"
 #include "storage/folder/version_files.h"
 #include "storage/index/history_table.h"
 #include "tests/sim/schedule_parts.h"

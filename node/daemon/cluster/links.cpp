@@ -101,9 +101,8 @@ bool Links::send_explain_message(const NodeId& peer, const ExplainMessage& messa
          transport_->send(peer, Lane::control, encode_explain_message(message));
 }
 
-bool Links::send_erasure_message(const NodeId& peer, const ErasureMessage& message) {
-  return up_.contains(peer) &&
-         transport_->send(peer, Lane::control, encode_erasure_message(message));
+bool Links::send_purge_message(const NodeId& peer, const PurgeMessage& message) {
+  return up_.contains(peer) && transport_->send(peer, Lane::control, encode_purge_message(message));
 }
 
 WallTime Links::changed_on(const NodeId& peer) const {
@@ -291,8 +290,8 @@ void Links::received(const NodeId& peer, Lane lane, SharedBytes message) {
     if (const auto decoded = decode_explain_message(message)) on_explain_message(peer, *decoded);
     return;
   }
-  if (is_erasure_message(message)) {
-    if (const auto decoded = decode_erasure_message(message)) on_erasure_message(peer, *decoded);
+  if (is_purge_message(message)) {
+    if (const auto decoded = decode_purge_message(message)) on_purge_message(peer, *decoded);
     return;
   }
   if (driver_.stalled()) bytes_while_stalled_ += message.size() + sizeof(Event);

@@ -2,8 +2,8 @@
 #include "node/daemon/cluster/admissions.h"
 #include "node/link/transport.h"
 #include "node/loop/loop.h"
-#include "protocol/control/erasure.h"
 #include "protocol/control/explain.h"
+#include "protocol/control/purge_messages.h"
 #include "protocol/control/report.h"
 
 namespace syncline {
@@ -75,8 +75,8 @@ class Links final : private TransportHandler {
   // Called within receive(). Must be set before that.
   std::function<void(const NodeId& peer, const ExplainMessage& message)> on_explain_message;
   // The same two for the messages about purges.
-  bool send_erasure_message(const NodeId& peer, const ErasureMessage& message);
-  std::function<void(const NodeId& peer, const ErasureMessage& message)> on_erasure_message;
+  bool send_purge_message(const NodeId& peer, const PurgeMessage& message);
+  std::function<void(const NodeId& peer, const PurgeMessage& message)> on_purge_message;
 
  private:
   struct PendingJoin {

@@ -1,5 +1,5 @@
 #pragma once
-#include "node/daemon/commands/explainer.h"
+#include "node/daemon/commands/explain/explainer.h"
 #include "node/daemon/drivers/member_driver.h"
 #include "node/daemon/folders/folders.h"
 #include "node/server/file_source.h"

@@ -2,7 +2,7 @@
 #include <deque>
 
 #include "node/replica/retention/erased_contents.h"
-#include "protocol/control/erasure.h"
+#include "protocol/control/purge_messages.h"
 
 namespace syncline::core {
 

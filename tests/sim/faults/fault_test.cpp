@@ -323,7 +323,7 @@ constexpr Planted kPlanted[] = {
     {"repair_forgotten", Fault::repair_forgotten, "rot is repaired", 50, bad_disk},
     {"past_lost_in_crash", Fault::past_lost_in_crash, "replaced files are kept", 300, keeping},
     {"rewind_forgotten", Fault::rewind_forgotten, "rewind restores the tree", 500, keeping},
-    {"erasure_not_awaited", Fault::erasure_not_awaited, "erased is true", 20, slow_purge},
+    {"purge_not_awaited", Fault::purge_not_awaited, "erased is true", 20, slow_purge},
     {"name_gives_age", Fault::name_gives_age, "protected content is kept", 100,
      make_hostile_schedule},
     {"quota_beats_rule", Fault::quota_beats_rule, "protected content is kept", 20,

@@ -60,12 +60,12 @@ enum class Fault : std::uint8_t {
   repair_forgotten,  // a damaged file is not fetched again
   owner_forgotten,   // applied files keep the node's user as their owner
   // the history
-  past_lost_in_crash,   // the cleanup after a kill removes files on their way to the history
-  name_gives_age,       // a content is young again when it gets a new name or new attributes
-  erasure_not_awaited,  // a purge is confirmed while the contents are still on the disk
-  quota_beats_rule,     // protected versions go when the history is over its quota
-  dates_are_believed,   // a rewind goes by the dates of files
-  rewind_forgotten,     // a rewind does not go on after a kill
+  past_lost_in_crash,  // the cleanup after a kill removes files on their way to the history
+  name_gives_age,      // a content is young again when it gets a new name or new attributes
+  purge_not_awaited,   // a purge is confirmed while the contents are still on the disk
+  quota_beats_rule,    // protected versions go when the history is over its quota
+  dates_are_believed,  // a rewind goes by the dates of files
+  rewind_forgotten,    // a rewind does not go on after a kill
   // Windows
   nothing_inherited,   // a read publishes the mode and time that the disk shows
   twin_forgotten,      // a name that was taken is not tried again
