@@ -15,6 +15,9 @@ class Bursts {
   // Users and administrators change fewer files at once. One of those may be a web shell that they
   // have removed, so a smaller burst is not undone along with others.
   static constexpr std::uint64_t kFewestFiles = 10;
+  // An FTP client deletes a directory file by file, and may stall. So the bursts of this long
+  // before a directory's deletion belong to it.
+  static constexpr std::uint64_t kLongestRemovalMs = 600'000;
 
   // Counts a change of the file at `path`.
   void add(std::uint64_t at_ms, std::string_view path);

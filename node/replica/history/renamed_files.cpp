@@ -7,8 +7,6 @@
 
 namespace syncline::core {
 
-constexpr std::size_t kRenamedCopiesChecked = 64;
-
 RenamedFiles::RenamedFiles(const FolderScope& folder, const Peers& peers, Survey::Ask ask,
                            std::uint64_t since_ms, std::uint64_t timeout_ms, bool awaits_all)
     : survey(folder, peers, {.folder = folder.id, .subtree = true, .period = {since_ms, kNever}},
@@ -53,44 +51,34 @@ bool RenamedFiles::read_some() {
     is_read_ = !version || targets_.size() == kMaxTargets;
     if (is_read_ || !needs_bytes(version->record.content)) continue;
     const Record& file = version->record;
-    Target target{&protection_of(parent_path(file.path)), version->until_ms};
-    if (version->replaced_by == Kind::deleted) target.deleted_on = version->replaced_on;
-    targets_.emplace(
-        Key(file.content.hash, file.content.mtime_ns, file.dot.actor, version->from_ms), target);
+    Place place{&protection_of(parent_path(file.path))};
+    if (version->replaced_by == Kind::deleted) place.deleted_on = version->replaced_on;
+    targets_.add(file.content, file.dot.actor, version->from_ms, version->until_ms, place);
   }
   has_more_ = true;
   return is_read_;
 }
 
-void RenamedFiles::add_live_copies(const Hash128& content) {
-  if (!looked_up_.insert(content).second) return;
-  for (const auto& path : folder_.index.paths_with(folder_.id, content, kRenamedCopiesChecked)) {
-    if (const auto live = folder_.get(path).live)
-      targets_.emplace(Key(live->content.hash, live->content.mtime_ns, live->dot.actor,
-                           arrival_ms(*live, folder_.env.now.wall_ms)),
-                       Target{&protection_of(parent_path(path))});
-  }
-}
-
 // Follows the file from one rename to the next.
 bool RenamedFiles::has_gained_protection(const PastVersion& deleted) {
   constexpr int kRenamesFollowed = 8;
-  constexpr std::uint64_t kSpreadMs = RenameTargets::kSpreadMs;
-  const Content& content = deleted.record.content;
-  add_live_copies(content.hash);
-  const Protection& original = protection_of(parent_path(deleted.record.path));
-  Target source{&original, deleted.until_ms, deleted.replaced_on};
-  for (int renames = 0; renames < kRenamesFollowed && source.deleted_on; ++renames) {
-    const auto at = [&](std::uint64_t ms) {
-      return targets_.lower_bound({content.hash, content.mtime_ns, *source.deleted_on, ms});
-    };
-    const std::uint64_t ms = source.until_ms;
-    const std::ranges::subrange nearby(at(ms - std::min(ms, kSpreadMs)), at(ms + kSpreadMs + 1));
-    source = {};
-    for (const auto& [key, target] : nearby | std::views::take(kRenamedCopiesChecked)) {
+  const auto place_of = [this](const std::string& path) {
+    return Place{&protection_of(parent_path(path))};
+  };
+  targets_.add_live_copies(deleted.record, folder_.index, folder_.env.now.wall_ms, place_of);
+  const Protection& original = *place_of(deleted.record.path).protection;
+  std::optional<ActorId> deleted_on = deleted.replaced_on;
+  std::uint64_t deleted_ms = deleted.until_ms;
+  for (int renames = 0; renames < kRenamesFollowed && deleted_on; ++renames) {
+    const std::uint64_t ms = deleted_ms;
+    const auto nearby =
+        targets_.written_near(deleted.record.content, *std::exchange(deleted_on, {}), ms);
+    for (const auto& target : nearby | std::views::take(RenameTargets::kCopiesSearched)) {
       if (target.until_ms <= ms) continue;
-      if (target.protection->exceeds(original)) return true;
-      if (target.deleted_on) source = target;
+      if (target.note.protection->exceeds(original)) return true;
+      if (!target.note.deleted_on) continue;
+      deleted_on = target.note.deleted_on;
+      deleted_ms = target.until_ms;
     }
   }
   return false;

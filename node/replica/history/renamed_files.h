@@ -34,24 +34,20 @@ class RenamedFiles {
     std::vector<std::array<Hash128, 2>> rules{};
     bool exceeds(const Protection& other) const;
   };
-  // Contents and mtime, the server that has written or deleted them, and when.
-  using Key = std::tuple<Hash128, std::int64_t, ActorId, std::uint64_t>;
-  // A version that a rename may have made.
-  struct Target {
+  // About a version that a rename may have made.
+  struct Place {
     const Protection* protection = nullptr;
-    std::uint64_t until_ms = PastVersion::kStillLive;
     std::optional<ActorId> deleted_on{};
+    auto operator<=>(const Place&) const = default;
   };
 
   const Protection& protection_of(std::string_view directory);
-  void add_live_copies(const Hash128& content);
   bool has_gained_protection(const PastVersion& deleted);
 
   const FolderScope& folder_;
   bool has_more_ = true, is_read_ = false;
   RenameTargets live_;
-  std::multimap<Key, Target> targets_;
-  std::set<Hash128> looked_up_;  // the contents whose current files are in `targets_`
+  NotedRenameTargets<Place> targets_;
   std::map<std::string, Protection, std::less<>> protections_;  // by directory
 };
 

@@ -89,8 +89,6 @@ void Selection::note_deletion(Tally& tally, const PastVersion& version, bool is_
 void Selection::find_last_removal(const Tally& tally, HistoryView::TargetResult& result) {
   // A longer run of deletions may be the site's ordinary work.
   constexpr std::uint64_t kLongestPlainRemovalMs = 5 * Bursts::kPauseMs;
-  // An FTP client deletes a directory file by file, and may stall.
-  constexpr std::uint64_t kLongestRemovalMs = 600'000;
   const bool is_gone =
       tally.removed_ms != 0 &&
       !(tally.is_back && tally.last_missing_ms >= tally.removed_ms + Bursts::kPauseMs);
@@ -106,8 +104,8 @@ void Selection::find_last_removal(const Tally& tally, HistoryView::TargetResult&
   result.is_scattered = end_ms - begin_ms > kLongestPlainRemovalMs || (!is_gone && !bursts.empty());
   if (!is_gone) return;
   std::erase_if(bursts, [&](const Burst& burst) {
-    const bool belongs =
-        burst.files >= Bursts::kFewestFiles && burst.period.last_ms + kLongestRemovalMs >= end_ms;
+    const bool belongs = burst.files >= Bursts::kFewestFiles &&
+                         burst.period.last_ms + Bursts::kLongestRemovalMs >= end_ms;
     if (!belongs) result.omitted += burst.files;
     return !belongs;
   });

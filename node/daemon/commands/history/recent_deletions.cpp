@@ -9,8 +9,6 @@ namespace syncline {
 constexpr std::size_t kRecentRowsOfASlice = 128;
 // A web page repeats the search, so its time and memory must not grow with the history.
 constexpr std::size_t kMaxRecentRowsExamined = 200'000;
-// As in Selection::find_last_removal(), so that a row counts what its restore brings back.
-constexpr std::uint64_t kRecentRemovalReachMs = 600'000;
 
 bool is_gone_from(const Index& index, const Record& version) {
   if (version.content.kind == Kind::deleted) return false;
@@ -46,7 +44,7 @@ RecentDeletions::RecentDeletions(Index& index, FolderId folder, Filter matches,
       since_ms_(since_ms),
       now_ms_(now_ms),
       end_ms_(Hlc::kMaxMs),  // the retention clock may be ahead
-      removals_{kRecentRemovalReachMs} {}
+      removals_{core::Bursts::kLongestRemovalMs} {}
 
 // The table can only be read forwards. So this goes back in spans of time, whose length it adapts
 // until their rows fit a slice.
