@@ -5,6 +5,7 @@ import shutil
 
 import e2e_case
 from farm import manual
+from farm.clock import mark
 from two_folders import MEDIA, TwoFoldersTest, media
 from watching import WatchingTest
 
@@ -57,6 +58,27 @@ class Caches(TwoFoldersTest):
         shutil.rmtree(self.cache)
         self.web1.start()
         self.until(lambda: not (self.web2.folder / "cache").exists(), "the flush reaches web2")
+
+    def assert_only_the_script_goes(self, *command):
+        self.put({self.cache / "shell.php": b"<?php", self.cache / "page.html": b"cached"})
+        self.web2.command(*command, "--remove-new", "--yes")
+        for node in self.farm.nodes:
+            self.assertEqual({"page.html": b"cached"}, files_in(node.folder / "cache"), node.name)
+
+    def test_a_rewind_removes_a_new_script_in_a_cache(self):
+        self.add("/cache/")
+        self.assert_only_the_script_goes("rewind", "uploads", "--to", mark())
+
+    def test_a_reject_removes_a_new_script_in_a_cache(self):
+        self.add("/cache/")
+        for key, value in (("protect_after_seconds", 0), ("mass_change_files", 10)):
+            self.web1.command("config", "set", key, value)
+        photos = {self.web1.folder / f"album/{n}.jpg": os.urandom(1000) for n in range(30)}
+        self.put(photos)
+        mark()
+        self.put(dict.fromkeys(photos, b"noise"))
+        self.until(lambda: self.web2.status()["folders"][0]["alarms"], "the alarm")
+        self.assert_only_the_script_goes("reject")
 
     def test_add_asks_before_it_drops_old_versions(self):
         for _ in range(2):

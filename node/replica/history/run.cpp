@@ -46,6 +46,11 @@ bool leads_burst(const HistoryOrder& order, const FoundVersion& version, bool is
   return version.is_live() || was_unfinished || is_lost;
 }
 
+bool is_newer_file(const HistoryOrder& order, const FoundVersion& version) {
+  return version.is_live() && version.from_ms > lead_start_ms(order) &&
+         version.record.content.kind != Kind::directory;
+}
+
 HistoryQuery query_of(const HistoryOrder& order) {
   return {.folder = order.folder,
           .path = order.path,
@@ -250,13 +255,19 @@ void Run::consider(FoundVersion version) {
   choice_ = std::move(version);
 }
 
+// A web shell may hide in a cache. If the script is the application's own, it is generated again.
+bool Run::removes_from_cache(const FoundVersion& version) const {
+  return order.remove_new && is_newer_file(order, version) && may_be_run(version.record.path) &&
+         (order.what == Action::rewind || rejection_.is_writer(version.record.dot.actor));
+}
+
 // Returns whether the version is a better choice than the newer ones of its path.
 bool Run::prefers(const FoundVersion& version) {
   const Record& record = version.record;
   if (!selection_.has(version)) return false;
-  if (RULE(rewind_leaves_caches_alone, history_.retention.is_cached(version))) {
-    const bool is_newer = version.is_live() && version.from_ms > order.at_ms &&
-                          record.content.kind != Kind::directory;
+  if (RULE(rewind_leaves_caches_alone,
+           history_.retention.is_cached(version) && !removes_from_cache(version))) {
+    const bool is_newer = is_newer_file(order, version);
     view_.cached += is_newer;
     if (is_newer && may_be_run(record.path) && view_.cached_scripts.size() < limits::history_listed)
       view_.cached_scripts.push_back(record.path);

@@ -38,6 +38,7 @@ class Run {
   void check_ignore_rules();
   void list(FoundVersion version);
   void consider(FoundVersion version);
+  bool removes_from_cache(const FoundVersion& version) const;
   bool prefers(const FoundVersion& version);
   bool is_checked(const Record& change) const;
   bool undeletes(const FoundVersion& version) const;

@@ -204,15 +204,18 @@ TEST_F(CacheTest, AnAccessRuleInACacheCanBeRestored) {
   EXPECT_EQ(farm_.shown(0, "cache/.htaccess"), "deny");
 }
 
-TEST_F(CacheTest, ARewindLeavesACacheAlone) {
+TEST_F(CacheTest, ARewindLeavesACacheAloneButRemovesItsNewScripts) {
   const std::uint64_t before_ms = farm_.now().wall_ms;
   settle();
   fill("cache");
   farm_.upload(0, "cache/shell.php", "<?php");
   fill("photos");
+  const HistoryView plain = run({.what = What::rewind, .at_ms = before_ms});
+  EXPECT_EQ(plain.cached, 11u);
+  EXPECT_EQ(plain.cached_scripts, std::vector<std::string>{"cache/shell.php"});
   const HistoryView done = run({.what = What::rewind, .at_ms = before_ms, .remove_new = true});
-  EXPECT_EQ(done.cached, 11u);
-  EXPECT_EQ(done.cached_scripts, std::vector<std::string>{"cache/shell.php"});
+  EXPECT_EQ(done.cached, 10u);
+  EXPECT_EQ(farm_.shown(0, "cache/shell.php"), "(nothing)");
   EXPECT_EQ(farm_.shown(0, "cache/0"), bytes_of("cache/0"));
   EXPECT_EQ(farm_.shown(0, "photos/0"), "(nothing)");
 }
