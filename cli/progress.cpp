@@ -43,6 +43,7 @@ ProgressDisplay::~ProgressDisplay() {
 
 void ProgressDisplay::begin(std::string activity) {
   const std::lock_guard lock(mutex_);
+  if (activity == activity_) return;
   activity_ = std::move(activity);
   done_ = 0;
   total_ = 0;

@@ -26,7 +26,7 @@ class ProgressDisplay {
   ProgressDisplay(const ProgressDisplay&) = delete;
   ProgressDisplay& operator=(const ProgressDisplay&) = delete;
 
-  // Starts another step of the work, which has no count yet.
+  // Starts another step of the work, which has no count yet, unless that is the present one.
   void begin(std::string activity);
   // `total` is 0 if it is unknown. The line then has no bar.
   void count(std::uint64_t done, std::uint64_t total = 0);

@@ -2,9 +2,8 @@
 
 #include <thread>
 
-#include "cli/ask.h"
 #include "cli/folders/ignore_review.h"
-#include "cli/output.h"
+#include "cli/follow.h"
 #include "cli/process.h"
 #include "cli/recover/losses.h"
 #include "cli/setup/releases.h"
@@ -197,12 +196,9 @@ std::string render_refilled(const RefillReply& r) {
 
 // The node reports its progress regularly, so that a dead node is noticed.
 int run_folder_refill(const Context& context, RefillRequest request) {
-  for (;;) {
-    const auto reply = ask(context.home, request);
-    if (!reply) return failed(reply.error());
-    if (reply->done) return tell(context, *reply, render_refilled(*reply));
-    request.run = reply->run;
-  }
+  const auto is_final = [](const RefillReply& reply, ProgressDisplay&) { return reply.done; };
+  const auto reply = follow_run(context, request, "refilling the folder", is_final);
+  return reply ? tell_verdict(context, *reply, render_refilled(*reply)) : failed(reply.error());
 }
 
 void declare_folder_refill(Command refill) {

@@ -1,9 +1,7 @@
 #include <fmt/format.h>
 
-#include "cli/ask.h"
 #include "cli/commands.h"
-#include "cli/output.h"
-#include "cli/progress.h"
+#include "cli/follow.h"
 #include "cli/recover/losses.h"
 #include "cli/table.h"
 #include "protocol/text/plural.h"
@@ -39,30 +37,6 @@ std::string render_verified(const VerifyReply& v) {
          cut_list_line(v.declined.size());
 }
 
-int judge_comparison(const VerifyReply& reply) {
-  if (!reply.unreplicated.empty())
-    return failed({Error::Code::refused,
-                   "some files are not replicated, so the servers differ; see: syncline status"});
-  if (reply.differ.empty() && reply.absent.empty()) return kDone;
-  if (reply.diverged.empty() && reply.absent.empty())
-    return failed({Error::Code::refused,
-                   fmt::format("this server's files are intact, but {} could not be shown to have "
-                               "the same files; see: syncline status",
-                               reply.differ.front())});
-  if (reply.diverged.empty()) {
-    fmt::print(stderr,
-               "syncline: this server's files are intact, but {} could not be compared; see: "
-               "syncline status\n",
-               printable(reply.absent.front()));
-    return kFailed;
-  }
-  fmt::print(stderr,
-             "syncline: {} has different files, although no change is waiting to be replicated; "
-             "see \"Servers differ for good\" in the manual's recovery.md\n",
-             printable(reply.diverged.front()));
-  return kFailed;
-}
-
 // Returns 0 if the node does not say.
 std::uint64_t files_to_verify(const Context& context, const std::string& folder) {
   const StatusReply status = ask(context.home, StatusRequest{}).value_or(StatusReply{});
@@ -73,39 +47,21 @@ std::uint64_t files_to_verify(const Context& context, const std::string& folder)
 }
 
 // The requests are short, because the node notices a Ctrl-C only when the next one fails to come.
-Result<VerifyReply> follow_verify(const Context& context, VerifyRequest request) {
-  ProgressDisplay progress(context, "checking files");
+int run_verify(const Context& context, VerifyRequest request) {
   const std::uint64_t total = files_to_verify(context, request.folder);
   request.timeout_ms = 250;
-  for (bool has_announced = false;;) {
-    auto reply = ask(context.home, request);
-    if (!reply) return reply;
-    request.run = reply->run;
-    progress.count(reply->files + reply->changed + reply->unreadable_count, total);
-    if (reply->replacing > 0 && !std::exchange(has_announced, true)) {
+  bool has_announced = false;
+  const auto is_final = [&](const VerifyReply& reply, ProgressDisplay& progress) {
+    progress.count(reply.files + reply.changed + reply.unreadable_count, total);
+    if (reply.replacing > 0 && !std::exchange(has_announced, true)) {
       progress.erase();
-      announce(context, counted(reply->replacing, "damaged file") +
+      announce(context, counted(reply.replacing, "damaged file") +
                             " will be copied to the history directory, and then replaced\n");
     }
-    if (reply->done) return reply;
-  }
-}
-
-int run_verify(const Context& context, const VerifyRequest& request) {
-  const auto reply = follow_verify(context, request);
-  if (!reply) return failed(reply.error());
-  tell(context, *reply, render_verified(*reply));
-  const std::uint64_t left = reply->damaged_count + reply->unreadable_count - reply->repaired;
-  if (left == 0) return judge_comparison(*reply);
-  if (!reply->copy_error.empty())
-    return failed(
-        {Error::Code::io, "a damaged file was not replaced, because no copy of it could be kept: " +
-                              reply->copy_error + "; fix that, and try again"});
-  fmt::print(stderr, "syncline: {} file{} damaged or unreadable{}\n", left,
-             left == 1 ? " is" : "s are",
-             request.repair ? "; `syncline status` shows why they cannot be repaired"
-                            : "; to repair them, run: syncline verify --repair");
-  return kFailed;
+    return reply.done;
+  };
+  const auto reply = follow_run(context, request, "checking files", is_final);
+  return reply ? tell_verdict(context, *reply, render_verified(*reply)) : failed(reply.error());
 }
 
 }  // namespace

@@ -1,13 +1,11 @@
 #include "cli/commands.h"
-#include "cli/output.h"
+#include "cli/follow.h"
 #include "cli/recover/run_rewind.h"
 
 namespace syncline {
 
 static std::string render_approval(const ApproveReply& reply) {
   std::string out = order_line(reply.absent);
-  for (const ServerState& server : reply.verdict.servers)
-    out += server.state == "down" ? "" : printable(server.name + ": " + server.reason) + '\n';
   for (const std::string& name : reply.archives)
     out += printable("the archive " + name) +
            " still keeps these versions; if it runs out of disk space, it raises an alarm of its "
@@ -21,7 +19,8 @@ void add_approve_command(Command above) {
   command.option("--folder", request.folder, kFolderHelp);
   command.option("--server", request.server, "the server that made the change");
   command.runs([&request](const Context& context) {
-    return ask_and_tell(context, request, render_approval);
+    const auto reply = ask(context.home, request);
+    return reply ? tell_verdict(context, *reply, render_approval(*reply)) : failed(reply.error());
   });
 }
 

@@ -1,13 +1,10 @@
 #include "cli/history/purge.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <filesystem>
 
-#include "cli/ask.h"
-#include "cli/output.h"
-#include "cli/progress.h"
+#include "cli/follow.h"
 #include "cli/recover/losses.h"
 #include "cli/recover/run_rewind.h"
 #include "protocol/text/plural.h"
@@ -34,18 +31,13 @@ const char* purge_activity(PurgePhase phase) {
 
 // Leaves the ID of the run in `request`.
 Result<PurgeReply> follow_purge(const Context& context, PurgeRequest& request) {
-  PurgePhase shown = PurgePhase::catching_up;
-  ProgressDisplay progress(context, purge_activity(shown));
-  for (;;) {
-    auto reply = ask(context.home, request);
-    if (!reply) return reply;
-    request.run = reply->run;
-    if (reply->phase == PurgePhase::over ||
-        (request.dry_run && reply->phase == PurgePhase::planned))
-      return reply;
-    if (std::exchange(shown, reply->phase) != shown) progress.begin(purge_activity(shown));
-    progress.count(reply->count, reply->total);
-  }
+  const auto is_final = [&](const PurgeReply& reply, ProgressDisplay& progress) {
+    progress.begin(purge_activity(reply.phase));
+    progress.count(reply.count, reply.total);
+    return reply.phase == PurgePhase::over ||
+           (request.dry_run && reply.phase == PurgePhase::planned);
+  };
+  return follow_run(context, request, purge_activity(PurgePhase::catching_up), is_final);
 }
 
 std::string purge_list(const std::string& head, const std::vector<std::string>& lines,
@@ -81,17 +73,12 @@ std::string current_files_line(const PurgeReply& reply) {
 }
 
 int report_purge(const Context& context, const PurgeReply& reply, const std::string& plan) {
-  if (reply.failure.empty() && reply.absent.empty()) {
-    const char* erased =
-        reply.current == 0 ? "erased on all servers\n" : "erased the old versions on all servers\n";
-    return tell(context, reply, erased + current_files_line(reply) + plan);
-  }
-  const bool is_sent = reply.failure.empty();
-  tell(context, reply, (is_sent ? order_line(reply.absent) : "") + plan);
-  if (!is_sent) return failed({Error::Code::refused, reply.failure});
-  return failed({Error::Code::refused,
-                 fmt::format("not erased yet on {}; start the servers that are down, or evict them",
-                             fmt::join(reply.absent, ", "))});
+  if (!reply.verdict.complete)
+    return tell_verdict(context, reply,
+                        (reply.failure.empty() ? order_line(reply.absent) : "") + plan);
+  const char* erased =
+      reply.current == 0 ? "erased on all servers\n" : "erased the old versions on all servers\n";
+  return tell_verdict(context, reply, erased + current_files_line(reply) + plan);
 }
 
 // Makes the path absolute, and returns the directory of its folder.
@@ -102,12 +89,11 @@ Result<std::string> resolve_for_purge(const Context& context, PurgeRequest& requ
         return ask(context.home, LocateRequest{request.folder, request.path});
       });
   if (!place) return std::unexpected(place.error());
-  // The node must learn that the current directory, and not a name, has led to the whole folder.
+  // A last name that was typed says which directory is meant, wherever the command runs.
   const std::filesystem::path last = (typed / "").lexically_normal().parent_path().filename();
-  if (place->path.empty() && typed.is_relative() && (last.empty() || last == ".."))
-    request.path = typed == request.path ? "." : request.path + "/.";
-  if (place->path.starts_with('*') && typed.is_relative() && typed != request.path)
-    request.path = place->root + "/./" + place->path;
+  request.by_current_directory =
+      typed.is_relative() &&
+      (last.empty() || last == ".." || (!place->path.empty() && typed != request.path));
   return place->root;
 }
 

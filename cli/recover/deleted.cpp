@@ -71,9 +71,10 @@ Status show_deleted(const Context& context, DeletedRequest request) {
   print(context.json ? json_text(all->files) + "\n"
                      : render_deleted(*all, all->folders.size() > 1) + without_answer(all->absent));
   if (!all->files.empty() || context.json) return {};
-  const std::string hint = request.pattern.empty() ? "" : typed.hint_line(request.pattern);
-  // The other hint is about the folders that were not searched.
-  print(searched_line(request, *all) + (hint.ends_with("?\n") ? hint : ""));
+  // With a folder's name, the node does not suggest the other folders, which were searched too.
+  const TypedPaths searched(context, all->folders.front());
+  print(searched_line(request, *all) +
+        (request.pattern.empty() ? "" : searched.hint_line(request.pattern)));
   return {};
 }
 

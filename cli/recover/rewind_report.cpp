@@ -37,7 +37,8 @@ std::string path_lines(const std::vector<RewindReply::Line>& lines, std::uint64_
                        : out;
 }
 
-// The node's surprises come first, so that no "and 232 more" hides them.
+// The node's surprises come first, so that no "and 232 more" hides them. Directories come even
+// before those, because their modes matter for newer files too.
 std::vector<RewindReply::Line> surprises_first(const RewindReply& r) {
   std::vector<RewindReply::Line> lines = r.surprises;
   std::set<std::string_view> listed;
@@ -55,6 +56,7 @@ std::string guidance_lines(const RewindReply& r) {
   for (const auto& [code, text] : r.plan.warnings)
     out += code == kNoSpaceWarning ? "" : printable(text) + '\n';  // space_lines() has the figures
   for (const std::string& advice : r.verdict.advice) out += printable(advice) + '\n';
+  for (const std::string& remedy : remedies_of(r.verdict)) out += printable(remedy) + '\n';
   return out;
 }
 

@@ -4,9 +4,7 @@
 
 #include <algorithm>
 
-#include "cli/ask.h"
-#include "cli/output.h"
-#include "cli/progress.h"
+#include "cli/follow.h"
 #include "cli/recover/losses.h"
 #include "cli/recover/rewind_report.h"
 #include "cli/system.h"
@@ -37,23 +35,18 @@ Result<RewindReply> follow_rewind(const Context& context, RewindRequest request,
                                   std::uint64_t planned) {
   constexpr std::uint64_t kProgressEveryMs = 500;
   if (error_terminal_columns() > 0) request.timeout_ms = kProgressEveryMs;
-  ProgressDisplay progress(context, rewind_activity(""));
-  for (RewindReply earlier;;) {
-    auto reply = ask(context.home, request);
-    if (!reply) return reply;
-    keep_lines(earlier, *reply);
-    if (reply->done) {  // directories come first: their modes matter for newer files too
-      std::ranges::stable_partition(reply->changes,
-                                    [](const auto& line) { return line.path.ends_with('/'); });
-      return reply;
-    }
-    request.run = reply->run;
+  RewindReply earlier;
+  const auto is_final = [&](RewindReply& reply, ProgressDisplay& progress) {
+    keep_lines(earlier, reply);
+    if (reply.done) return true;
     request.paths.clear();
-    if (reply->phase != earlier.phase) progress.begin(rewind_activity(reply->phase));
-    if (reply->phase == "planning") progress.count(reply->examined);
-    if (reply->phase == "writing") progress.count(reply->changed_files(), planned);
-    earlier = *std::move(reply);
-  }
+    progress.begin(rewind_activity(reply.phase));
+    if (reply.phase == "planning") progress.count(reply.examined);
+    if (reply.phase == "writing") progress.count(reply.changed_files(), planned);
+    earlier = std::move(reply);
+    return false;
+  };
+  return follow_run(context, request, rewind_activity(""), is_final);
 }
 
 int show_rewind(const Context& context, const RewindRequest& request, const RewindReply& reply) {
@@ -73,15 +66,6 @@ int show_rewind(const Context& context, const RewindRequest& request, const Rewi
 int report_refused(const RewindReply& reply) {
   for (const auto& [path, why] : reply.refused) failed({Error::Code::not_found, why});
   return reply.refused.empty() ? kDone : kFailed;
-}
-
-int report_incomplete(const RewindReply& reply) {
-  if (reply.failures.empty())
-    return failed({Error::Code::refused, "some files may not have been restored; see above"});
-  const std::string folder = reply.folder.empty() ? "" : reply.folder + '/';  // or the path has it
-  return failed({Error::Code::not_found,
-                 "not everything was restored; for other versions see: syncline history " +
-                     shell_word(folder + reply.failures.front().path)});
 }
 
 // The node would close the connection without a word.
@@ -137,10 +121,12 @@ int run_rewind(const Context& context, RewindOptions options) {
   }
   if (!reply) return failed(reply.error());
   status = std::max(status, show_rewind(context, request, *reply));
-  const bool is_good = request.dry_run
-                           ? !options.dry_run_can_fail || reply->failed + reply->unverified == 0
-                           : reply->verdict.complete;
-  return is_good ? status : report_incomplete(*reply);
+  const std::vector<Leftover>& left = reply->verdict.left;
+  if (request.dry_run ? !options.dry_run_can_fail || left.empty() : reply->verdict.complete)
+    return status;
+  const Leftover first = left.empty() ? Leftover{} : left.front();  // the report has all remedies
+  return failed({Error::Code::refused,
+                 left_text({.left = {first}}) + (first.remedy.empty() ? "; see above" : "")});
 }
 
 }  // namespace syncline

@@ -31,13 +31,6 @@ bool exists_in_a_folder(const Context& context, const std::string& path) {
   });
 }
 
-// True if a word such as "." or ".." leads to a folder's root.
-bool is_root_by_dots(TypedPaths& paths, std::string folder, std::string word) {
-  if (word.find_first_not_of("./\\") != std::string::npos) return false;
-  const auto target = paths.pin(folder, word);
-  return target && target->path.empty();
-}
-
 }  // namespace
 
 Result<ConflictChoice> read_conflict_names(const Context& context, const std::string& folder,
@@ -54,8 +47,7 @@ Result<ConflictChoice> read_conflict_names(const Context& context, const std::st
     if (is_whole_id && !exists_here(word)) continue;
     if (const Status read = paths.resolve_pattern(name.path); !read)
       return std::unexpected(read.error());
-    if (name.path != word && is_root_by_dots(paths, folder, word))
-      name.path += name.path.ends_with('/') ? "." : "/.";  // see Target::Reach
+    name.by_current_directory = name.path != word && word.find_first_not_of("./\\") == word.npos;
     if (!is_whole_id && !name.id.empty() && exists_in_a_folder(context, name.path)) name.id.clear();
   }
   const std::size_t bytes = encode_request(ConflictDropRequest{"", choice}).size();

@@ -1,10 +1,8 @@
 #include "cli/status/resolve_conflicts.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
-#include "cli/output.h"
-#include "cli/progress.h"
+#include "cli/follow.h"
 #include "cli/recover/losses.h"
 #include "cli/status/conflict_names.h"
 #include "cli/table.h"
@@ -24,25 +22,6 @@ Result<typename Request::Reply> ask_with_progress(const Context& context, const 
 void announce_conflict_warnings(const Context& context, const Plan& plan) {
   for (const PlanWarning& warning : plan.warnings)
     announce(context, printable(warning.text) + '\n');
-}
-
-// A server that is down is named, but is no failure: it serves nobody, and catches up when it
-// returns.
-int report_restored(const Context& context, const RestoreReply& reply) {
-  std::string reasons;
-  for (const ServerState& server : reply.verdict.servers) {
-    if (server.state == "down")
-      fmt::print(stderr, "{} is down, and gets the file when it returns\n", printable(server.name));
-    else
-      reasons += fmt::format("on {}: {}; ", server.name, server.reason);
-  }
-  if (reasons.empty() && (reply.verdict.complete || !reply.verdict.servers.empty()))
-    return tell(context, reply, fmt::format("restored {}\n", printable(reply.path)));
-  tell(context, reply, "");
-  return failed(
-      {Error::Code::refused,
-       fmt::format("the conflict is closed, but {} is not restored yet{} {}{}", reply.path,
-                   reasons.empty() ? ";" : "", reasons, fmt::join(reply.verdict.advice, "; "))});
 }
 
 Status confirm_drop(const Context& context, const DropReply& plan) {
@@ -77,7 +56,8 @@ int restore_loser(const Context& context, const ConflictChoice& choice, std::str
   const auto reply = ask_with_progress(context, "waiting for all servers", request);
   if (!reply) return failed(reply.error());
   announce_copies(context, reply->losses);
-  return report_restored(context, *reply);
+  const std::string restored = fmt::format("restored {}\n", printable(reply->path));
+  return tell_verdict(context, *reply, reply->verdict.complete ? restored : "");
 }
 
 int drop_conflicts(const Context& context, const ConflictChoice& choice, bool yes) {
@@ -93,14 +73,12 @@ int drop_conflicts(const Context& context, const ConflictChoice& choice, bool ye
     reply = ask_with_progress(context, "closing conflicts", request);
   }
   if (!reply) return failed(reply.error());
-  for (const ServerState& server : reply->verdict.servers)
-    fmt::print(stderr, "{} is {}, and follows by itself\n", printable(server.name),
-               printable(server.state));
   const bool is_obvious = reply->dropped == 1 && choice.names.size() == 1;
-  return tell(context, *reply,
-              is_obvious ? ""
-                         : fmt::format("dropped {} conflict{}\n", human_count(reply->dropped),
-                                       reply->dropped == 1 ? "" : "s"));
+  return tell_verdict(context, *reply,
+                      is_obvious
+                          ? ""
+                          : fmt::format("dropped {} conflict{}\n", human_count(reply->dropped),
+                                        reply->dropped == 1 ? "" : "s"));
 }
 
 }  // namespace syncline

@@ -7,20 +7,13 @@
 #include "node/daemon/cluster/previews.h"
 #include "node/daemon/commands/conflicts/conflict_commands.h"
 #include "node/daemon/commands/explain/backlog_pages.h"
-#include "node/daemon/commands/explain/explainer.h"
-#include "node/daemon/commands/folder/folder_generations.h"
-#include "node/daemon/commands/folder/folder_removals.h"
-#include "node/daemon/commands/folder/losses.h"
+#include "node/daemon/commands/folder/folder_commands.h"
 #include "node/daemon/commands/folder/refiller.h"
-#include "node/daemon/commands/folder/revert.h"
 #include "node/daemon/commands/folder/verifier.h"
 #include "node/daemon/commands/history/history_commands.h"
-#include "node/daemon/commands/history/past_surveys.h"
 #include "node/daemon/commands/purge/purge_command.h"
-#include "node/daemon/commands/recovery/recoveries.h"
-#include "node/daemon/commands/runs/arrivals.h"
+#include "node/daemon/commands/recovery/recovery.h"
 #include "node/daemon/commands/settings/cache_commands.h"
-#include "node/daemon/commands/settings/cluster_settings.h"
 #include "node/daemon/commands/settings/ignore_commands.h"
 #include "node/daemon/first_start.h"
 #include "node/daemon/folders/more_folders.h"
@@ -79,6 +72,7 @@ class Daemon final : private ControlHandler {
   Status start_servers();
   void shut_down();
   void turn();
+  void turn_while_stalled();
   bool must_start_anew();
   void update_members();
   void process_events();
@@ -104,29 +98,29 @@ class Daemon final : private ControlHandler {
   Discovery discovery_{home_, loop_, driver_, members_, admissions_, links_};
   JobRunner jobs_{scheduler_, [this](FolderId id) { return folders_.runner(id); },
                   [this](Event e) { driver_.post(std::move(e)); }};
-  ClusterSettings settings_{home_, driver_, members_, folders_, links_};
+  Coroutines work_{loop_};
+  const CommandContext context_{home_, scheduler_, work_, driver_, members_, folders_, links_};
+  ClusterSettings settings_{context_};
   UnsetOwners owners_{scheduler_, driver_, folders_};
-  PathInspector inspector_{scheduler_, driver_, members_, folders_, owners_};
-  Explainer explainer_{home_, driver_, members_, folders_, links_, inspector_};
+  PathInspector inspector_{context_, owners_};
+  Explainer explainer_{context_, inspector_};
   ClientRequests clients_{home_, loop_, driver_, members_, folders_, links_, explainer_};
   BarrierRequests barriers_{driver_};
   Availability availability_{loop_, driver_, members_, folders_, links_};
   HealthPort health_port_{home_, loop_, folders_, links_, availability_, *this};
   Handover handover_{home_, loop_, driver_, members_, folders_, availability_};
   SiteHandovers site_handovers_{loop_, driver_, members_, folders_};
-  Arrivals arrivals_{driver_, members_,   folders_,
-                     links_,  explainer_, [this] { return status(false); }};
-  ConflictCommands conflicts_{loop_, scheduler_, driver_, members_, folders_, links_, arrivals_};
-  PurgeCommand purges_{loop_, scheduler_, driver_, members_, folders_, links_};
-  HistoryCommands history_{loop_, driver_, members_, folders_};
-  Recoveries recoveries_{{driver_, members_, folders_, links_, arrivals_}};
-  PastSurveys surveys_{loop_, driver_, folders_};
-  CacheCommands caches_{loop_, driver_, members_, folders_, settings_};
-  BacklogPages backlog_{home_, driver_, members_, folders_, links_};
+  Arrivals arrivals_{context_, explainer_, [this] { return status(false); }};
+  Runs runs_{context_};
+  ConflictCommands conflicts_{context_, arrivals_};
+  PurgeInspector purges_{context_};
+  HistoryCommands history_{context_};
+  RecoveryPlanner planner_{context_};
+  CacheCommands caches_{context_, settings_};
+  IgnoreCommands ignore_{context_};
+  FolderCommands folder_commands_{context_};
+  BacklogPages backlog_{context_};
   Alarms alarms_{driver_, members_, folders_, events_};
-  Verifier verifier_{home_, loop_, scheduler_, driver_, members_, folders_, links_, owners_};
-  FolderRemovals removals_{loop_, driver_, folders_};
-  Refiller refiller_{loop_, scheduler_, driver_, folders_, links_};
   DiskGauge disks_{home_, scheduler_, folders_};
   StatusReporter status_{home_, driver_, members_, folders_, links_, activity_, owners_};
   ServerWatch watch_{driver_, folders_, links_, activity_, events_};
@@ -233,25 +227,19 @@ void Daemon::shut_down() {
 
 // Runs each time before the loop waits: receives, steps the replica, answers clients, sends.
 void Daemon::turn() {
-  if (driver_.stalled() && !commit() && !driver_.has_deferred()) return links_.keep_alive();
+  if (driver_.stalled() && !commit() && !driver_.has_deferred()) return turn_while_stalled();
   if (!driver_.stalled()) links_.receive();
   for (process_events(); driver_.has_deferred(); process_events()) driver_.run_next_deferred();
-  if (driver_.stalled()) return links_.keep_alive();
+  if (driver_.stalled()) return turn_while_stalled();
   addresses_.poll();
   folders_.poll();
   settings_.poll();
   health_port_.apply(settings_.health_port(), settings_.health_pages());
-  arrivals_.poll();
-  recoveries_.poll();
-  history_.poll();
-  purges_.poll();
+  work_.poll();
   alarms_.poll();
   availability_.poll();
   handover_.poll();
   site_handovers_.poll();
-  verifier_.poll();
-  removals_.poll();
-  refiller_.poll();
   if (must_start_anew()) {
     end_ = End::other_key;
     loop_.stop();
@@ -265,6 +253,13 @@ void Daemon::turn() {
   if (driver_.has_events() || driver_.has_deferred() || members_.dirty()) loop_.post([] {});
   const std::uint64_t now = current_time().mono_ms, due = driver_.replica().next_tick_ms();
   tick_.set(Clock::now() + std::chrono::milliseconds(due > now ? due - now : 0));
+}
+
+// The commands go on, because an administrator needs them most when the disk is full.
+void Daemon::turn_while_stalled() {
+  work_.poll();
+  links_.keep_alive();
+  if (driver_.has_deferred()) loop_.post([] {});
 }
 
 void Daemon::update_members() {
@@ -373,10 +368,17 @@ StatusReply Daemon::status(bool thorough) {
   return reply;
 }
 
+template <class Reply>
+Async<bool> answer_when_done(Async<Reply> reply, ControlAnswer answer) {
+  answer(co_await reply);
+  co_return true;
+}
+
 void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
+  const auto await = [&](auto reply) { work_.keep(answer_when_done(std::move(reply), answer)); };
   const auto generation = [this](const FolderAddRequest& add) {
     return [this, &add](const std::string& name) {
-      return choose_generation(name, add.path, driver_, members_, folders_, links_);
+      return folder_commands_.choose_generation(name, add.path);
     };
   };
   const Handlers handlers{
@@ -384,8 +386,8 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
       [&](const EventsRequest& r) { events_.follow(r, answer); },
       [&](const HookTestRequest& r) { hooks_.test(r, answer); },
       [&](const BacklogRequest& r) { answer(backlog_.page(r)); },
-      [&](const UsageRequest& r) { surveys_.usage(r, answer); },
-      [&](const ChunkedUploadsRequest&) { surveys_.chunked_uploads(answer); },
+      [&](const UsageRequest& r) { await(history_.usage(r)); },
+      [&](const ChunkedUploadsRequest&) { await(history_.chunked_uploads()); },
       [&](const UiRequest&) { answer(http_->open_page()); },
       [&](const ReadyRequest& r) { answer(availability_.ready(r)); },
       [&](const DrainRequest& r) { availability_.drain(r, answer); },
@@ -400,21 +402,21 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
       [&](const KeysRequest&) { answer(admissions_.list()); },
       [&](const KeyIssueRequest&) { admissions_.issue(answer); },
       [&](const KeyRevokeRequest& r) { admissions_.revoke(r, answer); },
-      [&](const ConflictsRequest& r) { conflicts_.list(r, answer); },
-      [&](const ConflictShowRequest& r) { conflicts_.show(r, answer); },
-      [&](const ConflictDiffRequest& r) { conflicts_.diff(r, answer); },
-      [&](const ConflictRestoreRequest& r) { conflicts_.restore(r, answer); },
-      [&](const ConflictDropRequest& r) { conflicts_.drop(r, answer); },
-      [&](const HistoryRequest& r) { history_.list(r, answer); },
-      [&](const DeletedRequest& r) { history_.list(r, answer); },
-      [&](const RewindRequest& r) { recoveries_.rewind(r, answer); },
+      [&](const ConflictsRequest& r) { await(conflicts_.list(r)); },
+      [&](const ConflictShowRequest& r) { await(conflicts_.show(r)); },
+      [&](const ConflictDiffRequest& r) { await(conflicts_.diff(r)); },
+      [&](const ConflictRestoreRequest& r) { await(conflicts_.restore(r)); },
+      [&](const ConflictDropRequest& r) { await(conflicts_.drop(r)); },
+      [&](const HistoryRequest& r) { await(history_.versions(r)); },
+      [&](const DeletedRequest& r) { await(history_.deleted(r)); },
+      [&](const RewindRequest& r) { await(runs_.ask<Recovery>(r, arrivals_)); },
       [&](const LocateRequest& r) { answer(CommandPaths(driver_, folders_).describe(r)); },
-      [&](const PurgeRequest& r) { purges_.purge(r, answer); },
-      [&](const ApproveRequest& r) { recoveries_.approve(r, answer); },
+      [&](const PurgeRequest& r) { await(runs_.ask<PurgeCommand>(r, purges_)); },
+      [&](const ApproveRequest& r) { await(planner_.approve(r, arrivals_)); },
       [&](const WaitRequest& r) { clients_.wait(r, answer); },
       [&](const ExplainRequest& r) { explainer_.handle(r, answer); },
-      [&](const VerifyRequest& r) { verifier_.verify(r, answer); },
-      [&](const ConfigRequest& r) { settings_.handle(r, answer); },
+      [&](const VerifyRequest& r) { await(runs_.ask<Verifier>(r, owners_)); },
+      [&](const ConfigRequest& r) { await(settings_.handle(r)); },
       [&](const FolderAddRequest& r) {
         answer(folders_.add(r, generation(r), [this] { settings_.update(); }));
       },
@@ -425,22 +427,16 @@ void Daemon::handle(const ControlRequest& request, ControlAnswer answer) {
         preview_folder(*folder, r.adopts_times, awaited, driver_, home_.cluster.hash_key,
                        scheduler_, answer);
       },
-      [&](const FolderRemoveRequest& r) { removals_.remove(r, answer); },
+      [&](const FolderRemoveRequest& r) { await(folder_commands_.remove(r)); },
       [&](const FolderPauseRequest& r) { answer(folders_.pause(r)); },
       [&](const FolderResumeRequest& r) { answer(folders_.resume(r)); },
-      [&](const LossesRequest& r) { survey_losses(r, folders_, driver_, scheduler_, answer); },
-      [&](const CacheRequest& r) { caches_.handle(r, answer); },
-      [&](const IgnoreListRequest& r) { answer(list_ignore_rules(r, folders_)); },
-      [&](const IgnoreEditRequest& r) {
-        change_ignore_rules(r, folders_, driver_, scheduler_, answer);
-      },
-      [&](const IgnoreCheckRequest& r) {
-        check_ignored_path(r, folders_, driver_, scheduler_, answer);
-      },
-      [&](const RefillRequest& r) { refiller_.refill(r, answer); },
-      [&](const RevertRequest& r) {
-        revert_local_changes(r, folders_, driver_, scheduler_, answer);
-      }};
+      [&](const LossesRequest& r) { await(folder_commands_.losses(r)); },
+      [&](const CacheRequest& r) { await(caches_.handle(r)); },
+      [&](const IgnoreListRequest& r) { answer(ignore_.list(r)); },
+      [&](const IgnoreEditRequest& r) { await(ignore_.edit(r)); },
+      [&](const IgnoreCheckRequest& r) { await(ignore_.check(r)); },
+      [&](const RefillRequest& r) { await(runs_.ask<Refiller>(r)); },
+      [&](const RevertRequest& r) { await(folder_commands_.revert(r)); }};
   std::visit(handlers, request);
 }
 

@@ -189,11 +189,11 @@ Status Replica::drop_conflict(FolderId folder, const std::string& path, const Do
 }
 
 Status Replica::restore_conflict(FolderId folder, const std::string& path, const Dot& loser,
-                                 const std::string& as, Now now) {
+                                 const std::string& as, Now now, bool dry_run) {
   const auto conflict = at(now).ledger.conflicts.find_open(folder, path, loser);
   if (!conflict) return no_such_conflict();
   return core::restore_conflict(core_->env.index, core_->ledger, core_->tree(folder), *conflict,
-                                as.empty() ? path : as);
+                                as.empty() ? path : as, dry_run);
 }
 
 void Replica::refetch_kept(FolderId folder, const Hash128& content) {

@@ -133,9 +133,9 @@ class Replica {
   Status drop_conflict(FolderId folder, const std::string& path, const Dot& loser, Now now);
   // Resolves a conflict by making the losing version the live version of `as`, or of `path` if `as`
   // is empty. Error::invalid: a bad path. Error::refused: the target is taken or ignored, or the
-  // folder is receive-only.
+  // folder is receive-only. A dry run only returns these errors.
   Status restore_conflict(FolderId folder, const std::string& path, const Dot& loser,
-                          const std::string& as, Now now);
+                          const std::string& as, Now now, bool dry_run = false);
   // Fetches the content of a conflict's loser again, because the local copy is missing or damaged.
   void refetch_kept(FolderId folder, const Hash128& content);
 

@@ -23,7 +23,7 @@ constexpr std::uint64_t kMaxPagePieceBytes = 4 << 20;
 // the name. The page changes nothing without a plan that it has shown.
 bool page_may_ask(const ControlRequest& request) {
   if (const auto* restore = std::get_if<ConflictRestoreRequest>(&request))
-    return restore->as.empty() && (restore->dry_run || !restore->plan.empty());
+    return restore->check || (restore->as.empty() && (restore->dry_run || !restore->plan.empty()));
   if (const auto* drop = std::get_if<ConflictDropRequest>(&request))
     return drop->dry_run || !drop->plan.empty();
   if (const auto* rewind = std::get_if<RewindRequest>(&request)) {

@@ -46,6 +46,7 @@ struct ConflictEntry {
 struct ConflictName {
   std::string id{};    // empty unless the argument may be an ID, or the start of one
   std::string path{};  // as in CommandPaths; a relative one is looked up in every folder
+  bool by_current_directory = false;  // as in PurgeRequest
   bool operator==(const ConflictName&) const = default;
 };
 // The conflicts that a request is about, in the place of its `id`.
@@ -131,6 +132,8 @@ struct ConflictRestoreRequest {
   bool dry_run = false;
   std::string plan{};                 // the token of a dry run; empty: plan and apply at once
   std::uint64_t timeout_ms = 20'000;  // for the verdict; at most limits::wait_timeout_ms
+  // Changes nothing, and only gives the verdict of an earlier restore to `as` in `choice.folder`.
+  bool check = false;
   bool operator==(const ConflictRestoreRequest&) const = default;
 };
 

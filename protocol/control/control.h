@@ -231,6 +231,7 @@ struct VerifyReply {
   std::string copy_error{};                // why a file was not copied, and so not repaired
   // The folders that a member is not meant to sync, as "FOLDER on SERVER". They are not compared.
   std::vector<std::string> declined{};
+  RecoveryVerdict verdict{};
   bool operator==(const VerifyReply&) const = default;
 };
 // Scans the folders, reads all files and kept versions, and compares them with the index. Repeat

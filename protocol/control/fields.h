@@ -378,6 +378,7 @@ void fields(Io& io, T& v) {
   io("declined", v.declined, limits::status_held);
   io("directories", v.directories, limits::folders);
   io("copy_error", v.copy_error, limits::control_request_bytes);
+  fields(io, v.verdict);
 }
 template <class Io, json::Is<EvictRequest> T>
 void fields(Io& io, T& v) {
@@ -405,6 +406,7 @@ void fields(Io& io, T& v) {
 template <class Io, json::Is<ConflictName> T>
 void fields(Io& io, T& v) {
   io("id", v.id, limits::name_bytes), io("path", v.path, limits::control_path_bytes);
+  io("by_current_directory", v.by_current_directory);
 }
 template <class Io, json::Is<ConflictChoice> T>
 void fields(Io& io, T& v) {
@@ -439,7 +441,7 @@ void fields(Io& io, T& v) {
 template <class Io, json::Is<ConflictRestoreRequest> T>
 void fields(Io& io, T& v) {
   io("id", v.id, limits::name_bytes), io("as", v.as, limits::control_path_bytes);
-  io("keep_both", v.keep_both);
+  io("keep_both", v.keep_both), io("check", v.check);
   fields(io, v.choice);
   io("timeout_ms", v.timeout_ms, limits::wait_timeout_ms);
   io("dry_run", v.dry_run), io("plan", v.plan, Plan::kMaxTokenBytes);
@@ -518,6 +520,7 @@ void fields(Io& io, T& v) {
   io("set_aside", v.set_aside);
   io("paths", v.paths, limits::status_held);
   io("directory", v.directory, limits::control_path_bytes);
+  fields(io, v.verdict);
 }
 template <class Io, json::Is<FolderReply> T>
 void fields(Io& io, T& v) {

@@ -165,6 +165,9 @@ struct RewindRequest {
   // Replaces `path`. Here, a deleted directory stands for the files that were deleted with it.
   std::vector<NamedPath> paths{};
   WallTime until{};  // `undelete` takes only the deletions up to this time, and those of `server`
+  // If the node does not know `run`, it changes nothing, and tells what is left of `plan`. The
+  // reply then counts no changes.
+  bool check = false;
   bool operator==(const RewindRequest&) const = default;
 };
 

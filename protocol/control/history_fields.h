@@ -107,7 +107,7 @@ void fields(Io& io, T& v) {
   io("timeout_ms", v.timeout_ms, limits::wait_timeout_ms);
   io("server", v.server, limits::name_bytes), io("all", v.all);
   io("plan", v.plan, Plan::kMaxTokenBytes), io("paths", v.paths, RewindRequest::kMaxPaths);
-  io("until", v.until);
+  io("until", v.until), io("check", v.check);
 }
 
 template <class Io, json::Is<ApproveRequest> T>

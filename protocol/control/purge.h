@@ -3,6 +3,8 @@
 #include <string>
 #include <vector>
 
+#include "protocol/control/recovery.h"
+
 // The request behind `syncline history purge`.
 namespace syncline {
 
@@ -36,7 +38,8 @@ struct PurgeReply {
   std::uint64_t match_count = 0, earlier_name_count = 0, related_count = 0;
   std::uint64_t current = 0;  // selected files that are not deleted, and keep their contents
   bool untraced = false;      // there were too many files to search for all their earlier names
-  std::string failure{};      // why a member that is not merely absent may still have contents
+  std::string failure{};      // left_text() of the verdict
+  RecoveryVerdict verdict{};
   bool operator==(const PurgeReply&) const = default;
 };
 
@@ -48,10 +51,14 @@ struct PurgeRequest {
   std::string folder, path;  // a pattern if it has wildcards, and this node knows no such path
   bool dry_run = false;
   std::uint64_t run = 0;  // from an earlier reply; 0 starts a run
-  // Until a progress reply. With 0 there is none, and a `failure` comes as Error::refused.
+  // Until a progress reply. With 0 there is none, and a `failure` comes as Error::refused, unless
+  // it is only about members that are down.
   std::uint64_t timeout_ms = 0;
   // The caller knows that the file had no other name. The search for one reads the whole history.
   bool never_renamed = false;
+  // The current directory has led to `path`. A hacked site may have chosen that directory, so the
+  // node refuses to take the path for the whole folder.
+  bool by_current_directory = false;
   bool operator==(const PurgeRequest&) const = default;
 };
 

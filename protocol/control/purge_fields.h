@@ -3,6 +3,7 @@
 
 #include "protocol/control/json.h"
 #include "protocol/control/purge.h"
+#include "protocol/control/recovery_fields.h"
 #include "protocol/limits.h"
 
 // The JSON names of the fields of purge.h. Private to protocol/control/.
@@ -30,11 +31,13 @@ void fields(Io& io, T& v) {
   io("related", v.related, limits::history_listed), io("related_count", v.related_count);
   io("current", v.current), io("untraced", v.untraced);
   io("failure", v.failure, limits::control_reply_bytes);
+  fields(io, v.verdict);
 }
 template <class Io, json::Is<PurgeRequest> T>
 void fields(Io& io, T& v) {
   io("folder", v.folder, limits::name_bytes), io("path", v.path, limits::control_path_bytes);
   io("dry_run", v.dry_run), io("run", v.run), io("never_renamed", v.never_renamed);
+  io("by_current_directory", v.by_current_directory);
   io("timeout_ms", v.timeout_ms, limits::wait_timeout_ms);
 }
 

@@ -47,13 +47,29 @@ struct ServerState {
   bool operator==(const ServerState&) const = default;
 };
 
-// A plan has `servers` and `advice` too, but is never `complete`.
+// Something that keeps a command from being complete.
+struct Leftover {
+  std::string server{};   // "" if it is about no single server
+  std::string cause{};    // a whole clause, which names the server
+  std::string remedy{};   // what to do; if there is a `command`, the words that lead up to it
+  std::string command{};  // for a shell; "" if no command helps, as for a server that is down
+  bool repeats = false;   // after the remedy, the user must run or check the first command again
+  bool operator==(const Leftover&) const = default;
+};
+
+// A plan has one too, with what is certain to be left, but is never `complete`.
 struct RecoveryVerdict {
-  static constexpr std::size_t kMaxAdvice = 64;
-  bool complete = false;  // nothing has failed, and every server has the result on its disk
+  static constexpr std::size_t kMaxLines = 64;  // of `advice`, and of `left`
+  bool complete = false;                        // `left` is empty
   std::vector<ServerState> servers{};
-  std::vector<std::string> advice{};  // what to do next, one line each
+  std::vector<std::string> advice{};  // what else is worth doing, one line each
+  std::vector<Leftover> left{};
   bool operator==(const RecoveryVerdict&) const = default;
 };
+
+// Returns each different remedy of the verdict as a line, with its command.
+std::vector<std::string> remedies_of(const RecoveryVerdict& verdict);
+// Returns one line with all causes, and then the remedies.
+std::string left_text(const RecoveryVerdict& verdict);
 
 }  // namespace syncline

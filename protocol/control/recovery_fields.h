@@ -20,10 +20,17 @@ template <class Io, json::Is<ServerState> T>
 void fields(Io& io, T& v) {
   io("name", v.name), io("state", v.state), io("reason", v.reason, 2 * limits::control_path_bytes);
 }
+template <class Io, json::Is<Leftover> T>
+void fields(Io& io, T& v) {
+  io("server", v.server), io("cause", v.cause, limits::control_reply_bytes);
+  io("remedy", v.remedy), io("command", v.command, limits::control_reply_bytes);
+  io("repeats", v.repeats);
+}
 template <class Io, json::Is<RecoveryVerdict> T>
 void fields(Io& io, T& v) {
   io("complete", v.complete), io("servers", v.servers, limits::members);
-  io("advice", v.advice, RecoveryVerdict::kMaxAdvice);
+  io("advice", v.advice, RecoveryVerdict::kMaxLines);
+  io("left", v.left, RecoveryVerdict::kMaxLines);
 }
 
 }  // namespace syncline

@@ -3,6 +3,8 @@
 #include <string>
 #include <vector>
 
+#include "protocol/control/recovery.h"
+
 namespace syncline {
 
 // The progress or the result of a RefillRequest.
@@ -15,6 +17,7 @@ struct RefillReply {
   std::uint64_t set_aside = 0;       // entries that were moved out of the folder
   std::vector<std::string> paths{};  // the first limits::status_held of those
   std::string directory{};           // where they are now; an absolute path
+  RecoveryVerdict verdict{};
   bool operator==(const RefillReply&) const = default;
 };
 // Makes this node's copy of a folder equal to the other members', and publishes nothing of what

@@ -163,6 +163,7 @@ class Verify(LargeFolderTest):
         ) as client:
             try:
                 self.until(lambda: bytes_read(first) > before + 16 * MIB, "verify reads")
+                run = first.ask("verify", timeout_ms=0)["run"]  # joins the client's run
                 (first.folder / "photo").write_bytes(os.urandom(MIB))
                 self.until((second.folder / "photo").exists, "the photo has arrived")
                 self.assertLess(bytes_read(first) - before, self.total // 2)
@@ -177,7 +178,7 @@ class Verify(LargeFolderTest):
         self.until(is_idle, "the reading has ended")
         self.assertLess(bytes_read(first) - before, self.total)
         self.until(
-            lambda: first.ask("verify", run=1, timeout_ms=500)["bytes"] >= self.total,
+            lambda: first.ask("verify", run=run, timeout_ms=500)["bytes"] >= self.total,
             "a late client has had the rest read, with the interrupted file",
         )
 

@@ -191,8 +191,9 @@ class Plans(ConflictsTest):
         self.assertEqual((True, []), states(self.one.json("conflicts", "drop", "b")))
         self.two.stop()
         self.until(lambda: not self.one.status()["peers"][0]["linked"], "web2 is missed")
-        dropped = self.one.json("conflicts", "drop", "c")
-        self.assertEqual((False, [("web2", "down")]), states(dropped))
+        done = self.one.cli("conflicts", "drop", "c", "--json")
+        down = (False, [("web2", "down")])
+        self.assertEqual((1, down), (done.returncode, states(json.loads(done.stdout))))
 
 
 if __name__ == "__main__":

@@ -94,13 +94,11 @@ class Restores(Outcomes):
             1,
             "not restored yet on web2: the folder is paused",
         )
-        self.say("a server that is down is named, but is no failure")
+        self.say("a server that is down lacks the file, too")
         self.two.stop()
         self.until(lambda: not self.one.status()["peers"][0]["linked"], "web2 is missed")
         done = self.one.cli("conflicts", "restore", "c")
-        self.assertEqual(0, done.returncode, done.stderr)
-        self.assertIn("restored c", done.stdout)
-        self.assertIn("web2 is down", done.stderr)
+        self.assert_refused(done, 1, "c is not restored yet on web2", "start web2")
 
     def test_a_period_brings_back_its_own_files_and_no_later_ones(self):
         def delete(path):

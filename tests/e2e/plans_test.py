@@ -12,6 +12,10 @@ PAUSE_S = 2.2  # changes that are further apart belong to different bursts
 PHOTOS = {f"{n:02}.jpg": f"photo {n}".ljust(100) for n in range(30)}
 
 
+def paths(lines):
+    return [line["path"] for line in lines]
+
+
 class PlanTest(e2e_case.ClusterTest):
     nodes = 2
 
@@ -90,6 +94,31 @@ class Verdicts(PlanTest):
             verdict = self.one.json("restore", *words)
             self.assertEqual((True, []), (verdict["complete"], verdict["servers"]))
         self.assert_disks({"a": "good", "b": "b", "d/c": "c"})
+
+    def follow(self, **fields):
+        reply = self.one.ask("rewind", **fields)
+        while not reply["done"]:
+            reply = self.one.ask("rewind", run=reply["run"])
+        return reply
+
+    def test_asking_again_checks_the_run_and_leaves_a_later_edit(self):
+        self.write(self.two, {"a": "good", "b": "good"})
+        then = mark()
+        self.write(self.two, {"a": "bad", "b": "bad"})
+        order = {"path": "uploads", "to": then[:23] + "Z"}
+        plan = self.follow(**order, dry_run=True)["plan"]
+        unbegun = self.follow(**order, plan=plan, check=True)
+        self.assertEqual((False, ["a", "b"]), (unbegun["complete"], paths(unbegun["failures"])))
+        self.assert_disks({"a": "bad", "b": "bad"})
+        self.two.command("folder", "pause")
+        run = self.follow(**order, plan=plan)["run"]
+        (self.one.folder / "a").write_text("edited")
+        self.assertIn("web2", [each["server"] for each in self.follow(run=run)["left"]])
+        self.two.command("folder", "resume", "--yes")
+        self.until(lambda: self.follow(run=run)["complete"], "nothing is left")
+        verdict = self.follow(run=run)
+        self.assertEqual((2, []), (verdict["reverted"], verdict["left"]))
+        self.assert_disks({"a": "edited", "b": "good"})
 
     def test_a_directory_that_was_deleted_with_a_stall_comes_back_whole(self):
         photos = {f"d/{path}": text for path, text in PHOTOS.items()}

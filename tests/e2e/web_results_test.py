@@ -12,7 +12,8 @@ LOSE_THE_VERDICT = """(send => { window.fetch = async (path, options) => {
   return new Promise(() => {});
 }})(window.fetch.bind(window))"""
 LOSE_THE_CONFIRMATION = """(send => { window.fetch = (path, options) =>
-  options.body?.includes('"plan"') ? Promise.reject(new Error()) : send(path, options);
+  options.body?.includes('"plan"') && !options.body.includes('"check"')
+    ? Promise.reject(new Error()) : send(path, options);
 })(window.fetch.bind(window))"""
 FOCUS = "document.activeElement.innerText"
 
@@ -62,10 +63,9 @@ class Results(PageTest):
         self.plan_a_rewind()
         self.confirm_and_lose_the_verdict()
         self.write(self.farm.nodes[1], {"a.txt": b"a later edit"})
-        self.expect_error("status of 500")  # the node has forgotten the run
         self.reload()
         self.shows(".result.good", DONE)
-        self.verdict("good", r"(?s)was interrupted.*Reverted\n2 files")
+        self.assertNotIn("interrupted", self.verdict("good", r"Reverted\n2 files"))
         self.assert_disks({"a.txt": b"a later edit", "b.txt": b"good"})
         self.reload()
         self.shows("#servers", "web1")

@@ -13,11 +13,10 @@ Error whole_folder_refusal(const std::string& given, const LocalFolder& folder);
 struct Target {
   // How the argument has reached the folder's root, so that a command can ask or refuse.
   enum class Reach : std::uint8_t {
-    below,              // it has not: it names something in the folder, or has wildcards
-    named,              // the folder's name or directory; or "./" beside a folder's name
-    current_directory,  // the folder's directory followed by "/."
-    symlink,            // a symlink or mount with the folder's name that the site cannot have made
-    implied,            // ".", or an unknown name that matches at any depth
+    below,    // it has not: it names something in the folder, or has wildcards
+    named,    // the folder's name or directory; or "./" beside a folder's name
+    symlink,  // a symlink or mount with the folder's name that the site cannot have made
+    implied,  // ".", or an unknown name that matches at any depth
   };
   LocalFolder* folder = nullptr;
   std::string path;       // canonical; "" for the root. All matches are at or below it.
@@ -73,13 +72,14 @@ class CommandPaths {
                                         const std::string& as) const;
   // True if this node has a version, a tombstone or a past at the path.
   bool is_known(const Folders::Location& place) const;
+  // True if `name` or `given` says which folder is meant.
+  bool names_folder(const std::string& name, const std::string& given) const;
   // Returns the names of the folders that know `given`; none if it or `name` names a folder.
   std::vector<std::string> folders_knowing(const std::string& name, const std::string& given) const;
 
  private:
   Result<Folders::Location> locate_with_slash(const std::string& name,
                                               const std::string& path) const;
-  bool names_folder(const std::string& name, const std::string& given) const;
   std::string known_form_of(LocalFolder* folder, const std::string& path) const;
   std::string hint_for(const std::string& name, const std::string& given) const;
   Result<Target> as_pattern(Target target, const std::string& given) const;

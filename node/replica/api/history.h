@@ -73,6 +73,8 @@ struct HistoryOrder {
   // left alone.
   std::optional<Hlc> began{};
   Pauses pauses{};  // What::reject undoes no change in these
+  // The dry run finds what an earlier run has left undone, so it skips all edits after `began`.
+  bool is_check = false;
 
   bool lists() const { return what == What::list || what == What::past; }
   bool writes() const { return !lists() && what != What::check && !dry_run; }

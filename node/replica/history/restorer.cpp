@@ -15,6 +15,12 @@ static std::size_t deferral_rank(std::string_view directory, bool is_its_rule) {
   return 2 * directory.size() + (is_its_rule ? 1 : 0);
 }
 
+// An upload gives its directory a new version, and so does a node that gives contents up as lost.
+static bool is_edited_since(Hlc time, const PathEntry& entry) {
+  return entry.live && entry.live->hlc > time && entry.live->cause != Cause::loss &&
+         live_kind(entry) != Kind::directory;
+}
+
 void Restorer::restore(FoundVersion version) {
   std::string& path = version.record.path;
   const Content& content = version.record.content;
@@ -112,6 +118,7 @@ void Restorer::leave_directories(const std::string& next) {
 void Restorer::carry_out(const FoundVersion& version) {
   const Record& record = version.record;
   const PathEntry entry = folder_.get(record.path);
+  if (order_.is_check && is_edited_since(began_, entry)) return;
   if (std::string why = find_obstacle(version, entry); !why.empty()) {
     if (record.content.kind != Kind::deleted) return report_failure(record.path, std::move(why));
     if (live_kind(entry) == Kind::directory) return;

@@ -26,7 +26,7 @@ static std::string find_obstacle(const Index& index, const Record& loser,
 }
 
 Status restore_conflict(const Index& index, Ledger& ledger, Tree* tree, const Conflict& conflict,
-                        const std::string& target) {
+                        const std::string& target, bool dry_run) {
   const Record& loser = conflict.loser;
   if (!is_canonical_path(target) || target == kRootPath)
     return fail(Error::Code::invalid, "not a path inside the folder: " + target);
@@ -37,6 +37,7 @@ Status restore_conflict(const Index& index, Ledger& ledger, Tree* tree, const Co
     return fail(Error::Code::refused, target + " is ignored by " + std::string(kIgnoreFile));
   if (std::string why = find_obstacle(index, loser, target); !why.empty())
     return fail(Error::Code::refused, std::move(why));
+  if (dry_run) return {};
 
   const PathEntry entry = ledger.get(loser.folder, target);
   Draft draft(loser.folder, target, loser.content);

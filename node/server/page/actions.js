@@ -13,26 +13,21 @@
  *   Sends the request with these further fields. `plan` is the one that is being confirmed.
  * @property {(reply: Reply) => any[]} describe Returns elements for a plan or a verdict.
  * @property {any[]} recipe Its key for loadResults(), and the arguments that make it again.
- * @property {(plan: Reply, onProgress: OnProgress) => Promise<Reply>} recover Finds out, without
- *   changing anything, what a confirmation has done whose answer was lost. Returns its verdict, or
- *   interruptedVerdict(), or a falsy value if the work is not done.
- * @property {(verdict: Reply, plan: Reply, onProgress: OnProgress) => Promise<Reply>} [recheck]
- *   Returns the verdict with what is left now.
+ * @property {(plan: Reply, onProgress: OnProgress, verdict?: Reply) => Promise<Reply>} check
+ *   Asks, without changing anything, what has become of a confirmed plan. `verdict` is the earlier
+ *   one, unless that was lost. Returns the verdict, or a falsy value if the work is not done.
  * @property {(error: any) => any} [explain] Returns elements for a refused plan, or a falsy value.
+ * @property {boolean} [isDecision] It changes no file, and only a lost verdict needs a check.
  * @property {boolean} [sparesLaterEdits] Whether an unfinished result may offer to start it again.
  *
  * @typedef {object} Result
  * @property {Action} action
  * @property {Reply} plan `confirmed` has the node's time once the confirmation may have been sent.
- * @property {Reply} [verdict] The first one, which every later check starts from.
- * @property {Reply} [shown] The latest one.
+ * @property {Reply} [verdict] The latest one.
  * @property {string} [refusal]
  * @property {"running" | "unknown" | "ended"} state
  * @property {HTMLElement} card
  */
-
-// How the node's advice about a server ends. On the page, "Check again" takes the place of that.
-const REPEAT_ADVICE = /, then run this command again$/;
 
 const dialog = /** @type {HTMLDialogElement} */ ($("dialog"));
 const question = /** @type {HTMLElement} */ ($("question"));
@@ -79,14 +74,15 @@ const progressParts = (text, done, total) => [
  * Returns the node's own sentences about a plan or a verdict.
  * @param {Reply} reply
  */
-function remarks({warnings = [], servers = [], advice = []}) {
+function remarks({warnings = [], servers = [], advice = [], left = []}) {
+  const remedies = left.map((/** @type {Reply} */ {remedy, command, repeats}) =>
+    remedy + (command && ` \`${command}\``) + (repeats ? ", then check again" : ""));
   return {
     warnings: [
       ...warnings.map((/** @type {Reply} */ {text}) => noteBox("warn", text)),
       ...servers.map((/** @type {Reply} */ {name, reason}) => noteBox("bad", `${name}: ${reason}`)),
     ],
-    advice: advice.map((/** @type {string} */ text) =>
-      noteBox("info", text.replace(REPEAT_ADVICE, ", then check again"))),
+    advice: [...new Set([...remedies, ...advice])].map((text) => text && noteBox("info", text)),
   };
 }
 
@@ -247,17 +243,16 @@ const interruptedVerdict = (plan) => ({...plan, dry_run: false, warnings: [], in
 function showVerdictOf(result, verdict) {
   const {action} = result, hasMore = verdict.advice.length > 0 || verdict.later > 0;
   const [mood, headline] =
-    verdict.interrupted && !action.recheck ? ["warn", "Done on this server; the others follow"]
+    verdict.interrupted && action.isDecision ? ["warn", "Done on this server; the others follow"]
     : !verdict.complete ? ["bad", "Incomplete"]
     : hasMore ? ["warn", "Done on every server, but something remains to be checked"]
     : ["good", "Done on every server"];
-  result.verdict ||= verdict;
-  result.shown = verdict;
+  result.verdict = verdict;
   updateResult(result, {state: "ended", mood, headline, parts: [
     verdict.interrupted ? el("p", "This was interrupted, so the details are those of its plan.")
                         : verdict.rechecked && el("p", "This was checked again."),
     ...replyParts(action, verdict),
-    !verdict.complete && action.recheck && checkButtons(result, verdict.failed > 0),
+    !verdict.complete && !action.isDecision && checkButtons(result, verdict.failed > 0),
   ]});
 }
 
@@ -301,27 +296,6 @@ async function confirmPlan(action, plan) {
 }
 
 /**
- * Returns the servers that do not have the latest versions at and below a path on their disks.
- * @param {Place} place
- * @param {Reply[]} earlier The servers that a verdict has named.
- */
-async function serversWithout(place, earlier) {
-  const {done, lacking, absent} = await ask("wait", {...exactPlace(place), strict: true});
-  const status = await ask("status"), names = new Set([...lacking, ...absent]);
-  if (!done && names.size === 0) names.add(status.node);
-  /** @type {Reply[]} */
-  const servers = serversOf(status);
-  // A wait does not see every problem by which a disk may differ from the index.
-  const lasting = earlier.filter(({name, state}) => state === "problem" &&
-    servers.find((each) => each.name === name)?.problem_count > 0);
-  for (const {name} of lasting) names.delete(name);
-  return [...lasting, ...[...names].map((name) => {
-    const {state, reason} = servers.find((each) => each.name === name) ?? {};
-    return {name, reason: reason ? `${state}: ${reason}` : "does not have the result yet"};
-  })];
-}
-
-/**
  * Finds out what has become of an interrupted or incomplete action. It never confirms or shows a
  * new plan, because that would also undo what has been edited since.
  * @param {Result} result
@@ -334,13 +308,11 @@ async function checkOutcome(result) {
     state: "ended", mood: "warn", headline, parts: [...parts, checkButtons(result, isUnfinished)],
   });
   try {
-    const onProgress = beginWork(result, "Checking the outcome…"), isLost = !result.verdict;
-    if (isLost && plan.confirmed) result.verdict = await action.recover(plan, onProgress);
-    const {verdict} = result;
+    const onProgress = beginWork(result, "Checking the outcome…");
+    const verdict = plan.confirmed && await action.check(plan, onProgress, result.verdict);
     const note = el("p", "It was interrupted, and may be done in part.");
     if (!verdict) return conclude("This is not done", [note], true);
-    if (!action.recheck || (isLost && !verdict.interrupted)) return showVerdictOf(result, verdict);
-    showVerdictOf(result, {...await action.recheck(verdict, plan, onProgress), rechecked: true});
+    showVerdictOf(result, {...verdict, rechecked: Boolean(result.verdict)});
   } catch (/** @type {any} */ error) {
     if (!error.status || error.status === 401) return showUnknown(result, error);
     conclude("The outcome could not be checked",
@@ -357,8 +329,8 @@ function checkUnknownOutcomes() {
 
 // The results are kept with the token, so that they last as long as the tab.
 function saveResults() {
-  const saved = results.map(({action: {recipe}, plan, verdict, shown, refusal}) =>
-    ({recipe, plan, verdict, shown, refusal}));
+  const saved = results.map(({action: {recipe}, plan, verdict, refusal}) =>
+    ({recipe, plan, verdict, refusal}));
   try {
     sessionStorage.results = JSON.stringify(saved);
   } catch {
@@ -369,9 +341,9 @@ function saveResults() {
 /** @param {Record<string, (...args: any[]) => Action>} makers */
 function loadResults(makers) {
   const saved = JSON.parse(sessionStorage.results ?? "[]");
-  for (const {recipe: [kind, ...args], plan, verdict, shown, refusal} of saved.reverse()) {
-    const result = Object.assign(addResult(makers[kind](...args), plan), {verdict});
-    if (shown) showVerdictOf(result, shown);
+  for (const {recipe: [kind, ...args], plan, verdict, refusal} of saved.reverse()) {
+    const result = addResult(makers[kind](...args), plan);
+    if (verdict) showVerdictOf(result, verdict);
     else if (refusal) showRefusal(result, refusal);
     else showUnknown(result, new Error("the page was loaded again meanwhile"));
   }

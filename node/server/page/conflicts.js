@@ -69,10 +69,13 @@ async function recoverRestore(plan) {
   return versions.some(isCopy) && interruptedVerdict({...plan, losses: {}});
 }
 
-async function recheckRestore(verdict) {
-  const servers = await serversWithout(placeOfRestored(verdict), verdict.servers);
-  const complete = servers.length === 0;
-  return {...verdict, servers, complete, advice: complete ? [] : verdict.advice};
+async function checkRestore(plan, _, earlier) {
+  const restored = earlier ?? await recoverRestore(plan);
+  if (!restored) return false;
+  const {folder, path, path_hex} = exactPlace(placeOfRestored(restored));
+  const {complete, servers, left} =
+    await ask("restore", {id: plan.conflict.id, check: true, folder, as: path, as_hex: path_hex});
+  return {...restored, complete, servers, left};
 }
 
 const keepBothOffer = (conflict, error) => el("div.stack",
@@ -96,8 +99,7 @@ function restoreAction(conflict, keepsBoth) {
     ...wording,
     recipe: ["restore", conflict, keepsBoth],
     run: (fields) => ask("restore", {id, keep_both: keepsBoth, ...fields}),
-    recover: recoverRestore,
-    recheck: recheckRestore,
+    check: checkRestore,
     explain: (error) => !keepsBoth && conflict.loser.kind === "file" &&
       conflict.winner.kind === "directory" && error.status && keepBothOffer(conflict, error),
     describe: (reply) => [
@@ -131,7 +133,8 @@ function discardAction(label, title, query, compared) {
     recipe: ["discard", label, title, query, compared],
     run: async (fields, _, {chosen, names} = {}) => (fields.dry_run
       ? planDiscard(query) : {...await ask("drop", {names, ...fields}), chosen, names}),
-    recover: async (plan) =>
+    isDecision: true,
+    check: async (plan) =>
       (await openConflicts({names: plan.names})).length === 0 && interruptedVerdict(plan),
     describe: (reply) => (reply.dry_run
       ? planned(reply)

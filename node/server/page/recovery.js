@@ -12,7 +12,8 @@ const approveAction = (folder, server) => ({
   consequence: "The alarm ends, and the previous versions may be deleted when space is needed.",
   recipe: ["approve", folder, server],
   run: (fields) => ask("approve", {folder, server, ...fields}),
-  recover: async (plan) =>
+  isDecision: true,
+  check: async (plan) =>
     !hasAlarm(await ask("status"), folder, server) && interruptedVerdict(plan),
   describe: (reply) =>
     [facts({Folder: reply.folder, Files: number(reply.files), Since: exactMoment(reply.since)})],

@@ -80,83 +80,20 @@ async function followRewind(request, onProgress, plan) {
 }
 
 /**
- * Tells whether a path has got other contents since the plan was confirmed. A new version alone is
- * no proof, because a server that cannot get the restored contents publishes its own again.
- * @param {Named} line
- * @param {Reply} plan
- */
-async function isEditedSince(line, {folder, confirmed}) {
-  const {versions} = await ask("history", exactPlace({...line, folder}));
-  const before = versions.find((/** @type {Reply} */ {time}) => time < confirmed);
-  return before && (versions[0].kind !== before.kind || versions[0].hash !== before.hash);
-}
-
-/**
- * Returns the lines of a new plan that are not about later edits, and counts them together with
- * those that the plan does not list.
- * @param {Reply[]} lines
- * @param {number} count
- * @param {Reply} plan The one that was confirmed.
- */
-async function withoutLaterEdits(lines, count, plan) {
-  const left = [];
-  for (const line of lines) if (!await isEditedSince(line, plan)) left.push(line);
-  return {lines: left, count: left.length + Math.max(0, count - lines.length)};
-}
-
-/**
- * Compares the folder with what a confirmed plan was to achieve. The dry run is never offered.
+ * A node that no longer knows the run still tells what is left of its plan, but counts no changes.
  * @param {object} order
  * @param {Reply} plan
  * @param {OnProgress} onProgress
+ * @param {Reply} [earlier]
  */
-async function remainsOfRewind(order, plan, onProgress) {
-  const fresh = await followRewind({...order, dry_run: true}, onProgress);
-  const directories = plan.directories > 0 ? fresh.directories : 0;
-  return {
-    fresh,
-    changes: await withoutLaterEdits(fresh.changes, changedFiles(fresh) || directories, plan),
-    failures: await withoutLaterEdits(fresh.failures, fresh.failed, plan),
-  };
-}
-
-/**
- * @param {object} order
- * @param {Reply} plan
- * @param {OnProgress} onProgress
- */
-async function recoverRewind(order, plan, onProgress) {
-  if (plan.started) {
-    try {
-      const reply = await followRewind({...order, run: plan.started}, onProgress, plan);
-      return !reply.dry_run && reply;
-    } catch (/** @type {any} */ error) {
-      if (!error.status || error.status === 401) throw error;
-      plan.started = 0;  // the node forgets a run once it has sent the verdict
-    }
-  }
-  const {changes} = await remainsOfRewind(order, plan, onProgress);
-  return changes.count === 0 && interruptedVerdict({...plan, space: []});
-}
-
-/**
- * Keeps the run's counts, and finds out anew what is left.
- * @param {object} order
- * @param {Reply} verdict
- * @param {Reply} plan
- * @param {OnProgress} onProgress
- */
-async function recheckRewind(order, verdict, plan, onProgress) {
-  const servers = await serversWithout(verdict, verdict.servers);
-  if (servers.length > 0) return {...verdict, servers};
-  const {fresh, changes, failures} = await remainsOfRewind(order, plan, onProgress);
-  const {unverified, unverified_paths, absent, advice} = fresh;
-  const failed = changes.count + failures.count;
-  return {
-    ...verdict, servers: fresh.servers, unverified, unverified_paths, absent, advice, failed,
-    failures: [...failures.lines, ...changes.lines.map((l) => ({...l, what: "not restored"}))],
-    complete: failed + verdict.spared + unverified + fresh.servers.length === 0,
-  };
+async function checkRewind(order, plan, onProgress, earlier) {
+  const reply =
+    await followRewind({...order, plan: plan.plan, run: plan.started, check: true}, onProgress);
+  if (reply.run === plan.started) return !reply.dry_run && reply;
+  const {restored, reverted, directories, kept, kept_paths, later, later_paths, writers, advice,
+         interrupted} = earlier ?? interruptedVerdict(plan);
+  return (earlier || reply.failed === 0) && {...reply, restored, reverted, directories, kept,
+    kept_paths, later, later_paths, writers, advice, interrupted};
 }
 
 /**
@@ -171,8 +108,7 @@ const rewindAction = (wording, order) => ({
   sparesLaterEdits: order.action === "reject",
   describe: describeRewind,
   run: (fields, onProgress, plan) => followRewind({...order, ...fields}, onProgress, plan),
-  recover: (plan, onProgress) => recoverRewind(order, plan, onProgress),
-  recheck: (...args) => recheckRewind(order, ...args),
+  check: (...args) => checkRewind(order, ...args),
 });
 
 /**

@@ -13,18 +13,17 @@ namespace syncline {
 // A reply is encoded in one step of the loop, which takes about 20 ms for this many.
 constexpr std::size_t kConflictsOfAPage = 1'000;
 
-ConflictCommands::ConflictCommands(Loop& loop, WorkScheduler& scheduler, ReplicaDriver& driver,
-                                   const Members& members, const Folders& folders,
-                                   const Links& links, Arrivals& arrivals)
-    : scheduler_(scheduler),
-      driver_(driver),
-      members_(members),
-      folders_(folders),
-      links_(links),
-      arrivals_(arrivals),
-      work_(loop) {
-  // Runs once the loop does, so that the first command need not wait for it.
-  work_.add([this] { return ids_.load() ? std::nullopt : std::optional(SlicedWork::kSoon); });
+ConflictCommands::ConflictCommands(const CommandContext& context, Arrivals& arrivals)
+    : CommandContext(context), arrivals_(arrivals) {
+  work_.keep(load_ids());
+}
+
+// Begins once the loop runs, so that the first command need not wait for it.
+Async<bool> ConflictCommands::load_ids() {
+  do {
+    co_await work_.pause();
+  } while (!ids_.load());
+  co_return true;
 }
 
 ConflictSide ConflictCommands::side_of(const Record& record) const {
@@ -47,9 +46,7 @@ std::string ConflictCommands::origin_of_conflict(const Conflict& conflict,
                                                  const ConflictEntry& entry) const {
   const bool is_changed_since =
       conflict.winner.seq > 0 && conflict.winner != winner_of(key_of_conflict(conflict));
-  const std::string rival = is_changed_since
-                                ? members_.name_of(driver_.replica().node_of(conflict.winner.actor))
-                                : entry.winner.node;
+  const std::string rival = is_changed_since ? name_of(conflict.winner.actor) : entry.winner.node;
   const std::string origin =
       rival == entry.loser.node ? fmt::format("changed twice on {}, independently", rival)
                                 : fmt::format("changed on both {} and {}", rival, entry.loser.node);
@@ -73,10 +70,6 @@ ConflictEntry ConflictCommands::entry_of(const Conflict& conflict) const {
 Dot ConflictCommands::winner_of(const ConflictKey& key) const {
   const PathEntry* entry = driver_.index().peek(key.folder, key.path);
   return entry && entry->live ? entry->live->dot : Dot{};
-}
-
-bool ConflictCommands::has_history(FolderId folder) const {
-  return driver_.replica().history_summary(folder).since_ms.has_value();
 }
 
 Status ConflictCommands::check_in_service(FolderId folder) const {
@@ -104,45 +97,40 @@ static std::optional<ConflictKey> parse_conflict_cursor(const std::string& text)
   return r.done() ? std::optional(key) : std::nullopt;
 }
 
-void ConflictCommands::add_totals(const ConflictSelection& selection, ConflictsReply& reply) const {
+Async<Status> ConflictCommands::list_by_path(ConflictSelection& selection, std::size_t limit,
+                                             ConflictsReply& reply) {
+  ConflictKey last;
+  co_return co_await selection.for_each([&](const Conflict& conflict) {
+    if (reply.conflicts.size() == limit) {
+      reply.next = conflict_cursor(last);
+      return false;
+    }
+    reply.conflicts.push_back(entry_of(conflict));
+    last = key_of_conflict(conflict);
+    return true;
+  });
+}
+
+AsyncReply ConflictCommands::list(ConflictsRequest request) {
+  const std::size_t most =
+      request.paged || request.newest_first ? kConflictsOfAPage : limits::conflicts_listed;
+  const std::size_t limit = request.limit > 0 ? std::min<std::size_t>(request.limit, most) : most;
+  if (!request.newest_first && (!request.search.empty() || request.offset > 0))
+    co_return fail(Error::Code::invalid, R"("search" and "offset" need "newest_first")");
+  const auto after = parse_conflict_cursor(request.newest_first ? "" : request.after);
+  if (!after) co_return fail(Error::Code::invalid, "\"after\" is not from an earlier reply");
+  ConflictSelection selection(*this, ids_, {request.folder, request.names, request.names.empty()},
+                              ConflictSelection::Use::list, *after);
+  ConflictsReply reply;
+  auto listing = request.newest_first ? search(selection, request, limit, reply)
+                                      : list_by_path(selection, limit, reply);
+  const Status listed = co_await listing;
+  if (!listed) co_return std::unexpected(listed.error());
   for (const FolderId folder : selection.folders()) {
     reply.total += driver_.index().counts(folder).open_conflicts;
     reply.folders.push_back(folders_.name_of(folder));
   }
-}
-
-void ConflictCommands::list(const ConflictsRequest& request, ControlAnswer answer) {
-  const std::size_t most =
-      request.paged || request.newest_first ? kConflictsOfAPage : limits::conflicts_listed;
-  const std::size_t limit = request.limit > 0 ? std::min<std::size_t>(request.limit, most) : most;
-  if (request.newest_first) return search(request, limit, std::move(answer));
-  if (!request.search.empty() || request.offset > 0)
-    return answer(fail(Error::Code::invalid, R"("search" and "offset" need "newest_first")"));
-  const auto after = parse_conflict_cursor(request.after);
-  if (!after) return answer(fail(Error::Code::invalid, "\"after\" is not from an earlier reply"));
-  const auto selection = std::make_shared<ConflictSelection>(
-      driver_, folders_, ids_, ConflictChoice{request.folder, request.names, request.names.empty()},
-      ConflictSelection::Use::list, *after);
-  work_.add([this, selection, limit, answer = std::move(answer), reply = ConflictsReply{},
-             last = ConflictKey{}]() mutable -> std::optional<Clock::duration> {
-    const auto found = selection->next();
-    if (!found) {
-      answer(std::unexpected(found.error()));
-      return std::nullopt;
-    }
-    for (const Conflict& conflict : *found) {
-      if (reply.conflicts.size() == limit) {
-        reply.next = conflict_cursor(last);
-        break;
-      }
-      reply.conflicts.push_back(entry_of(conflict));
-      last = key_of_conflict(conflict);
-    }
-    if (reply.next.empty() && !selection->is_done()) return SlicedWork::kSoon;
-    add_totals(*selection, reply);
-    answer(std::move(reply));
-    return std::nullopt;
-  });
+  co_return reply;
 }
 
 ConflictChoice ConflictCommands::choice_of(const std::string& id, ConflictChoice choice) {
@@ -150,23 +138,15 @@ ConflictChoice ConflictCommands::choice_of(const std::string& id, ConflictChoice
   return choice;
 }
 
-void ConflictCommands::find_one(ConflictChoice choice, ControlAnswer answer,
-                                std::function<void(Conflict)> then) {
-  const auto selection = std::make_shared<ConflictSelection>(
-      driver_, folders_, ids_, std::move(choice), ConflictSelection::Use::one);
-  work_.add([selection, answer = std::move(answer),
-             then = std::move(then)]() -> std::optional<Clock::duration> {
-    auto found = selection->next();
-    if (found && !selection->is_done()) return SlicedWork::kSoon;
-    if (!found) {
-      answer(std::unexpected(found.error()));
-    } else if (found->empty()) {
-      answer(fail(Error::Code::not_found, "that conflict is closed; see: syncline conflicts"));
-    } else {
-      then(std::move(found->front()));
-    }
-    return std::nullopt;
+Async<Result<Conflict>> ConflictCommands::find_one(ConflictChoice choice) {
+  ConflictSelection selection(*this, ids_, std::move(choice), ConflictSelection::Use::one);
+  Result<Conflict> found =
+      fail(Error::Code::not_found, "that conflict is closed; see: syncline conflicts");
+  const Status selected = co_await selection.for_each([&](const Conflict& conflict) {
+    found = conflict;
+    return true;
   });
+  co_return selected.and_then([&] { return found; });
 }
 
 ConflictShowReply ConflictCommands::details_of(const Conflict& conflict) const {
@@ -187,9 +167,10 @@ ConflictShowReply ConflictCommands::details_of(const Conflict& conflict) const {
   return reply;
 }
 
-void ConflictCommands::show(const ConflictShowRequest& request, ControlAnswer answer) {
-  find_one(choice_of(request.id, request.choice), answer,
-           [this, answer](const Conflict& conflict) { answer(details_of(conflict)); });
+AsyncReply ConflictCommands::show(ConflictShowRequest request) {
+  const auto conflict = co_await find_one(choice_of(request.id, request.choice));
+  if (!conflict) co_return std::unexpected(conflict.error());
+  co_return details_of(*conflict);
 }
 
 }  // namespace syncline

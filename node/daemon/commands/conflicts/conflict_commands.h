@@ -1,51 +1,48 @@
 #pragma once
 #include "node/daemon/commands/conflicts/conflict_selection.h"
 #include "node/daemon/commands/runs/arrivals.h"
-#include "node/daemon/drivers/sliced_work.h"
 
 namespace syncline {
 
-// Carries out `syncline conflicts`. Each method calls `answer` once, later. Loop thread.
-class ConflictCommands {
+// Carries out `syncline conflicts`. Loop thread.
+class ConflictCommands : CommandContext {
  public:
-  ConflictCommands(Loop& loop, WorkScheduler& scheduler, ReplicaDriver& driver,
-                   const Members& members, const Folders& folders, const Links& links,
-                   Arrivals& arrivals);
+  ConflictCommands(const CommandContext& context, Arrivals& arrivals);
 
-  void list(const ConflictsRequest& request, ControlAnswer answer);
-  void show(const ConflictShowRequest& request, ControlAnswer answer);
-  void diff(const ConflictDiffRequest& request, ControlAnswer answer);
-  void restore(const ConflictRestoreRequest& request, ControlAnswer answer);
-  void drop(const ConflictDropRequest& request, ControlAnswer answer);
+  AsyncReply list(ConflictsRequest request);
+  AsyncReply show(ConflictShowRequest request);
+  AsyncReply diff(ConflictDiffRequest request);        // in conflict_diff.cpp
+  AsyncReply restore(ConflictRestoreRequest request);  // in conflict_restore.cpp
+  AsyncReply drop(ConflictDropRequest request);        // in conflict_drop.cpp
 
  private:
-  class Restore;  // in conflict_restore.cpp
-  class Drop;     // in conflict_drop.cpp
-  class Search;   // in conflict_search.cpp
-
-  void search(const ConflictsRequest& request, std::size_t limit, ControlAnswer answer);
-  void add_totals(const ConflictSelection& selection, ConflictsReply& reply) const;
+  Async<bool> load_ids();
+  // These two list the selection. The second is in conflict_search.cpp.
+  Async<Status> list_by_path(ConflictSelection& selection, std::size_t limit,
+                             ConflictsReply& reply);
+  Async<Status> search(ConflictSelection& selection, const ConflictsRequest& request,
+                       std::size_t limit, ConflictsReply& reply);
   static ConflictChoice choice_of(const std::string& id, ConflictChoice choice);
-  // Calls `then` with the one conflict of `choice`, or `answer` with an error.
-  void find_one(ConflictChoice choice, ControlAnswer answer, std::function<void(Conflict)> then);
+  Async<Result<Conflict>> find_one(ConflictChoice choice);
   ConflictEntry entry_of(const Conflict& conflict) const;
   std::string origin_of_conflict(const Conflict& conflict, const ConflictEntry& entry) const;
   ConflictSide side_of(const Record& record) const;
   ConflictShowReply details_of(const Conflict& conflict) const;
   // Returns the dot of the path's live version, or an empty one.
   Dot winner_of(const ConflictKey& key) const;
-  bool has_history(FolderId folder) const;
   // Fails with the reason if the folder is paused or stopped on this server.
   Status check_in_service(FolderId folder) const;
 
-  WorkScheduler& scheduler_;
-  ReplicaDriver& driver_;
-  const Members& members_;
-  const Folders& folders_;
-  const Links& links_;
+  Async<std::uint64_t> close(const std::vector<ConflictKey>& conflicts);
+  // The steps of restore().
+  Status write_loser(const Record& loser, const std::string& path, bool dry_run);
+  Async<Result<HistoryView>> protect(const Record& loser, const std::string& path, bool dry_run);
+  Async<Result<HistoryView>> plan_restore(const ConflictRestoreRequest& request,
+                                          const Conflict& conflict, RestoreReply& reply);
+  AsyncReply await_restored(FolderId folder, std::uint64_t timeout_ms, RestoreReply reply);
+
   Arrivals& arrivals_;
-  ConflictIds ids_{driver_, folders_};
-  SlicedWork work_;
+  ConflictIds ids_{*this};
 };
 
 }  // namespace syncline

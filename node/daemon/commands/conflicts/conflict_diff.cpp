@@ -52,31 +52,28 @@ std::optional<Difference> difference_by_index(const ConflictEntry& conflict) {
 
 }  // namespace
 
-void ConflictCommands::diff(const ConflictDiffRequest& request, ControlAnswer answer) {
-  const auto compare = [this, answer, brief = request.brief](const Conflict& conflict) {
-    const ConflictShowReply details = details_of(conflict);
-    const ConflictEntry& entry = details.conflict;
-    if (auto known = difference_by_index(entry)) return answer(DiffReply{entry, *std::move(known)});
-    const auto open = folders_.slots()->get(conflict.loser.folder);
-    const PathEntry* current = driver_.index().peek(conflict.loser.folder, entry.path);
-    if (!open || !current || current->pending() ||
-        (details.loser_file.empty() && entry.loser.size > 0)) {
-      if (const Status serves = check_in_service(conflict.loser.folder); !serves)
-        return answer(std::unexpected(serves.error()));
-      return answer(fail(Error::Code::not_found,
-                         "the content has not reached this server yet; try again, or use the "
-                         "server that wrote it"));
-    }
-    // One strand, so that only one comparison at a time takes memory and a worker.
-    scheduler_.run(
-        "conflicts diff", Priority::ordinary,
-        [open, entry, brief] { return compare_sides(*open, entry, brief); },
-        [answer, entry](Result<Difference> difference) {
-          if (!difference) return answer(std::unexpected(difference.error()));
-          answer(DiffReply{entry, *std::move(difference)});
-        });
-  };
-  find_one(choice_of(request.id, request.choice), answer, compare);
+AsyncReply ConflictCommands::diff(ConflictDiffRequest request) {
+  const auto conflict = co_await find_one(choice_of(request.id, request.choice));
+  if (!conflict) co_return std::unexpected(conflict.error());
+  const FolderId folder = conflict->loser.folder;
+  const ConflictShowReply details = details_of(*conflict);
+  const ConflictEntry& entry = details.conflict;
+  if (auto known = difference_by_index(entry)) co_return DiffReply{entry, *std::move(known)};
+  const auto open = folders_.slots()->get(folder);
+  const PathEntry* current = driver_.index().peek(folder, entry.path);
+  if (!open || !current || current->pending() ||
+      (details.loser_file.empty() && entry.loser.size > 0)) {
+    if (const Status serves = check_in_service(folder); !serves)
+      co_return std::unexpected(serves.error());
+    co_return fail(Error::Code::not_found,
+                   "the content has not reached this server yet; try again, or use the server that "
+                   "wrote it");
+  }
+  // One strand, so that only one comparison at a time takes memory and a worker.
+  const auto compare = [&] { return compare_sides(*open, entry, request.brief); };
+  auto difference = co_await on_worker(Priority::ordinary, compare, "conflicts diff");
+  if (!difference) co_return std::unexpected(difference.error());
+  co_return DiffReply{entry, *std::move(difference)};
 }
 
 }  // namespace syncline

@@ -1,7 +1,7 @@
 #pragma once
 #include <map>
 
-#include "node/daemon/folders/folders.h"
+#include "node/daemon/commands/runs/command_context.h"
 
 namespace syncline {
 
@@ -21,9 +21,9 @@ inline constexpr std::size_t kConflictSlice = 256;
 
 // Finds open conflicts by their IDs. An ID is a hash, by which the index cannot look anything up,
 // so this table is kept in memory, at about 200 bytes a conflict. Loop thread.
-class ConflictIds final : private IndexListener {
+class ConflictIds final : IndexListener, CommandContext {
  public:
-  ConflictIds(ReplicaDriver& driver, const Folders& folders) : driver_(driver), folders_(folders) {}
+  explicit ConflictIds(const CommandContext& context) : CommandContext(context) {}
 
   // Reads a slice of the conflicts that the index had before. Returns true once all are known,
   // which the other methods require. Call it again before each use, because folders can be added.
@@ -45,8 +45,6 @@ class ConflictIds final : private IndexListener {
   void on_entry(FolderId, std::string_view, const PathEntry&, const PathEntry&) override {}
   void on_conflict_stored(const Conflict& conflict) override;
 
-  ReplicaDriver& driver_;
-  const Folders& folders_;
   bool is_listening_ = false;
   std::map<FolderId, Loading> loading_;
   std::map<IdAndKey, std::uint64_t> arrived_ms_;

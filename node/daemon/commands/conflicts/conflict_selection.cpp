@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "node/daemon/folders/chosen_folders.h"
 #include "protocol/text/native_path.h"
 
 namespace syncline {
@@ -12,16 +13,16 @@ namespace syncline {
 constexpr std::size_t kConflictNamesOfAStep = 64;  // an absolute path may need a look at the disk
 constexpr std::size_t kMaxConflictPatterns = 64;   // each is tried on every conflict
 
-ConflictSelection::ConflictSelection(ReplicaDriver& driver, const Folders& folders,
-                                     ConflictIds& ids, ConflictChoice choice, Use use,
-                                     ConflictKey after)
-    : driver_(driver),
-      folders_(folders),
-      ids_(ids),
-      choice_(std::move(choice)),
-      use_(use),
-      last_(std::move(after)) {}
+Async<Status> ConflictSelection::for_each(std::function<bool(const Conflict&)> visit) {
+  for (;;) {
+    const auto found = next();
+    if (!found) co_return std::unexpected(found.error());
+    if (!std::ranges::all_of(*found, visit) || is_done_) co_return {};
+    co_await work_.pause();
+  }
+}
 
+// Returns the next conflicts, perhaps none.
 Result<std::vector<Conflict>> ConflictSelection::next() {
   if (const Status chosen = choose_folders(); !chosen) return std::unexpected(chosen.error());
   if (!ids_.load()) return {};
@@ -42,38 +43,31 @@ Status ConflictSelection::choose_folders() {
   if (!searched_.empty()) return {};
   if (use_ == Use::one && (choice_.all || choice_.names.size() != 1))
     return fail(Error::Code::invalid, "name one conflict");
-  return folders_.named(choice_.folder).transform([this](const LocalFolder*) {
-    for (const auto& folder : folders_.all()) {
-      if (choice_.folder.empty() || folder->home.name == choice_.folder)
-        searched_.push_back(folder->id());
-    }
-  });
+  return chosen_folders(folders_, choice_.folder).transform([this](auto ids) { searched_ = ids; });
 }
 
 // The list shows paths without their folders, so a relative path is looked up in each.
 Result<std::vector<Target>> ConflictSelection::targets_of(const std::string& path) const {
   using Takes = CommandPaths::Takes;
-  const CommandPaths paths(driver_, folders_);
   const std::string first = path.substr(0, path.find('/'));
   std::vector<Target> targets;
   for (const FolderId id : searched_) {
     const std::string folder = folders_.name_of(id);
     if (folder.empty()) continue;  // removed meanwhile
     auto target =
-        paths.pin(folder, path, use_ == Use::one ? Takes::path : Takes::path_or_wildcards);
+        paths().pin(folder, path, use_ == Use::one ? Takes::path : Takes::path_or_wildcards);
     if (!target && target.error().code == Error::Code::invalid)
       return std::unexpected(target.error());
     if (!target) continue;
     if (!target->pattern.empty() && first != folder && folders_.id_of(first) && !first.empty())
       continue;  // "media/*.jpg" is about the folder of that name
-    if (path == "./") target->reach = Target::Reach::implied;
     targets.push_back(*std::move(target));
   }
   return targets;
 }
 
 Status ConflictSelection::resolve(std::size_t name) {
-  const auto& [id, path] = choice_.names[name];
+  const auto& [id, path, by_current_directory] = choice_.names[name];
   const auto by_id = id.empty() ? std::vector<ConflictKey>{} : ids_.find(id, searched_);
   if (!path.empty() && (by_id.empty() || id.size() < kConflictIdDigits)) {
     const auto targets = targets_of(path);
@@ -112,9 +106,12 @@ Result<bool> ConflictSelection::add_group(const Target& target, std::size_t name
     matches_[name].is_pattern = true;
     return true;
   }
-  if (!CommandPaths(driver_, folders_).is_known({target.folder, target.path})) return false;
+  if (!paths().is_known({target.folder, target.path})) return false;
   // The site may have chosen where a symlink or the current directory leads.
-  if (use_ == Use::drop && target.path.empty() && target.reach != Target::Reach::named)
+  const ConflictName& given = choice_.names[name];
+  const bool is_named =
+      target.reach == Target::Reach::named && !given.by_current_directory && given.path != "./";
+  if (use_ == Use::drop && target.path.empty() && !is_named)
     return fail(Error::Code::invalid,
                 fmt::format("{} leads to the whole folder {}; to close all of its conflicts, run: "
                             "syncline conflicts drop --all --folder {}",
@@ -141,8 +138,7 @@ bool ConflictSelection::matches(const Conflict& conflict) {
     const auto [first, last] = directories_.equal_range({loser.folder, std::string(above)});
     for (auto at = first; at != last; ++at) note(at->second);
     if (above.empty()) break;
-    const std::size_t slash = above.rfind('/');
-    above = above.substr(0, slash == std::string_view::npos ? 0 : slash);
+    above = parent_path(above);
   }
   for (const Pattern& pattern : patterns_) {
     if (pattern.folder == loser.folder &&
@@ -188,9 +184,8 @@ Status ConflictSelection::check_names() const {
     const std::set<FolderId>& folders = matches_[name].folders;
     if (folders.empty()) {
       const std::string& path = choice_.names[name].path;
-      const std::string hint = path.empty() || matches_[name].is_path
-                                   ? ""
-                                   : CommandPaths(driver_, folders_).suggestion_for(path);
+      const std::string hint =
+          path.empty() || matches_[name].is_path ? "" : paths().suggestion_for(path);
       return fail(
           Error::Code::not_found,
           fmt::format("no open conflict matches {} in {}; {}", label_of(name),
@@ -213,8 +208,8 @@ Status ConflictSelection::check_names() const {
 }
 
 std::string ConflictSelection::label_of(std::size_t name) const {
-  const auto& [id, path] = choice_.names[name];
-  return id.empty() ? path : id;
+  const ConflictName& given = choice_.names[name];
+  return given.id.empty() ? given.path : given.id;
 }
 
 std::string ConflictSelection::folders_text(const std::vector<FolderId>& ids) const {

@@ -2,7 +2,6 @@
 #include <set>
 
 #include "node/daemon/commands/conflicts/conflict_ids.h"
-#include "node/daemon/folders/command_paths.h"
 #include "protocol/ignore.h"
 
 namespace syncline {
@@ -10,7 +9,7 @@ namespace syncline {
 // Finds the open conflicts that a ConflictChoice names, a slice at a time. IDs and the paths of
 // files are looked up. Only a directory, a pattern or `all` reads the other conflicts of its
 // folder. Loop thread. Must not outlive the constructor's arguments.
-class ConflictSelection {
+class ConflictSelection : CommandContext {
  public:
   enum class Use : std::uint8_t {
     list,  // a name may match nothing, or something in several folders
@@ -18,14 +17,18 @@ class ConflictSelection {
     one,   // like `drop`, but without directories and patterns, and for exactly one conflict
   };
   // Begins after the conflict `after`, in the order of an earlier selection of the same choice.
-  ConflictSelection(ReplicaDriver& driver, const Folders& folders, ConflictIds& ids,
-                    ConflictChoice choice, Use use, ConflictKey after = {});
+  ConflictSelection(const CommandContext& context, ConflictIds& ids, ConflictChoice choice, Use use,
+                    ConflictKey after = {})
+      : CommandContext(context),
+        ids_(ids),
+        choice_(std::move(choice)),
+        use_(use),
+        last_(std::move(after)) {}
 
-  // Returns the next conflicts, perhaps none. Call it until is_done(). A name that is unfit for the
-  // Use may fail as late as the last call, so change nothing before that.
-  Result<std::vector<Conflict>> next();
-  bool is_done() const { return is_done_; }
-  // Returns the folders in which it looks. Valid after the first next().
+  // Calls `visit` with each conflict, until that returns false. A name that is unfit for the Use
+  // may fail as late as the end, so change nothing before that. Call it once.
+  Async<Status> for_each(std::function<bool(const Conflict&)> visit);
+  // Returns the folders in which it has looked.
   const std::vector<FolderId>& folders() const { return searched_; }
 
  private:
@@ -40,6 +43,7 @@ class ConflictSelection {
     bool is_pattern = false;
   };
 
+  Result<std::vector<Conflict>> next();
   Status choose_folders();
   Result<std::vector<Target>> targets_of(const std::string& path) const;
   Status resolve(std::size_t name);
@@ -52,8 +56,6 @@ class ConflictSelection {
   std::string label_of(std::size_t name) const;
   std::string folders_text(const std::vector<FolderId>& ids) const;
 
-  ReplicaDriver& driver_;
-  const Folders& folders_;
   ConflictIds& ids_;
   const ConflictChoice choice_;
   const Use use_;

@@ -28,7 +28,7 @@ BacklogEntry BacklogPages::entry_of(const Record& version, PathReason reason) co
           driver_.replica().shown(version.folder, version.path),
           std::string(kind_name(version.content.kind)),
           version.content.size,
-          members_.name_of(driver_.replica().node_of(version.dot.actor)),
+          name_of(version.dot.actor),
           {arrival_ms(version, current_time().wall_ms)},
           std::string(text_of(reason).name)};
 }

@@ -1,16 +1,13 @@
 #pragma once
-#include "node/daemon/cluster/links.h"
-#include "node/daemon/folders/folders.h"
+#include "node/daemon/commands/runs/command_context.h"
 #include "protocol/control/backlog.h"
 
 namespace syncline {
 
 // Carries out `syncline backlog`, one bounded page for each request. Keeps no state. Loop thread.
-class BacklogPages {
+class BacklogPages : CommandContext {
  public:
-  BacklogPages(const Home& home, ReplicaDriver& driver, const Members& members,
-               const Folders& folders, const Links& links)
-      : home_(home), driver_(driver), members_(members), folders_(folders), links_(links) {}
+  explicit BacklogPages(const CommandContext& context) : CommandContext(context) {}
 
   Result<BacklogReply> page(const BacklogRequest& request) const;
 
@@ -20,12 +17,6 @@ class BacklogPages {
   BacklogReply own_page(const BacklogRequest& request, const FolderIds& folders) const;
   BacklogReply member_page(const BacklogRequest& request, FolderIds folders) const;
   BacklogEntry entry_of(const Record& version, PathReason reason) const;
-
-  const Home& home_;
-  ReplicaDriver& driver_;
-  const Members& members_;
-  const Folders& folders_;
-  const Links& links_;
 };
 
 }  // namespace syncline

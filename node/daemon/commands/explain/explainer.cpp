@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "node/daemon/folders/command_paths.h"
 #include "protocol/arrival.h"
 
 namespace syncline {
@@ -12,22 +11,15 @@ namespace syncline {
 constexpr std::size_t kMaxOpenExplanations = 64;
 constexpr std::chrono::seconds kExplainTimeout{2};
 
-Explainer::Explainer(const Home& home, ReplicaDriver& driver, const Members& members,
-                     const Folders& folders, Links& links, PathInspector& inspector)
-    : home_(home),
-      driver_(driver),
-      members_(members),
-      folders_(folders),
-      links_(links),
-      inspector_(inspector) {
+Explainer::Explainer(const CommandContext& context, PathInspector& inspector)
+    : CommandContext(context), inspector_(inspector) {
   links_.on_explain_message = std::bind_front(&Explainer::on_message, this);
 }
 
 void Explainer::handle(const ExplainRequest& request, ControlAnswer answer) {
-  const CommandPaths paths(driver_, folders_);
-  const auto place = paths.locate_entry(request.folder, request.path);
+  const auto place = paths().locate_entry(request.folder, request.path);
   if (!place) return answer(std::unexpected(place.error()));
-  const std::string hint = paths.is_known(*place) ? "" : paths.suggestion_for(request.path);
+  const std::string hint = paths().is_known(*place) ? "" : paths().suggestion_for(request.path);
   explain(place->folder->id(), place->path, kExplainTimeout, [answer, hint](ExplainReply reply) {
     if (!hint.empty()) reply.notes.push_back(hint);
     if (reply.servers.empty())

@@ -2,7 +2,6 @@
 #include <list>
 #include <map>
 
-#include "node/daemon/cluster/links.h"
 #include "node/daemon/commands/explain/path_inspector.h"
 #include "node/replica/peers/requests.h"
 
@@ -10,12 +9,11 @@ namespace syncline {
 
 // Answers "why is this file not there?" for every server, and gives this server's part to the peers
 // that ask. Keeps state only while a question is open.
-class Explainer {
+class Explainer : CommandContext {
  public:
   using Done = std::function<void(ExplainReply)>;
 
-  Explainer(const Home& home, ReplicaDriver& driver, const Members& members, const Folders& folders,
-            Links& links, PathInspector& inspector);
+  Explainer(const CommandContext& context, PathInspector& inspector);
 
   void handle(const ExplainRequest& request, ControlAnswer answer);
   // Calls `done` exactly once, within `timeout`. While too many questions are open, the reply comes
@@ -38,11 +36,6 @@ class Explainer {
   std::vector<std::string> notes_on(FolderId folder, const std::string& path) const;
   ExplainReply reply_to(const Question& question) const;
 
-  const Home& home_;
-  ReplicaDriver& driver_;
-  const Members& members_;
-  const Folders& folders_;
-  Links& links_;
   PathInspector& inspector_;
   std::list<Question> questions_;
 };

@@ -76,8 +76,7 @@ PathDiagnostic PathInspector::ask_replica(FolderId folder, const std::string& pa
   if (core::shows_version(entry)) {
     const Origin origin = origin_of(*entry.disk);
     const Content& content = entry.disk->state.content;
-    diagnostic.shown = {content.kind, content.size,
-                        members_.name_of(driver_.replica().node_of(origin.dot.actor)),
+    diagnostic.shown = {content.kind, content.size, name_of(origin.dot.actor),
                         WallTime{origin.hlc.ms()}};
   }
   if (const LocalFolder* local = folders_.find(folder))

@@ -1,7 +1,7 @@
 #pragma once
 #include <functional>
 
-#include "node/daemon/drivers/member_driver.h"
+#include "node/daemon/commands/runs/command_context.h"
 #include "node/daemon/folders/unset_owners.h"
 #include "protocol/control/explain.h"
 
@@ -9,15 +9,10 @@ namespace syncline {
 
 // Finds out why a path is as it is on this server. The replica knows only what reads have reported,
 // so this also asks the disk. It reads no file, and changes nothing.
-class PathInspector {
+class PathInspector : CommandContext {
  public:
-  PathInspector(WorkScheduler& scheduler, ReplicaDriver& driver, const Members& members,
-                const Folders& folders, const UnsetOwners& owners)
-      : scheduler_(scheduler),
-        driver_(driver),
-        members_(members),
-        folders_(folders),
-        owners_(owners) {}
+  PathInspector(const CommandContext& context, const UnsetOwners& owners)
+      : CommandContext(context), owners_(owners) {}
 
   // Calls `done` exactly once, at once or when a worker has asked the disk. `path` is canonical.
   void inspect(FolderId folder, const std::string& path, std::function<void(PathDiagnostic)> done);
@@ -25,10 +20,6 @@ class PathInspector {
  private:
   PathDiagnostic ask_replica(FolderId folder, const std::string& path, Kind on_disk) const;
 
-  WorkScheduler& scheduler_;
-  ReplicaDriver& driver_;
-  const Members& members_;
-  const Folders& folders_;
   const UnsetOwners& owners_;
   std::size_t running_ = 0;  // tasks on workers
 };

@@ -1,4 +1,4 @@
-#include "node/daemon/commands/folder/agreement.h"
+#include "node/daemon/commands/folder/verifier.h"
 
 #include <fmt/format.h>
 
@@ -11,84 +11,71 @@ constexpr std::chrono::seconds kChangesInFlightTimeout{30};
 // A hostile member could otherwise keep the comparison going for ever.
 constexpr std::chrono::seconds kComparisonTimeout{120};
 
-void Agreement::start(const std::string& only_folder) {
+// Finds out which members have the same files as this node. A member agrees if both disks have
+// applied all changes of the other (a wait for the whole folder), and if the two indexes then have
+// the same versions.
+Async<bool> Verifier::compare(const std::vector<FolderId>& folders) {
   const WaitGoal goal{.who = WaitGoal::Who::connected, .catches_up = true, .whole_folder = true};
-  waits_.emplace(driver_.replica(), [this] { driver_.post(Tick{}); });
-  for (const auto& f : folders_.all()) {
-    if (f->runner && (only_folder.empty() || f->home.name == only_folder))
-      waits_->add(f->id(), "", goal);
-  }
-  covers_all_folders_ = only_folder.empty();
-  is_comparing_ = false;
-  deadline_ = Clock::now() + kChangesInFlightTimeout;
+  for (const FolderId folder : folders) waits_.add(folder, "", goal);
+  co_await work_.until([this] { return waits_.poll(current_time()); }, kChangesInFlightTimeout);
+  waits_.end();
+  driver_.replica().start_comparison(current_time());
   driver_.post(Tick{});
-}
-
-bool Agreement::poll() {
-  if (!is_comparing_) {
-    if (!waits_->poll(current_time()) && Clock::now() < deadline_) return false;
-    waits_->end();
-    is_comparing_ = true;
-    deadline_ = Clock::now() + kComparisonTimeout;
-    driver_.replica().start_comparison(current_time());
-    driver_.post(Tick{});
-  }
   const auto is_awaited = [this](const NodeId& member) {
     return has_settled(member) &&
            driver_.replica().comparison_result(member) == ComparisonResult::comparing;
   };
-  if (Clock::now() < deadline_ && std::ranges::any_of(members_.peers(), is_awaited)) return false;
-  deadline_ = Clock::time_point::max();
-  return true;
+  co_await work_.until([&] { return std::ranges::none_of(members_.peers(), is_awaited); },
+                       kComparisonTimeout);
+  add_own_gaps();
+  add_members();
+  co_return true;
 }
 
-bool Agreement::has_declined(const NodeId& member, FolderId folder) const {
+bool Verifier::has_declined(const NodeId& member, FolderId folder) const {
   const Report* report = links_.report_of(member);
   return report && std::ranges::count(report->declined, folder) > 0;
 }
 
 // The answers count only if this node's own disk was checked, too.
-bool Agreement::has_settled(const NodeId& member) const {
-  return std::ranges::all_of(waits_->waits(), [&](const WaitGroup::Wait& each) {
+bool Verifier::has_settled(const NodeId& member) const {
+  return std::ranges::all_of(waits_.waits(), [&](const WaitGroup::Wait& each) {
     return has_declined(member, each.folder) ||
            (each.view.is_checked_here && std::ranges::count(each.view.have, member) > 0);
   });
 }
 
-void Agreement::add_own_gaps(VerifyReply& reply) const {
-  for (const WaitGroup::Wait& each : waits_->waits()) {
-    reply.pending += driver_.index().counts(each.folder).pending;
+void Verifier::add_own_gaps() {
+  for (const WaitGroup::Wait& each : waits_.waits()) {
+    reply_.pending += driver_.index().counts(each.folder).pending;
     const LocalFolder* folder = folders_.find(each.folder);
     if (folder && each.view.differs_here)
-      reply.unreplicated.push_back(folder->path() + "/ (some changes are not applied here)");
+      reply_.unreplicated.push_back(folder->path() + "/ (some changes are not applied here)");
   }
-  if (!covers_all_folders_) return;
+  if (!request_.folder.empty()) return;
   for (const std::string& name : missing_folders(folders_, members_, links_))
-    reply.unreplicated.push_back(name + " (this server does not sync that folder)");
+    reply_.unreplicated.push_back(name + " (this server does not sync that folder)");
 }
 
-void Agreement::add_to(VerifyReply& reply) const {
-  add_own_gaps(reply);
-  const auto views = driver_.replica().peers();
+void Verifier::add_members() {
   for (const NodeId& member : members_.peers()) {
     const std::string name = members_.name_of(member);
     std::size_t declined = 0;
-    for (const WaitGroup::Wait& each : waits_->waits()) {
+    for (const WaitGroup::Wait& each : waits_.waits()) {
       if (!has_declined(member, each.folder)) continue;
       ++declined;
-      if (reply.declined.size() < limits::status_held)
-        reply.declined.push_back(fmt::format("{} on {}", folders_.name_of(each.folder), name));
+      if (reply_.declined.size() < limits::status_held)
+        reply_.declined.push_back(fmt::format("{} on {}", folders_.name_of(each.folder), name));
     }
-    if (declined == waits_->waits().size()) continue;
-    const auto view = std::ranges::find(views, member, &PeerView::node);
+    if (declined == waits_.waits().size()) continue;
     const ComparisonResult result = driver_.replica().comparison_result(member);
-    if (view == views.end() || !view->linked) {
-      reply.absent.push_back(name);
+    if (!is_linked(member)) {
+      reply_.absent.push_back(name);
     } else if (has_settled(member) && result == ComparisonResult::same) {
-      reply.agree.push_back(name);
+      reply_.agree.push_back(name);
     } else {
-      reply.differ.push_back(name);
-      if (result == ComparisonResult::diverged) reply.diverged.push_back(name);
+      reply_.differ.push_back(name);
+      if (result == ComparisonResult::diverged) reply_.diverged.push_back(name);
     }
   }
 }

@@ -1,10 +1,9 @@
-#include "node/daemon/commands/folder/losses.h"
+#include "node/daemon/commands/folder/folder_commands.h"
 
 #include <fmt/format.h>
 #include <sodium.h>
 #include <spdlog/spdlog.h>
 
-#include "node/daemon/folders/command_paths.h"
 #include "node/folder/recovery/tree_origin.h"
 #include "node/replica/base/entries.h"
 #include "protocol/text/plural.h"
@@ -36,43 +35,35 @@ bool changes_other_servers(LossCommand command) {
 
 // One run of a LossesRequest. Workers read a page of the disk, and the loop thread compares it with
 // the index. The two take turns, so no member needs a lock.
-class LossSurvey : public std::enable_shared_from_this<LossSurvey> {
+class LossSurvey : CommandContext {
  public:
-  LossSurvey(LossesRequest request, FolderOptions options, std::shared_ptr<FileSystem> fs,
-             bool has_store, ReplicaDriver& driver, WorkScheduler& scheduler, ControlAnswer answer)
-      : request_(std::move(request)),
+  LossSurvey(const CommandContext& context, LossesRequest request, FolderOptions options,
+             std::shared_ptr<FileSystem> fs, bool has_store)
+      : CommandContext(context),
+        request_(std::move(request)),
         options_(std::move(options)),
         fs_(std::move(fs)),
-        has_store_(has_store),
-        driver_(driver),
-        scheduler_(scheduler),
-        answer_(std::move(answer)) {}
+        has_store_(has_store) {}
 
-  void start(const std::string& subtree);
+  Async<Result<LossesReply>> run(std::string subtree);
 
  private:
   struct Copy {
     std::string path;
     std::set<Hash128> contents{};  // the file is copied only if it has one of these; empty: any
   };
-  template <class Work, class Then>
-  void on_worker(Work work, Then then);
-  void check_index(const std::string& after);
-  void walk_disk();
+  Status compare_with_disk(const std::vector<std::pair<std::string, PathEntry>>& page);
+  Status read_disk();
   void judge(const WalkEntry& found);
   std::set<Hash128> contents_at_risk(const Record& live) const;
   void count(PreviewGroup& group, const std::string& path, std::uint64_t bytes);
   Status make_copy(const Copy& copy);
-  void finish();
 
   const LossesRequest request_;
   const FolderOptions options_;
   const std::shared_ptr<FileSystem> fs_;
   bool has_store_;  // whether the store of `fs_` is open
   bool has_made_aside_ = false;
-  ReplicaDriver& driver_;
-  WorkScheduler& scheduler_;
-  const ControlAnswer answer_;
   // The site must not guess this name, or it could plant a directory that discard() would empty.
   const SetAside aside_{
       fmt::format("replaced-{}{:09}", current_time().wall_ms, randombytes_uniform(1'000'000'000))};
@@ -83,75 +74,67 @@ class LossSurvey : public std::enable_shared_from_this<LossSurvey> {
   LossesReply reply_;
 };
 
-// An error of `work` ends the survey.
-template <class Work, class Then>
-void LossSurvey::on_worker(Work work, Then then) {
-  scheduler_.run("", Priority::bulk, std::move(work),
-                 [self = shared_from_this(), then](const Status& done) {
-                   if (!done) return self->answer_(std::unexpected(done.error()));
-                   then();
-                 });
-}
-
-void LossSurvey::start(const std::string& subtree) {
-  reply_.has_history = driver_.replica().history_summary(options_.id).since_ms.has_value();
-  const auto open = [this, subtree] {
+Async<Result<LossesReply>> LossSurvey::run(std::string subtree) {
+  reply_.has_history = has_history(options_.id);
+  Status done = co_await on_worker(Priority::bulk, [&] {
     if (request_.command != LossCommand::refill)  // a refill also removes ignored files
       rules_ = IgnoreRules::parse(read_ignore_file(*fs_).value_or(""));
     return walk_.emplace(*fs_, subtree, &rules_).open();
-  };
-  on_worker(open, [this] {
-    if (changes_other_servers(request_.command)) return check_index("");
-    walk_disk();
   });
-}
-
-// Finds the cluster's files that have been changed or deleted on this disk.
-void LossSurvey::check_index(const std::string& after) {
-  const auto page = driver_.index().below(options_.id, "", after, kLossesPage);
-  if (page.empty()) return finish();
-  const auto check = [this, page] {
-    for (const auto& [path, entry] : page) {
-      if (!core::is_leaf_on_disk(entry) || core::state_of(entry) != core::PathState::current ||
-          rules_.ignores(path, false))
-        continue;
-      const Content& known = entry.disk->state.content;
-      const auto found = fs_->stat(path);
-      if (found && !looks_like(*found, known)) count(reply_.replaced, path, known.size);
-      if (!found && found.error().code == Error::Code::not_found)
-        count(reply_.removed, path, known.size);
-    }
-    return Status{};
-  };
-  on_worker(check, [this, last = page.back().first] { check_index(last); });
-}
-
-// Makes the copies of the last page, and reads the next one.
-void LossSurvey::walk_disk() {
-  const auto read = [this]() -> Status {
-    for (const Copy& copy : std::exchange(copies_, {})) {
-      const Status made = make_copy(copy);
-      if (made || !fs_->stat(copy.path)) continue;
-      if (has_made_aside_) aside_.discard(*fs_);  // the copies so far may have filled the disk
-      return fail(Error::Code::refused,
-                  fmt::format("cannot keep a copy of {}/{}, so nothing was changed: {}; free some "
-                              "disk space or move that file away, and try again",
-                              options_.path, copy.path, made.error().message));
-    }
-    for (page_.clear(); walk_->current() && page_.size() < kLossesPage; walk_->advance())
-      page_.push_back(*walk_->current());
-    return page_.empty() && reply_.copies > 0 ? fs_->sync_all() : Status{};
-  };
-  on_worker(read, [this] {
-    if (page_.empty()) return finish();
+  for (std::string after; done && changes_other_servers(request_.command);) {
+    const auto page = driver_.index().below(options_.id, "", after, kLossesPage);
+    if (page.empty()) co_return reply_;
+    after = page.back().first;
+    done = co_await on_worker(Priority::bulk, [&] { return compare_with_disk(page); });
+  }
+  while (done) {
+    done = co_await on_worker(Priority::bulk, [this] { return read_disk(); });
+    if (!done || page_.empty()) break;
     for (const WalkEntry& found : page_) {
       const bool is_leaf =
           found.stat.type == FileType::file || found.stat.type == FileType::symlink;
       if (found.state == WalkEntry::State::found && is_leaf) judge(found);
     }
     if (!request_.keep) copies_.clear();
-    walk_disk();
-  });
+  }
+  if (!done) co_return std::unexpected(done.error());
+  if (reply_.copies > 0) {
+    reply_.directory = aside_.location(*fs_, options_.path);
+    spdlog::info("{}: copied {} to {}", options_.path, counted(reply_.copies, "file"),
+                 reply_.directory);
+  }
+  co_return reply_;
+}
+
+// Runs on a worker. Finds the cluster's files that have been changed or deleted on this disk.
+Status LossSurvey::compare_with_disk(const std::vector<std::pair<std::string, PathEntry>>& page) {
+  for (const auto& [path, entry] : page) {
+    if (!core::is_leaf_on_disk(entry) || core::state_of(entry) != core::PathState::current ||
+        rules_.ignores(path, false))
+      continue;
+    const Content& known = entry.disk->state.content;
+    const auto found = fs_->stat(path);
+    if (found && !looks_like(*found, known)) count(reply_.replaced, path, known.size);
+    if (!found && found.error().code == Error::Code::not_found)
+      count(reply_.removed, path, known.size);
+  }
+  return {};
+}
+
+// Runs on a worker. Makes the copies of the last page, and reads the next one.
+Status LossSurvey::read_disk() {
+  for (const Copy& copy : std::exchange(copies_, {})) {
+    const Status made = make_copy(copy);
+    if (made || !fs_->stat(copy.path)) continue;
+    if (has_made_aside_) aside_.discard(*fs_);  // the copies so far may have filled the disk
+    return fail(Error::Code::refused,
+                fmt::format("cannot keep a copy of {}/{}, so nothing was changed: {}; free some "
+                            "disk space or move that file away, and try again",
+                            options_.path, copy.path, made.error().message));
+  }
+  for (page_.clear(); walk_->current() && page_.size() < kLossesPage; walk_->advance())
+    page_.push_back(*walk_->current());
+  return page_.empty() && reply_.copies > 0 ? fs_->sync_all() : Status{};
 }
 
 void LossSurvey::judge(const WalkEntry& found) {
@@ -212,15 +195,6 @@ Status LossSurvey::make_copy(const Copy& copy) {
   return aside_.copy(*fs_, copy.path, copy.path).transform([this] { ++reply_.copies; });
 }
 
-void LossSurvey::finish() {
-  if (reply_.copies > 0) {
-    reply_.directory = aside_.location(*fs_, options_.path);
-    spdlog::info("{}: copied {} to {}", options_.path, counted(reply_.copies, "file"),
-                 reply_.directory);
-  }
-  answer_(reply_);
-}
-
 // False if the folder's mode or state keeps the command from changing any file. The files of a
 // disposable folder are not worth a copy, and their names are secrets.
 bool may_lose_files(LossCommand command, const LocalFolder& folder) {
@@ -240,37 +214,26 @@ bool would_publish(LossCommand command, Index& index, FileSystem& fs, const Fold
   return origin == TreeOrigin::known || (origin && command == LossCommand::accept_changes);
 }
 
-Result<Folders::Location> place_of(const LossesRequest& request, const Folders& folders,
-                                   ReplicaDriver& driver) {
-  if (!request.path.empty())
-    return CommandPaths(driver, folders).locate(request.folder, request.path);
-  return folders.named_or_only(request.folder).transform([](LocalFolder* folder) {
-    return Folders::Location{folder, ""};
-  });
-}
-
 }  // namespace
 
-void survey_losses(const LossesRequest& request, const Folders& folders, ReplicaDriver& driver,
-                   WorkScheduler& scheduler, ControlAnswer answer) {
-  const auto place = place_of(request, folders, driver);
-  if (!place) return answer(std::unexpected(place.error()));
+Async<Result<LossesReply>> FolderCommands::losses(LossesRequest request) {
+  const auto place = place_of(request.folder, request.path);
+  if (!place) co_return std::unexpected(place.error());
   const FolderRunner& runner = *place->folder->runner;
-  Result<std::shared_ptr<FileSystem>> fs = folders.open_for_command(*place->folder, request.owner);
-  if (!fs && fs.error().code == Error::Code::refused) return answer(std::unexpected(fs.error()));
+  Result<std::shared_ptr<FileSystem>> fs = folders_.open_for_command(*place->folder, request.owner);
+  if (!fs && fs.error().code == Error::Code::refused) co_return std::unexpected(fs.error());
   // The command itself explains what to do about a missing directory.
-  if (!fs || !may_lose_files(request.command, *place->folder)) return answer(LossesReply{});
+  if (!fs || !may_lose_files(request.command, *place->folder)) co_return LossesReply{};
   const auto open = runner.open();
   const bool is_open = open && open->fs->check_root();
   if (is_open) fs = open->fs;
   if (changes_other_servers(request.command)) {
-    if (!would_publish(request.command, driver.index(), **fs, runner)) return answer(LossesReply{});
+    if (!would_publish(request.command, driver_.index(), **fs, runner)) co_return LossesReply{};
   } else if (const Status usable = is_open ? Status{} : runner.options().check_path(); !usable) {
-    return answer(fail(Error::Code::refused, usable.error().message));
+    co_return fail(Error::Code::refused, usable.error().message);
   }
-  std::make_shared<LossSurvey>(request, runner.options(), *std::move(fs), is_open, driver,
-                               scheduler, std::move(answer))
-      ->start(place->path);
+  LossSurvey survey(*this, request, runner.options(), *std::move(fs), is_open);
+  co_return co_await survey.run(place->path);
 }
 
 }  // namespace syncline

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <spdlog/spdlog.h>
 
+#include "node/daemon/commands/runs/verdict.h"
 #include "node/home/home_file.h"
 #include "protocol/limits.h"
 #include "protocol/text/plural.h"
@@ -12,174 +13,150 @@ namespace syncline {
 constexpr std::size_t kInspectedAtOnce = 64;  // paths
 constexpr std::chrono::seconds kFillTimeout{30};
 
-void Refiller::refill(const RefillRequest& request, ControlAnswer answer) {
-  const auto folder = folders_.named_or_only(request.name);
-  if (!folder) return answer(std::unexpected(folder.error()));
-  if (request.run != 0 && request.run != run_.reply.run)
-    return answer(fail(Error::Code::not_found,
-                       "Syncline no longer knows this request; run the command again"));
-  if (request.run == 0 && run_.phase == Phase::over) {
-    if (const Status started = start(**folder); !started)
-      return answer(std::unexpected(started.error()));
-  }
-  if (run_.folder != (*folder)->id())
-    return answer(fail(Error::Code::busy, "another folder is being refilled; try again later"));
-  clients_.add(std::move(answer), request.timeout_ms);
+static std::unexpected<Error> stays_paused(const Error& error) {
+  return fail(error.code, error.message + "; the folder stays paused: fix that, and refill again");
 }
 
-bool Refiller::has_source(FolderId folder) const {
+Status Refiller::take(const RefillRequest& request) const {
+  const auto folder = folders_.named_or_only(request.name);
+  if (!folder) return std::unexpected(folder.error());
+  if (request.run != 0 || (*folder)->id() == folder_) return {};
+  return fail(Error::Code::busy, "another folder is being refilled; try again later");
+}
+
+AsyncReply Refiller::carry_out() {
+  reply_.run = id_;
+  Status done = pause_folder();
+  if (done) done = co_await clean();
+  if (done) done = co_await await_files();
+  if (!done) co_return std::unexpected(done.error());
+  reply_.done = true;
+  conclude(reply_.verdict);
+  co_return reply_;
+}
+
+bool Refiller::has_source() const {
   return std::ranges::any_of(driver_.replica().peers(), [&](const PeerView& peer) {
     const Report* report = links_.report_of(peer.node);
     return peer.linked && peer.role.is_source() && report &&
-           std::ranges::count(report->folders, folder) > 0;
+           std::ranges::count(report->folders, folder_) > 0;
   });
 }
 
-Status Refiller::start(const LocalFolder& folder) {
+Status Refiller::pause_folder() {
+  const auto named = folders_.named_or_only(name_);
+  if (!named) return std::unexpected(named.error());
+  const LocalFolder& folder = **named;
+  folder_ = folder.id();
   if (folder.home.settings.mode == FolderMode::send_only)
     return fail(Error::Code::refused, "this folder is send-only; change its `mode` in config.toml");
-  if (!has_source(folder.id()))
+  if (!has_source())
     return fail(Error::Code::refused,
                 "no fully synced server with this folder is connected; see: syncline status");
   // The application may have replaced the folder by a symlink to any directory.
   if (const Status safe = check_writable_directory(folder.path()); !safe) return safe;
-  if (const auto paused = folders_.pause({folder.home.name}); !paused)
-    return std::unexpected(paused.error());
-  const std::uint64_t id = std::max(run_.reply.run + 1, current_time().wall_ms);
-  run_ = {.phase = Phase::closing, .folder = folder.id(), .reply = {.run = id}};
+  return folders_.pause({folder.home.name}).transform([](const auto&) {});
+}
+
+// Fails unless the folder is closed, and the index is up to date.
+Status Refiller::check_closed() const {
+  const LocalFolder* folder = folders_.find(folder_);
+  if (!folder || folder->home.removing || !folder->runner->closed())
+    return fail(Error::Code::refused, "the folder was resumed or removed meanwhile");
+  if (!driver_.problem().empty()) return stays_paused({Error::Code::io, driver_.problem()});
   return {};
 }
 
-void Refiller::poll() {
-  const FolderRunner* runner = run_.phase == Phase::over ? nullptr : folders_.runner(run_.folder);
-  if (run_.phase == Phase::closing) {
-    const bool is_closing =
-        runner && runner->paused() && (!runner->closed() || driver_.replica().is_busy(run_.folder));
-    if (!is_closing) open_tree();
-  } else if (run_.phase == Phase::filling) {
-    check_filling();
-  }
-  const auto reply = [this] {
-    return run_.result.transform([&] { return ControlReply(run_.reply); });
-  };
-  clients_.answer(run_.phase == Phase::over, reply, run_.deadline);
-}
-
-// Ends the run unless the folder is closed, and the index is up to date.
-bool Refiller::may_clean() {
-  const LocalFolder* folder = folders_.find(run_.folder);
-  if (!folder || folder->home.removing || !folder->runner->closed())
-    end(fail(Error::Code::refused, "the folder was resumed or removed meanwhile"));
-  else if (!driver_.problem().empty())
-    stay_paused({Error::Code::io, driver_.problem()});
-  return run_.phase != Phase::over;
-}
-
-void Refiller::open_tree() {
-  if (!may_clean()) return;
-  const auto tree = SuspectTree::open(folders_.runner(run_.folder)->options(),
-                                      fmt::format("refill-{}", run_.reply.run));
-  if (!tree) return stay_paused(tree.error());
-  run_.tree = *tree;
-  spdlog::info("refilling {}; files that differ from the cluster's are moved to {}",
-               folders_.name_of(run_.folder), run_.tree->aside_path());
-  run_.phase = Phase::cleaning;
-  inspect("");
-}
-
-void Refiller::inspect(const std::string& after) {
-  auto page = driver_.index().below(run_.folder, "", after, kInspectedAtOnce);
-  if (page.empty()) {
-    driver_.post(Tick{});  // commits
-    return driver_.defer([this] { sweep(); });
-  }
-  const std::string last = page.back().first;
-  const auto read = [tree = run_.tree, page = std::move(page)] {
-    std::vector<SuspectTree::Inspection> inspections;
-    for (const auto& [path, entry] : page)
-      if (entry.disk || entry.held != Held::no) inspections.push_back(tree->inspect(path, entry));
-    return inspections;
-  };
-  scheduler_.run("", Priority::bulk, read, [this, last](const auto& inspections) {
-    if (!may_clean()) return;
-    for (const SuspectTree::Inspection& inspection : inspections) take(inspection);
-    driver_.post(Tick{});
-    inspect(last);
+Async<Status> Refiller::clean() {
+  co_await work_.until([this] {
+    const FolderRunner* runner = folders_.runner(folder_);
+    return !runner || !runner->paused() ||
+           (runner->closed() && !driver_.replica().is_busy(folder_));
   });
+  Status done = check_closed();
+  if (!done) co_return done;
+  auto tree = SuspectTree::open(folders_.runner(folder_)->options(), fmt::format("refill-{}", id_));
+  if (!tree) co_return stays_paused(tree.error());
+  spdlog::info("refilling {}; files that differ from the cluster's are moved to {}",
+               folders_.name_of(folder_), (*tree)->aside_path());
+  done = co_await disown_differences(**tree);
+  if (done) done = co_await sweep(**tree);
+  if (!done) co_return done;
+  const Status marked = std::exchange(*tree, nullptr)->renew_marker(driver_.index());
+  if (!marked) co_return stays_paused(marked.error());
+  co_return folders_.resume({folders_.name_of(folder_)}).transform([](const auto&) {});
+}
+
+Async<Status> Refiller::disown_differences(SuspectTree& tree) {
+  for (std::string after;;) {
+    const auto page = driver_.index().below(folder_, "", after, kInspectedAtOnce);
+    if (page.empty()) co_return {};
+    after = page.back().first;
+    const auto inspections = co_await on_worker(Priority::bulk, [&] {
+      std::vector<SuspectTree::Inspection> found;
+      for (const auto& [path, entry] : page)
+        if (entry.disk || entry.held != Held::no) found.push_back(tree.inspect(path, entry));
+      return found;
+    });
+    if (const Status closed = check_closed(); !closed) co_return closed;
+    for (const SuspectTree::Inspection& inspection : inspections) disown(inspection);
+    driver_.post(Tick{});
+  }
 }
 
 // What lies in an unknown directory leaves the tree with that directory.
-void Refiller::take(const SuspectTree::Inspection& inspection) {
+void Refiller::disown(const SuspectTree::Inspection& inspection) {
   using State = SuspectTree::Inspection::State;
   const std::string_view parent = parent_path(inspection.path);
-  const PathEntry* above = parent.empty() ? nullptr : driver_.index().peek(run_.folder, parent);
+  const PathEntry* above = parent.empty() ? nullptr : driver_.index().peek(folder_, parent);
   const bool has_parent = parent.empty() || (above && above->disk);
   if (inspection.state == State::foreign || !has_parent) {
-    ++run_.reply.missing;
-    driver_.replica().disown(run_.folder, inspection.path, {});
+    ++reply_.missing;
+    driver_.replica().disown(folder_, inspection.path, {});
   } else if (inspection.state == State::other_attributes) {
-    ++run_.reply.reset;
-    driver_.replica().disown(run_.folder, inspection.path, inspection.found);
+    ++reply_.reset;
+    driver_.replica().disown(folder_, inspection.path, inspection.found);
   } else if (inspection.found.content.kind == Kind::file) {
-    ++run_.reply.files;
+    ++reply_.files;
   }
 }
 
-void Refiller::sweep() {
-  if (!may_clean()) return;
-  if (driver_.stalled()) return scheduler_.next_turn([this] { sweep(); });  // the disk is slow
-  if (run_.tree->is_swept()) return resume();
-  const auto move = [tree = run_.tree, &kv = driver_.kv()] { return tree->sweep(IndexReader(kv)); };
-  scheduler_.run("", Priority::bulk, move, [this](const auto& moved) {
-    if (!moved) return stay_paused(moved.error());
-    RefillReply& reply = run_.reply;
+// The worker goes by what the index has committed.
+Async<Status> Refiller::sweep(SuspectTree& tree) {
+  co_await commit();
+  for (Kv& kv = driver_.kv();;) {
+    co_await work_.until([this] { return !driver_.stalled() || !check_closed(); });
+    if (const Status closed = check_closed(); !closed || tree.is_swept()) co_return closed;
+    const auto moved =
+        co_await on_worker(Priority::bulk, [&] { return tree.sweep(IndexReader(kv)); });
+    if (!moved) co_return stays_paused(moved.error());
     for (const std::string& path : *moved)
-      if (++reply.set_aside <= limits::status_held)
-        reply.paths.push_back(driver_.replica().shown(run_.folder, path));
-    if (reply.set_aside > 0) reply.directory = run_.tree->aside_path();
-    sweep();
-  });
-}
-
-void Refiller::resume() {
-  const Status marked = std::exchange(run_.tree, nullptr)->renew_marker(driver_.index());
-  if (!marked) return stay_paused(marked.error());
-  if (const auto resumed = folders_.resume({folders_.name_of(run_.folder)}); !resumed)
-    return end(std::unexpected(resumed.error()));
-  run_.phase = Phase::filling;
-  run_.deadline = Clock::now() + kFillTimeout;
-  driver_.post(Tick{});
-}
-
-void Refiller::check_filling() {
-  const FolderRunner* runner = folders_.runner(run_.folder);
-  if (!runner) return end(fail(Error::Code::refused, "the folder was removed meanwhile"));
-  const std::string stopped = driver_.replica().folder_stopped(run_.folder);
-  const std::uint64_t pending = driver_.index().counts(run_.folder).pending;
-  if (stopped.empty() && !runner->scanning() && pending == 0) return end({});
-  const bool is_due = Clock::now() >= run_.deadline;
-  if (pending < run_.least_pending || runner->scanning() ||
-      (is_due && !driver_.replica().transfers().empty())) {
-    run_.least_pending = std::min(run_.least_pending, pending);
-    run_.deadline = Clock::now() + kFillTimeout;
-  } else if (is_due) {
-    const std::string lack =
-        fmt::format("this server is still missing {}", counted(pending, "path"));
-    end(fail(Error::Code::timed_out,
-             (stopped.empty() ? lack : stopped) + "; see: syncline status"));
+      if (++reply_.set_aside <= limits::status_held)
+        reply_.paths.push_back(driver_.replica().shown(folder_, path));
+    if (reply_.set_aside > 0) reply_.directory = tree.aside_path();
   }
 }
 
-void Refiller::stay_paused(const Error& error) {
-  end(fail(error.code, error.message + "; the folder stays paused: fix that, and refill again"));
-}
-
-void Refiller::end(Status result) {
-  run_.phase = Phase::over;
-  run_.tree.reset();
-  run_.deadline = Clock::time_point::max();
-  run_.reply.done = result.has_value();
-  run_.result = std::move(result);
+Async<Status> Refiller::await_files() {
+  co_await commit();
+  std::uint64_t least_pending = UINT64_MAX;
+  for (auto deadline = Clock::now() + kFillTimeout;;) {
+    co_await work_.pause(std::chrono::milliseconds(10));
+    const FolderRunner* runner = folders_.runner(folder_);
+    if (!runner) co_return fail(Error::Code::refused, "the folder was removed meanwhile");
+    std::string lack = driver_.replica().folder_stopped(folder_);
+    const std::uint64_t pending = driver_.index().counts(folder_).pending;
+    if (lack.empty() && !runner->scanning() && pending == 0) co_return {};
+    const bool is_due = Clock::now() >= deadline;
+    if (pending < least_pending || runner->scanning() ||
+        (is_due && !driver_.replica().transfers().empty())) {
+      least_pending = std::min(least_pending, pending);
+      deadline = Clock::now() + kFillTimeout;
+    } else if (is_due) {
+      if (lack.empty()) lack = "this server is still missing " + counted(pending, "path");
+      co_return fail(Error::Code::timed_out, lack + "; see: syncline status");
+    }
+  }
 }
 
 }  // namespace syncline

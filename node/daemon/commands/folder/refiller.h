@@ -1,7 +1,5 @@
 #pragma once
-#include "node/daemon/cluster/links.h"
-#include "node/daemon/drivers/pending_replies.h"
-#include "node/daemon/folders/folders.h"
+#include "node/daemon/commands/runs/runs.h"
 #include "node/folder/recovery/suspect_tree.h"
 
 namespace syncline {
@@ -11,49 +9,30 @@ namespace syncline {
 // scan after the pause finds nothing to publish, and the applier fetches what is missing.
 //
 // After an error or a crash the folder stays paused, and a second run does the rest.
-class Refiller {
+class Refiller final : public CommandRun {
  public:
-  Refiller(Loop& loop, WorkScheduler& scheduler, ReplicaDriver& driver, Folders& folders,
-           const Links& links)
-      : scheduler_(scheduler),
-        driver_(driver),
-        folders_(folders),
-        links_(links),
-        clients_(loop, [this] { poll(); }) {}
+  static constexpr bool kIsExclusive = true;
 
-  // Starts or joins the one run. Answers when it ends, or at the timeout with the progress so far.
-  void refill(const RefillRequest& request, ControlAnswer answer);
-  void poll();  // call every turn
+  Refiller(const CommandContext& context, const RefillRequest& request)
+      : CommandRun(context), name_(request.name) {}
+
+  Status take(const RefillRequest& request) const;
 
  private:
-  enum class Phase : std::uint8_t { over, closing, cleaning, filling };
-  struct Run {
-    Phase phase = Phase::over;
-    FolderId folder = 0;
-    std::shared_ptr<SuspectTree> tree{};  // while cleaning
-    RefillReply reply{};
-    Status result{};
-    std::uint64_t least_pending = UINT64_MAX;
-    Clock::time_point deadline = Clock::time_point::max();  // for the next progress in filling
-  };
-  bool has_source(FolderId folder) const;
-  Status start(const LocalFolder& folder);
-  void open_tree();
-  bool may_clean();
-  void inspect(const std::string& after);
-  void take(const SuspectTree::Inspection& inspection);
-  void sweep();
-  void resume();
-  void check_filling();
-  void stay_paused(const Error& error);
-  void end(Status result);
+  AsyncReply carry_out() override;
+  ControlReply progress() override { return reply_; }
+  bool has_source() const;
+  Status pause_folder();
+  Status check_closed() const;
+  Async<Status> disown_differences(SuspectTree& tree);
+  void disown(const SuspectTree::Inspection& inspection);
+  Async<Status> sweep(SuspectTree& tree);
+  Async<Status> clean();
+  Async<Status> await_files();
 
-  WorkScheduler& scheduler_;
-  ReplicaDriver& driver_;
-  Folders& folders_;
-  const Links& links_;
-  PendingReplies clients_;
-  Run run_;  // the latest
+  const std::string name_;
+  FolderId folder_ = 0;
+  RefillReply reply_;
 };
 
 }  // namespace syncline

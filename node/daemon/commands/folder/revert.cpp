@@ -1,6 +1,5 @@
-#include "node/daemon/commands/folder/revert.h"
+#include "node/daemon/commands/folder/folder_commands.h"
 
-#include "node/daemon/folders/command_paths.h"
 #include "node/replica/base/entries.h"
 
 namespace syncline {
@@ -18,31 +17,29 @@ static std::uint64_t count_unpublished(const IndexReader& index, FolderId folder
   }
 }
 
-void revert_local_changes(const RevertRequest& request, const Folders& folders,
-                          ReplicaDriver& driver, WorkScheduler& scheduler, ControlAnswer answer) {
-  const auto whole = [](LocalFolder* folder) { return Target{folder, ""}; };
-  const auto place = request.path.empty()
-                         ? folders.named_or_only(request.folder).transform(whole)
-                         : CommandPaths(driver, folders).pin(request.folder, request.path);
-  if (!place) return answer(std::unexpected(place.error()));
+// An empty path stands for the whole folder.
+Result<Folders::Location> FolderCommands::place_of(const std::string& folder,
+                                                   const std::string& path) const {
+  if (!path.empty()) return paths().locate(folder, path);
+  return folders_.named_or_only(folder).transform(
+      [](LocalFolder* whole) { return Folders::Location{whole, ""}; });
+}
+
+AsyncReply FolderCommands::revert(RevertRequest request) {
+  const auto place = place_of(request.folder, request.path);
+  if (!place) co_return std::unexpected(place.error());
   const FolderId id = place->folder->id();
-  const auto revert = [&driver, id, path = place->path,
-                       answer = std::move(answer)](std::uint64_t count) {
-    if (count == 0)
-      return answer(
-          fail(Error::Code::not_found, "nothing was changed here that could be reverted"));
-    const Status begun = driver.replica().revert(id, path, current_time());
-    driver.post(Tick{});
-    answer(begun.transform([count] { return ControlReply(RevertReply{count}); }));
-  };
-  const std::uint64_t in_folder = driver.index().counts(id).unpublished;
-  if (place->path.empty() || in_folder == 0) return revert(in_folder);
-  scheduler.run(
-      "", Priority::ordinary,
-      [index = IndexReader(driver.kv()), id, path = place->path] {
-        return count_unpublished(index, id, path);
-      },
-      revert);
+  std::uint64_t count = driver_.index().counts(id).unpublished;
+  if (!place->path.empty() && count > 0) {
+    const IndexReader index(driver_.kv());
+    count = co_await on_worker(Priority::ordinary,
+                               [&] { return count_unpublished(index, id, place->path); });
+  }
+  if (count == 0)
+    co_return fail(Error::Code::not_found, "nothing was changed here that could be reverted");
+  const Status begun = driver_.replica().revert(id, place->path, current_time());
+  driver_.post(Tick{});
+  co_return begun.transform([count] { return ControlReply(RevertReply{count}); });
 }
 
 }  // namespace syncline

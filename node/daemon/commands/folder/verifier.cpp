@@ -2,8 +2,10 @@
 
 #include <fmt/format.h>
 
+#include "node/daemon/commands/runs/verdict.h"
 #include "node/daemon/folders/unpublished.h"
 #include "protocol/limits.h"
+#include "protocol/text/plural.h"
 #include "storage/folder/names.h"
 #include "storage/folder/set_aside.h"
 #include "storage/folder/version_files.h"
@@ -19,147 +21,191 @@ constexpr std::uint64_t kOverdueReadMs = 60'000;   // an ordinary upload is publ
 constexpr std::uint64_t kVerifyBatchBytes = 16 << 20;
 constexpr std::chrono::milliseconds kVerifyClientTimeout{500};  // from a reply to the next request
 
-void Verifier::verify(const VerifyRequest& request, ControlAnswer answer) {
-  const bool running = runs_ > 0 && !run_.reply.done && !*run_.is_abandoned;
-  if (request.run != 0 && request.run != runs_)
-    return answer(fail(Error::Code::not_found, "that run has ended; run `syncline verify` again"));
-  if (const auto f = folders_.named(request.folder); !f) return answer(std::unexpected(f.error()));
-  if (request.run == 0 && running &&
-      (run_.reply.repair != request.repair || run_.only_folder != request.folder))
-    return answer(fail(Error::Code::busy,
-                       "another `syncline verify` is running with different options; try again "
-                       "when it has finished"));
-  if (request.run == 0 && !running) {
-    run_ = {};
-    run_.reply.run = ++runs_;
-    run_.reply.repair = request.repair;
-    run_.only_folder = request.folder;
-    run_.began_ms = current_time().wall_ms;
-    for (const auto& f : folders_.all()) {
-      if (!f->runner || !covers(*f)) continue;
-      run_.folders.push_back(f->id());
-      if (f->runner->stopped().empty()) f->runner->rescan(/*suspects_watcher=*/true);
-    }
-    begin(Phase::scanning);
+static void judge_verification(VerifyReply& reply, const std::string& self) {
+  const auto add = [&](Leftover left) { add_left(reply.verdict, std::move(left)); };
+  if (!reply.copy_error.empty())
+    add({self,
+         "a damaged file was not replaced, because no copy of it could be kept: " +
+             reply.copy_error,
+         "fix that", "", true});
+  if (const auto bad = reply.damaged_count + reply.unreadable_count - reply.repaired; bad > 0)
+    add({self, counted(bad, "file is", "files are") + " damaged or unreadable",
+         reply.repair ? "to see why they cannot be repaired, run" : "to repair them, run",
+         reply.repair ? "syncline status" : "syncline verify --repair"});
+  if (!reply.unreplicated.empty())
+    add({self, "some files are not replicated, so the servers differ", "see", "syncline status"});
+  for (const std::string& name : reply.differ) {
+    if (std::ranges::contains(reply.diverged, name))
+      add({name, name + " has different files, although no change is waiting to be replicated",
+           "see \"Servers differ for good\" in the manual's recovery.md"});
+    else
+      add({name, name + " could not be shown to have the same files", "see", "syncline status"});
   }
-  clients_.add(std::move(answer), request.timeout_ms);
-  if (run_.is_abandoned->exchange(false) && run_.phase == Phase::reading) read_more();
+  for (const std::string& name : reply.absent)
+    add({name, name + " could not be compared", "see", "syncline status"});
+  conclude(reply.verdict);
 }
 
-// Repairs that have begun are finished, because a damaged file may already have been removed.
-void Verifier::on_idle() {
-  if (clients_.empty() && run_.phase <= Phase::reading) *run_.is_abandoned = true;
+Status Verifier::take(const VerifyRequest& request) const {
+  if (request.run != 0 || (request.repair == request_.repair && request.folder == request_.folder))
+    return {};
+  return fail(Error::Code::busy,
+              "another `syncline verify` is running with different options; try again when it has "
+              "finished");
 }
 
-bool Verifier::covers(const LocalFolder& folder) const {
-  return run_.only_folder.empty() || folder.home.name == run_.only_folder;
+ControlReply Verifier::progress() {
+  has_unseen_plan_ = false;
+  return reply_;
+}
+
+AsyncReply Verifier::carry_out() {
+  reply_.run = id_;
+  reply_.repair = request_.repair;
+  if (const auto f = folders_.named(request_.folder); !f) co_return std::unexpected(f.error());
+  std::vector<FolderId> folders;
+  for (const auto& f : folders_.all()) {
+    if (!f->runner || (!request_.folder.empty() && f->home.name != request_.folder)) continue;
+    folders.push_back(f->id());
+    if (f->runner->stopped().empty()) f->runner->rescan(/*suspects_watcher=*/true);
+  }
+  auto deadline = Clock::now() + kPhaseTimeout;
+  Status done = co_await await_while_watched([&] {
+    const bool is_late = Clock::now() >= deadline;
+    const bool has_ended =
+        std::ranges::none_of(folders, [&](FolderId id) { return is_scanning(id, is_late); });
+    if (is_late && !has_ended) deadline = Clock::now() + kPhaseTimeout;
+    return has_ended;
+  });
+  for (const FolderId id : folders)
+    if (done) done = co_await read_folder(id);
+  if (!done) co_return std::unexpected(done.error());
+  // The client prints this number before any file is replaced.
+  reply_.replacing = damages_.size();
+  has_unseen_plan_ = !damages_.empty();
+  co_await work_.until([this] { return !has_unseen_plan_; }, kVerifyClientTimeout);
+  for (const Damage& damage : std::exchange(damages_, {}))
+    jobs_.push_back({damage.known.content.size, [this, damage] { return repair(damage); }});
+  done = co_await run_jobs();
+  if (!done) co_return std::unexpected(done.error());
+  co_await work_.until([this] { return is_repaired(); }, kPhaseTimeout);
+  co_await compare(folders);
+  for (const FolderId id : folders)
+    if (const LocalFolder* f = folders_.find(id); f && f->runner) list_unreplicated(*f);
+  reply_.done = true;
+  judge_verification(reply_, home_.config.name);
+  co_return reply_;
+}
+
+// Also waits for a client, if none has asked lately. But repairs that have begun are finished,
+// because a damaged file may already have been removed.
+Async<Status> Verifier::await_while_watched(std::function<bool()> is_met) {
+  const auto is_wanted = [this] {
+    return reply_.replacing > 0 || is_watched(kVerifyClientTimeout);
+  };
+  for (bool has_ended = false; !has_ended;) {
+    has_ended = co_await work_.until(is_met, kVerifyClientTimeout / 5);
+    if (is_wanted()) continue;
+    is_abandoned_ = true;
+    const bool is_back = co_await await_client(is_wanted);
+    if (!is_back) co_return unknown_run();
+    is_abandoned_ = false;
+  }
+  co_return {};
+}
+
+Async<Status> Verifier::run_jobs() {
+  Status done;
+  while (done && !jobs_.empty()) {
+    std::vector<Async<Status>> batch;
+    for (std::uint64_t bytes = 0;
+         bytes < kVerifyBatchBytes && batch.size() < kVerifyBatch && !jobs_.empty();
+         jobs_.pop_front()) {
+      bytes += jobs_.front().bytes;
+      batch.push_back(jobs_.front().start());
+    }
+    done = co_await await_while_watched(
+        [&] { return std::ranges::all_of(batch, &Async<Status>::is_done); });
+    for (Async<Status>& job : batch) {
+      const Status result = co_await job;
+      if (done) done = result;
+    }
+    driver_.post(Tick{});
+  }
+  co_return done;
 }
 
 // A scan whose reads hang would never end. Those reads are reported instead.
-bool Verifier::is_scanning() {
-  const bool is_due = Clock::now() >= run_.deadline;
-  if (is_due) begin(Phase::scanning);
-  return std::ranges::any_of(run_.folders, [&](FolderId id) {
-    const FolderRunner* runner = folders_.runner(id);
-    if (!runner || !runner->scanning()) return false;
-    return !is_due || std::ranges::all_of(
-                          driver_.replica().long_waits(id, current_time().mono_ms, kOverdueReadMs),
-                          &LongWait::is_open);
-  });
+bool Verifier::is_scanning(FolderId folder, bool is_late) const {
+  const FolderRunner* runner = folders_.runner(folder);
+  if (!runner || !runner->scanning()) return false;
+  return !is_late || std::ranges::all_of(driver_.replica().long_waits(
+                                             folder, current_time().mono_ms, kOverdueReadMs),
+                                         &LongWait::is_open);
 }
 
-void Verifier::read_more() {
-  if (*run_.is_abandoned) return;
-  if (run_.phase == Phase::copying) return copy_more();
-  while (run_.reading == 0 && !run_.folders.empty() && run_.error.empty()) {
-    const FolderId id = run_.folders.front();
-    const std::string stopped = driver_.replica().folder_stopped(id);
-    if (const auto folder = folders_.slots()->get(id); folder && stopped.empty())
-      read_batch(id, folder);
-    else
-      run_.error = "the folder is stopped: " + (stopped.empty() ? "it is not open" : stopped);
-  }
-  if (run_.reading > 0) return;
-  if (!run_.error.empty()) run_.damages.clear();
-  run_.reply.replacing = run_.damages.size();
-  // The client prints this number before any file is replaced.
-  if (!run_.damages.empty()) clients_.answer(true, [this] { return ControlReply(run_.reply); });
-  begin(Phase::copying);
-  copy_more();
+Result<std::shared_ptr<OpenFolder>> Verifier::open(FolderId folder) const {
+  const std::string stopped = driver_.replica().folder_stopped(folder);
+  if (auto opened = folders_.slots()->get(folder); opened && stopped.empty()) return opened;
+  return fail(Error::Code::refused,
+              "the folder is stopped: " + (stopped.empty() ? "it is not open" : stopped));
 }
 
-void Verifier::begin(Phase phase) {
-  run_.phase = phase;
-  const bool is_timed = phase == Phase::scanning || phase == Phase::repairing;
-  run_.deadline = is_timed ? Clock::now() + kPhaseTimeout : Clock::time_point::max();
-  if (phase == Phase::comparing && run_.error.empty()) agreement_.start(run_.only_folder);
-}
-
-// Calls `take` on the loop with the result of `read`. The strand keeps applies off the file.
-template <class Read, class Take>
-void Verifier::on_worker(std::string strand, Read read, Take take) {
-  ++run_.reading;
-  const auto done = [this, take, run = runs_](const auto& result) {
-    if (run != runs_) return;
-    take(result);
-    driver_.post(Tick{});
-    if (--run_.reading == 0) read_more();
-  };
-  scheduler_.run(std::move(strand), Priority::background, read, done);
-}
-
-// Reads a folder's files first, then the losing versions of its conflicts.
-void Verifier::read_batch(FolderId id, const std::shared_ptr<OpenFolder>& folder) {
-  if (!run_.files_read) {
-    if (run_.unread.empty()) {
-      for (const auto& [path, entry] : driver_.index().below(id, "", run_.cursor, kVerifyBatch))
-        run_.unread.push_back(run_.cursor = path);
+// Reads the folder's files first, then the losing versions of its conflicts.
+Async<Status> Verifier::read_folder(FolderId folder) {
+  if (const auto opened = open(folder); !opened) co_return std::unexpected(opened.error());
+  for (std::string after;;) {
+    const auto page = driver_.index().below(folder, "", after, kVerifyBatch);
+    if (page.empty()) break;
+    for (const auto& [path, entry] : page) {
+      const PathKey key{folder, after = path};
+      jobs_.push_back({entry.disk ? entry.disk->state.content.size : 0,
+                       [this, key] { return read_file(key); }});
     }
-    if (!run_.unread.empty()) return read_files(id, folder);
-    run_.files_read = true;
-    run_.conflicts = driver_.index().conflicts(id, false, SIZE_MAX);
+    const Status read = co_await run_jobs();
+    if (!read) co_return read;
   }
-  read_conflicts(folder);
-  if (run_.reading > 0) return;
-  run_.folders.pop_front();
-  run_.cursor.clear();
-  run_.files_read = false;
+  for (const Conflict& conflict : driver_.index().conflicts(folder, false, SIZE_MAX)) {
+    if (const Record& loser = conflict.loser; needs_bytes(loser.content))
+      jobs_.push_back({loser.content.size, [this, loser] { return read_loser(loser); }});
+  }
+  co_return co_await run_jobs();
 }
 
-void Verifier::read_files(FolderId id, const std::shared_ptr<OpenFolder>& folder) {
-  for (std::uint64_t bytes = 0; bytes < kVerifyBatchBytes && !run_.unread.empty();
-       run_.unread.pop_front()) {
-    const std::string path = run_.unread.front();
-    const auto entry = driver_.index().get(id, path);
-    if (!entry || !entry->disk || entry->disk->state.content.kind != Kind::file) continue;
-    const DiskState known = entry->disk->state;
-    bytes += known.content.size;
-    const auto read = [=, is_abandoned = run_.is_abandoned, must_finish = run_.was_interrupted] {
-      bool is_wanted = true;
-      const auto goes_on = [&](std::uint64_t) { return is_wanted = must_finish || !*is_abandoned; };
-      Observation seen = folder->folder->observe(path, known, Reading::always, goes_on);
-      return is_wanted ? std::optional(std::move(seen)) : std::nullopt;
-    };
-    on_worker(path, read, [=, this](const std::optional<Observation>& seen) {
-      if (seen) return take_file({id, path}, known, *seen);
-      run_.unread.push_front(path);
-      run_.was_interrupted = true;
-    });
-  }
+// The strand keeps applies off the file.
+Async<Status> Verifier::read_file(PathKey key) {
+  const auto folder = open(key.folder);
+  if (!folder) co_return std::unexpected(folder.error());
+  const auto entry = driver_.index().get(key.folder, key.path);
+  if (!entry || !entry->disk || entry->disk->state.content.kind != Kind::file) co_return {};
+  const DiskState& known = entry->disk->state;
+  bool is_wanted = true;
+  const auto read = [&, must_finish = was_interrupted_] {
+    const auto goes_on = [&](std::uint64_t) { return is_wanted = must_finish || !is_abandoned_; };
+    return (*folder)->folder->observe(key.path, known, Reading::always, goes_on);
+  };
+  const Observation seen = co_await on_worker(Priority::background, read, key.path);
+  if (is_wanted)
+    take_file(key, known, seen);
+  else
+    jobs_.push_front({known.content.size, [this, key] { return read_file(key); }});
+  was_interrupted_ |= !is_wanted;
+  co_return {};
 }
 
-void Verifier::read_conflicts(const std::shared_ptr<OpenFolder>& folder) {
-  for (std::uint64_t bytes = 0;
-       bytes < kVerifyBatchBytes && run_.reading < kVerifyBatch && !run_.conflicts.empty();
-       run_.conflicts.pop_back()) {
-    const Record loser = run_.conflicts.back().loser;
-    if (loser.content.kind != Kind::file || loser.content.size == 0) continue;
-    bytes += loser.content.size;
-    const auto read = [this, folder, content = loser.content] {
-      return is_kept_intact(*folder->folder, hash_key_, content.hash, content.size);
-    };
-    on_worker("#" + to_hex(loser.content.hash), read, [=, this](bool ok) { take_kept(loser, ok); });
-  }
+Async<Status> Verifier::read_loser(Record loser) {
+  const auto folder = open(loser.folder);
+  if (!folder) co_return std::unexpected(folder.error());
+  const Content& content = loser.content;
+  const auto read = [&] {
+    return is_kept_intact(*(*folder)->folder, hash_key_, content.hash, content.size);
+  };
+  const bool is_intact = co_await on_worker(Priority::background, read, "#" + to_hex(content.hash));
+  ++reply_.kept;
+  driver_.replica().note_verified(loser.folder, loser.path, {content, {}}, is_intact,
+                                  current_time());
+  if (!is_intact) add_damage({{loser.folder, loser.path}, {content, {}}, std::nullopt});
+  co_return {};
 }
 
 // Adds a path to a list of the reply. The path is absolute if the node has several folders.
@@ -169,42 +215,30 @@ void Verifier::list(std::vector<std::string>& paths, const PathKey& key) const {
     paths.push_back((f ? f->path() + "/" : "") + driver_.replica().shown(key.folder, key.path));
 }
 
-void Verifier::take_kept(const Record& loser, bool intact) {
-  ++run_.reply.kept;
-  driver_.replica().note_verified(loser.folder, loser.path, {loser.content, {}}, intact,
-                                  current_time());
-  if (intact) return;
-  ++run_.reply.damaged_count;
-  list(run_.reply.damaged, {loser.folder, loser.path});
-  if (run_.reply.repair && run_.damages.size() < kMaxRepairs)
-    run_.damages.push_back({{loser.folder, loser.path}, {loser.content, {}}, std::nullopt});
+void Verifier::add_damage(Damage damage) {
+  ++reply_.damaged_count;
+  list(reply_.damaged, damage.key);
+  if (reply_.repair && damages_.size() < kMaxRepairs) damages_.push_back(std::move(damage));
 }
 
 void Verifier::take_file(const PathKey& key, const DiskState& known, const Observation& seen) {
-  VerifyReply& r = run_.reply;
   const Verdict verdict = verdict_of(known, seen);
   // The read finds the change, or lists the path as a problem.
-  if (verdict == Verdict::unreadable || verdict == Verdict::changed) {
+  if (verdict == Verdict::unreadable || verdict == Verdict::changed)
     driver_.replica().read_path(key.folder, key.path, nullptr, current_time());
-    driver_.post(Tick{});
-  }
   if (verdict == Verdict::unreadable) {
-    ++r.unreadable_count;
-    return list(r.unreadable, key);
+    ++reply_.unreadable_count;
+    return list(reply_.unreadable, key);
   }
   if (verdict == Verdict::changed) {
-    ++r.changed;
+    ++reply_.changed;
     return;
   }
-  ++r.files;
-  r.bytes += known.content.size;
+  ++reply_.files;
+  reply_.bytes += known.content.size;
   driver_.replica().note_verified(key.folder, key.path, known, verdict == Verdict::whole,
                                   current_time());
-  if (verdict == Verdict::whole) return;
-  ++r.damaged_count;
-  list(r.damaged, key);
-  if (r.repair && run_.damages.size() < kMaxRepairs)
-    run_.damages.push_back({key, known, seen.disk.content.hash});
+  if (verdict != Verdict::whole) add_damage({key, known, seen.disk.content.hash});
 }
 
 // Returns false if there is nothing to copy. Two conflicts may share one file.
@@ -218,105 +252,71 @@ static Result<bool> copy_damaged(FileSystem& fs, const SetAside& aside, const st
 }
 
 // The group commit that makes a repair durable syncs the copy too.
-void Verifier::copy_more() {
-  const SetAside aside(fmt::format("damaged-{}", run_.began_ms));
-  for (std::uint64_t bytes = 0;
-       bytes < kVerifyBatchBytes && run_.reading < kVerifyBatch && !run_.damages.empty();
-       run_.damages.pop_front()) {
-    const Damage damage = run_.damages.front();
-    const auto folder = folders_.slots()->get(damage.key.folder);
-    if (!folder) continue;
-    bytes += damage.known.content.size;
-    const Hash128 hash = damage.known.content.hash;
-    const auto copy = [=] {
-      if (damage.found) return copy_damaged(*folder->fs, aside, damage.key.path, damage.key.path);
-      const auto copied =
-          copy_damaged(*folder->fs, aside, folder_names::version(hash), "conflict-" + to_hex(hash));
-      if (copied) folder->folder->versions().has(hash, true);  // removes the damaged file
-      return copied;
-    };
-    const std::string directory =
-        aside.location(*folder->fs, folders_.find(damage.key.folder)->path());
-    const auto take = [this, damage, directory](const Result<bool>& copied) {
-      VerifyReply& reply = run_.reply;
-      if (!copied) reply.copy_error = copied.error().message;
-      if (copied) repair(damage);
-      if (copied.value_or(false) && std::ranges::count(reply.directories, directory) == 0)
-        reply.directories.push_back(directory);
-    };
-    on_worker(damage.found ? damage.key.path : "#" + to_hex(hash), copy, take);
+Async<Status> Verifier::repair(Damage damage) {
+  const FolderId id = damage.key.folder;
+  const std::string& path = damage.key.path;
+  const auto folder = folders_.slots()->get(id);
+  if (!folder) co_return {};
+  const SetAside aside(fmt::format("damaged-{}", id_));
+  const std::string directory = aside.location(*folder->fs, folders_.find(id)->path());
+  const Hash128 hash = damage.known.content.hash;
+  const auto copy = [&] {
+    if (damage.found) return copy_damaged(*folder->fs, aside, path, path);
+    const auto made =
+        copy_damaged(*folder->fs, aside, folder_names::version(hash), "conflict-" + to_hex(hash));
+    if (made) folder->folder->versions().has(hash, true);  // removes the damaged file
+    return made;
+  };
+  const std::string strand = damage.found ? path : "#" + to_hex(hash);
+  const Result<bool> copied = co_await on_worker(Priority::background, copy, strand);
+  if (copied.value_or(false) && !std::ranges::contains(reply_.directories, directory))
+    reply_.directories.push_back(directory);
+  if (!copied) {
+    reply_.copy_error = copied.error().message;
+  } else if (!damage.found) {
+    // The damaged file is gone. If no server can replace it, the conflict is closed.
+    driver_.replica().note_verified(id, path, damage.known, true, current_time());
+    if (!repairing_kept_.contains({id, hash})) driver_.replica().refetch_kept(id, hash);
+    repairing_kept_.emplace(id, hash);
+  } else if (driver_.replica().repair(id, path, damage.known, *damage.found, current_time())) {
+    repairing_.insert(damage.key);
   }
-  if (run_.reading == 0) begin(Phase::repairing);
-}
-
-void Verifier::repair(const Damage& damage) {
-  const auto& [folder, path] = damage.key;
-  if (damage.found) {
-    if (driver_.replica().repair(folder, path, damage.known, *damage.found, current_time()))
-      run_.repairing.insert(damage.key);
-    return;
-  }
-  // The damaged file is gone. If no server can replace it, the conflict is closed.
-  driver_.replica().note_verified(folder, path, damage.known, true, current_time());
-  const std::pair kept{folder, damage.known.content.hash};
-  if (!run_.repairing_kept.contains(kept)) driver_.replica().refetch_kept(folder, kept.second);
-  run_.repairing_kept.insert(kept);
+  driver_.post(Tick{});
+  co_return {};
 }
 
 // Equal indexes say nothing about what this node could not publish or apply.
-void Verifier::list_unreplicated() {
-  std::vector<std::string>& paths = run_.reply.unreplicated;
+void Verifier::list_unreplicated(const LocalFolder& folder) {
+  std::vector<std::string>& paths = reply_.unreplicated;
   const Replica& replica = driver_.replica();
-  for (const auto& f : folders_.all()) {
-    if (!f->runner || !covers(*f)) continue;
-    const auto add = [&](const std::string& path, std::string_view why) {
-      paths.push_back(fmt::format("{}/{} ({})", f->path(), replica.shown(f->id(), path), why));
-    };
-    std::ranges::move(unpublished_in(*f, driver_, Promise::hand_over, kOverdueReadMs),
-                      std::back_inserter(paths));
-    for (const LongWait& wait : replica.long_waits(f->id(), current_time().mono_ms, kOverdueReadMs))
-      if (!wait.is_open) add(wait.path, "not read yet");
-    for (const UnsetOwners::Problem& unset : owners_.problems(f->id())) add(unset.path, unset.text);
-    for (const ProblemView& problem : replica.problems()) {
-      if (problem.folder != f->id() || problem.path.empty()) continue;
-      const auto entry = driver_.index().get(f->id(), problem.path);
-      if (entry && entry->behind()) add(problem.path, "cannot be updated on this server");
-    }
+  const FolderId id = folder.id();
+  const auto add = [&](const std::string& path, std::string_view why) {
+    paths.push_back(fmt::format("{}/{} ({})", folder.path(), replica.shown(id, path), why));
+  };
+  std::ranges::move(unpublished_in(folder, driver_, Promise::hand_over, kOverdueReadMs),
+                    std::back_inserter(paths));
+  for (const LongWait& wait : replica.long_waits(id, current_time().mono_ms, kOverdueReadMs))
+    if (!wait.is_open) add(wait.path, "not read yet");
+  for (const UnsetOwners::Problem& unset : owners_.problems(id)) add(unset.path, unset.text);
+  for (const ProblemView& problem : replica.problems()) {
+    if (problem.folder != id || problem.path.empty()) continue;
+    const auto entry = driver_.index().get(id, problem.path);
+    if (entry && entry->behind()) add(problem.path, "cannot be updated on this server");
   }
   paths.resize(std::min<std::size_t>(paths.size(), limits::status_held));
 }
 
 // Also counts the repairs that have ended.
 bool Verifier::is_repaired() {
-  run_.reply.repaired += std::erase_if(run_.repairing, [this](const PathKey& key) {
+  reply_.repaired += std::erase_if(repairing_, [this](const PathKey& key) {
     const auto entry = driver_.index().get(key.folder, key.path);
     return !entry || !entry->pending();
   });
-  run_.reply.repaired += std::erase_if(run_.repairing_kept, [this](const auto& kept) {
+  reply_.repaired += std::erase_if(repairing_kept_, [this](const auto& kept) {
     const auto folder = folders_.slots()->get(kept.first);
     return folder && folder->folder->versions().has(kept.second);
   });
-  return run_.repairing.empty() && run_.repairing_kept.empty();
-}
-
-void Verifier::poll() {
-  VerifyReply& r = run_.reply;
-  const auto is_over = [this] { return Clock::now() >= run_.deadline || !run_.error.empty(); };
-  if (run_.phase == Phase::scanning && !is_scanning()) {
-    begin(Phase::reading);
-    read_more();
-  }
-  if (run_.phase == Phase::repairing && (is_repaired() || is_over())) begin(Phase::comparing);
-  if (run_.phase == Phase::comparing && !r.done && (!run_.error.empty() || agreement_.poll())) {
-    r.done = true;
-    if (run_.error.empty()) agreement_.add_to(r);
-    list_unreplicated();
-  }
-  const auto reply = [&] {
-    return run_.error.empty() ? Result<ControlReply>(r) : fail(Error::Code::refused, run_.error);
-  };
-  if (!clients_.empty()) scheduler_.set_timer(idle_timer_, Clock::now() + kVerifyClientTimeout);
-  clients_.answer(r.done, reply, std::min(run_.deadline, agreement_.deadline()));
+  return repairing_.empty() && repairing_kept_.empty();
 }
 
 }  // namespace syncline

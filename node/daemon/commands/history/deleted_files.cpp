@@ -15,13 +15,13 @@ DeletedEntry HistoryCommands::entry_of(const PastVersion& version) const {
           conflict_id(record),
           record.content.size,
           {version.until_ms},
-          members_.name_of(driver_.replica().node_of(version.replaced_on)),
+          name_of(version.replaced_on),
           version.replaced_by != Kind::deleted,
           record.content.kind == Kind::directory};
 }
 
-void HistoryCommands::list_recent(FolderId folder, const DeletedRequest& request,
-                                  DeletedReply reply, ControlAnswer answer) {
+AsyncReply HistoryCommands::list_recent(FolderId folder, const DeletedRequest& request,
+                                        DeletedReply reply) {
   const auto is_wanted = [pattern = IgnoreRules::parse("- " + request.pattern),
                           takes_all = request.pattern == "*", paths = PathSearch(request.terms),
                           name = folders_.name_of(folder)](const std::string& path,
@@ -29,21 +29,17 @@ void HistoryCommands::list_recent(FolderId folder, const DeletedRequest& request
     return (takes_all || pattern.ignores(path, is_directory)) &&
            paths.matches(name, path, is_directory);
   };
-  const auto search = std::make_shared<RecentDeletions>(driver_.index(), folder, is_wanted,
-                                                        request.since.ms, current_time().wall_ms);
-  work_.add([this, search, folder, reply = std::move(reply),
-             answer = std::move(answer)]() mutable -> std::optional<Clock::duration> {
-    if (!search->step()) return SlicedWork::kSoon;
-    for (const auto& [version, files, bytes] : search->result()) {
-      DeletedEntry& entry = reply.files.emplace_back(entry_of(version));
-      entry.files = files;
-      entry.size = bytes;
-    }
-    if (const auto since_ms = driver_.replica().history_summary(folder).since_ms)
-      reply.since = {std::max(*since_ms, search->searched_since_ms())};
-    answer(std::move(reply));
-    return std::nullopt;
-  });
+  RecentDeletions search(driver_.index(), folder, is_wanted, request.since.ms,
+                         current_time().wall_ms);
+  while (!search.step()) co_await work_.pause();
+  for (const auto& [version, files, bytes] : search.result()) {
+    DeletedEntry& entry = reply.files.emplace_back(entry_of(version));
+    entry.files = files;
+    entry.size = bytes;
+  }
+  if (const auto since_ms = driver_.replica().history_summary(folder).since_ms)
+    reply.since = {std::max(*since_ms, search.searched_since_ms())};
+  co_return reply;
 }
 
 // Leaves out each replaced version whose contents a later version of its path has, too. That is the
@@ -83,28 +79,29 @@ DeletedReply HistoryCommands::page_of(const DeletedRequest& request, DeletedRepl
   return reply;
 }
 
-void HistoryCommands::list(const DeletedRequest& request, ControlAnswer answer) {
+AsyncReply HistoryCommands::deleted(DeletedRequest request) {
   const auto targets =
       CommandPaths(driver_, folders_, CommandPaths::Aliases::any)
           .pin_everywhere(request.folder, request.pattern.empty() ? "." : request.pattern,
                           CommandPaths::Takes::pattern);
-  if (!targets) return answer(std::unexpected(targets.error()));
+  if (!targets) co_return std::unexpected(targets.error());
   if (request.since.ms > current_time().wall_ms)
-    return answer(fail(Error::Code::invalid, "--since is in the future; give the date too"));
+    co_return fail(Error::Code::invalid, "--since is in the future; give the date too");
   if (request.after.size() > limits::history_position_bytes)
-    return answer(fail(Error::Code::invalid, "\"after\" is not from an earlier reply"));
+    co_return fail(Error::Code::invalid, "\"after\" is not from an earlier reply");
   const Target& target = targets->front();
-  DeletedRequest pinned = request;
-  pinned.pattern = target.pattern;
+  request.pattern = target.pattern;
   DeletedReply reply;
   for (const Target& each : *targets) reply.folders.push_back(each.folder->home.name);
-  if (request.recent) return list_recent(target.folder->id(), pinned, reply, std::move(answer));
-  start({.what = HistoryOrder::What::past,
-         .folder = target.folder->id(),
-         .path = target.path,
-         .at_ms = std::clamp<std::uint64_t>(request.since.ms, 1, Hlc::kMaxMs) - 1,
-         .after = request.after},
-        std::bind_front(&HistoryCommands::page_of, this, pinned, reply), std::move(answer));
+  if (request.recent) co_return co_await list_recent(target.folder->id(), request, reply);
+  const HistoryOrder order{.what = HistoryOrder::What::past,
+                           .folder = target.folder->id(),
+                           .path = target.path,
+                           .at_ms = std::clamp<std::uint64_t>(request.since.ms, 1, Hlc::kMaxMs) - 1,
+                           .after = request.after};
+  const auto view = co_await run_history(order);
+  if (!view) co_return std::unexpected(view.error());
+  co_return page_of(request, reply, *view);
 }
 
 }  // namespace syncline

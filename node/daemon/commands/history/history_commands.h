@@ -1,43 +1,31 @@
 #pragma once
-#include "node/daemon/drivers/member_driver.h"
-#include "node/daemon/drivers/sliced_work.h"
-#include "node/daemon/folders/command_paths.h"
+#include "node/daemon/commands/history/usage_tally.h"
+#include "node/daemon/commands/runs/command_context.h"
+#include "storage/index/history_table.h"
 
 namespace syncline {
 
-// Carries out `syncline history` and `syncline deleted`, with the help of all members. A reply
-// covers a bounded number of versions, however few of them match. Loop thread.
-class HistoryCommands {
+// Answers the questions about the history. Loop thread.
+class HistoryCommands : CommandContext {
  public:
-  HistoryCommands(Loop& loop, ReplicaDriver& driver, const Members& members, const Folders& folders)
-      : driver_(driver), members_(members), folders_(folders), work_(loop) {}
+  explicit HistoryCommands(const CommandContext& context) : CommandContext(context) {}
 
-  void list(const HistoryRequest& request, ControlAnswer answer);
-  void list(const DeletedRequest& request, ControlAnswer answer);  // in deleted_files.cpp
-  // Answers the clients whose run is over. Call every turn.
-  void poll();
+  // These ask all members. A reply covers a bounded number of versions, however few of them match.
+  AsyncReply versions(HistoryRequest request);
+  AsyncReply deleted(DeletedRequest request);  // in deleted_files.cpp
+  // These pass over this node's whole history, in short steps. In past_surveys.cpp.
+  AsyncReply usage(UsageRequest request);
+  AsyncReply chunked_uploads();
 
  private:
-  using ReplyOf = std::function<ControlReply(const HistoryView&)>;
-  struct Client {
-    std::uint64_t run = 0;
-    ReplyOf reply_of;
-    ControlAnswer answer;
-  };
-  void start(const HistoryOrder& order, ReplyOf reply_of, ControlAnswer answer);
-  HistoryReply versions_of(const HistoryView& view) const;
   DeletedEntry entry_of(const PastVersion& version) const;
   // These take a request whose pattern is pinned, and add to a reply that names the folders.
-  void list_recent(FolderId folder, const DeletedRequest& request, DeletedReply reply,
-                   ControlAnswer answer);
+  AsyncReply list_recent(FolderId folder, const DeletedRequest& request, DeletedReply reply);
   DeletedReply page_of(const DeletedRequest& request, DeletedReply reply,
                        const HistoryView& view) const;
-
-  ReplicaDriver& driver_;
-  const Members& members_;
-  const Folders& folders_;
-  std::vector<Client> clients_;  // at most one for each run of the replica
-  SlicedWork work_;
+  using VisitRow = std::function<void(const HistoryTable&, const HistoryRow&)>;
+  Async<Status> walk(std::string folder, VisitRow visit);
+  UsageEntry entry_of(const UsageTally::Sum& sum, const LocalFolder& folder) const;
 };
 
 }  // namespace syncline

@@ -1,32 +1,32 @@
-#include "node/daemon/commands/history/past_surveys.h"
+#include "node/daemon/commands/history/history_commands.h"
 
 #include "node/daemon/commands/history/chunk_detector.h"
 #include "node/daemon/folders/chosen_folders.h"
-#include "node/daemon/folders/command_paths.h"
 #include "node/daemon/monitoring/path_purpose.h"
 #include "protocol/access_rule.h"
 #include "protocol/ignore.h"
 
 namespace syncline {
 
-void PastSurveys::walk(std::vector<FolderId> folders, VisitRow visit, std::function<void()> done) {
+// An empty name stands for all folders.
+Async<Status> HistoryCommands::walk(std::string folder, VisitRow visit) {
   constexpr std::size_t kRowsPerStep = 512;
-  work_.add([this, folders = std::move(folders), visit = std::move(visit), done = std::move(done),
-             after = Bytes()]() mutable -> std::optional<Clock::duration> {
-    if (folders.empty()) {
-      done();
-      return std::nullopt;
+  const auto chosen = chosen_folders(folders_, folder);
+  if (!chosen) co_return std::unexpected(chosen.error());
+  for (const FolderId id : *chosen) {
+    for (Bytes after;;) {
+      co_await work_.pause();
+      const HistoryTable table(driver_.index(), id);
+      const std::vector<HistoryRow> rows = table.list("", true, after, kRowsPerStep);
+      for (const HistoryRow& row : rows) visit(table, row);
+      if (rows.size() < kRowsPerStep) break;
+      after = history_position(rows.back().record);
     }
-    const HistoryTable table(driver_.index(), folders.back());
-    const std::vector<HistoryRow> rows = table.list("", true, after, kRowsPerStep);
-    for (const HistoryRow& row : rows) visit(table, row);
-    after = rows.size() < kRowsPerStep ? Bytes() : history_position(rows.back().record);
-    if (after.empty()) folders.pop_back();
-    return SlicedWork::kSoon;
-  });
+  }
+  co_return {};
 }
 
-UsageEntry PastSurveys::entry_of(const UsageTally::Sum& sum, const LocalFolder& folder) const {
+UsageEntry HistoryCommands::entry_of(const UsageTally::Sum& sum, const LocalFolder& folder) const {
   UsageEntry entry{folder.home.name, sum.path, sum.is_directory, sum.bytes, sum.versions};
   Replica& replica = driver_.replica();
   // A purge, or a new cache, could erase the way back from an attack.
@@ -47,42 +47,40 @@ UsageEntry PastSurveys::entry_of(const UsageTally::Sum& sum, const LocalFolder& 
   return entry;
 }
 
-void PastSurveys::usage(const UsageRequest& request, const Answer<UsageReply>& done) {
-  const auto folders = chosen_folders(folders_, request.folder);
-  if (!folders) return done(std::unexpected(folders.error()));
-  const auto reply = std::make_shared<UsageReply>();
-  const auto tally = std::make_shared<UsageTally>(request.limit);
-  const auto visit = [this, reply, tally](const HistoryTable& table, const HistoryRow& row) {
+AsyncReply HistoryCommands::usage(UsageRequest request) {
+  UsageReply reply;
+  UsageTally tally(request.limit);
+  const auto visit = [&](const HistoryTable& table, const HistoryRow& row) {
     const std::uint64_t bytes = table.share_of(row).bytes;
     if (bytes == 0) return;
-    reply->bytes += bytes;
-    ++reply->versions;
+    reply.bytes += bytes;
+    ++reply.versions;
     // The names in a disposable folder are secrets.
     if (!driver_.replica().is_disposable(row.record.folder))
-      tally->add(row.record.folder, row.record.path, bytes);
+      tally.add(row.record.folder, row.record.path, bytes);
   };
-  walk(*folders, visit, [this, reply, tally, done] {
-    for (const UsageTally::Sum& sum : tally->finish()) {
-      const LocalFolder* folder = folders_.find(sum.folder);
-      if (folder && !folder->home.removing) reply->paths.push_back(entry_of(sum, *folder));
-    }
-    reply->path_count = tally->sum_count();
-    done(*reply);
-  });
+  const Status walked = co_await walk(request.folder, visit);
+  if (!walked) co_return std::unexpected(walked.error());
+  for (const UsageTally::Sum& sum : tally.finish()) {
+    const LocalFolder* folder = folders_.find(sum.folder);
+    if (folder && !folder->home.removing) reply.paths.push_back(entry_of(sum, *folder));
+  }
+  reply.path_count = tally.sum_count();
+  co_return reply;
 }
 
-void PastSurveys::chunked_uploads(const Answer<ChunkedUploadsReply>& done) {
-  const auto detector = std::make_shared<ChunkDetector>(driver_.index());
-  const auto visit = [detector](const HistoryTable&, const HistoryRow& row) { detector->add(row); };
-  walk(chosen_folders(folders_, "").value(), visit, [this, detector, done] {
-    ChunkedUploadsReply reply;
-    for (auto& [folder, uploads] : detector->finish()) {
-      uploads.folder = folders_.name_of(folder);
-      uploads.example = driver_.replica().shown(folder, uploads.example);
-      reply.folders.push_back(std::move(uploads));
-    }
-    done(std::move(reply));
-  });
+AsyncReply HistoryCommands::chunked_uploads() {
+  ChunkDetector detector(driver_.index());
+  const Status walked =
+      co_await walk("", [&](const HistoryTable&, const HistoryRow& row) { detector.add(row); });
+  if (!walked) co_return std::unexpected(walked.error());
+  ChunkedUploadsReply reply;
+  for (auto& [folder, uploads] : detector.finish()) {
+    uploads.folder = folders_.name_of(folder);
+    uploads.example = driver_.replica().shown(folder, uploads.example);
+    reply.folders.push_back(std::move(uploads));
+  }
+  co_return reply;
 }
 
 }  // namespace syncline

@@ -5,6 +5,7 @@
 
 #include <ranges>
 
+#include "node/daemon/commands/runs/verdict.h"
 #include "node/daemon/monitoring/folder_copies.h"
 #include "node/replica/base/entries.h"
 #include "protocol/codec.h"
@@ -14,9 +15,6 @@
 
 namespace syncline {
 namespace {
-
-constexpr std::size_t kMaxPurgeJobs = 16;
-constexpr std::uint64_t kPurgePlanLifetimeMs = 3'600'000;
 
 bool is_unsearched_place(const Remainder& remainder) {
   return remainder.what == Remainder::What::ignored_copy && remainder.path.ends_with('/');
@@ -77,18 +75,17 @@ bool may_close_by_itself(const PurgeRun::Gap& gap) {
          (gap.why == Why::remainder && gap.remainder.what == Remainder::What::unfinished);
 }
 
-// `places` names the members of the gaps, each with its cause.
-std::string unerased_text(const std::vector<PurgeRun::Gap>& gaps,
-                          const std::vector<std::string>& places) {
-  if (std::ranges::all_of(gaps, is_unsearched_place, &PurgeRun::Gap::remainder))
-    return fmt::format(
-        "the purge was sent, but copies may remain on {}; look for them there yourself",
-        fmt::join(places, ", "));
-  return fmt::format(
-      "not erased yet on {}; {}, and run this command again", fmt::join(places, ", "),
-      std::ranges::all_of(gaps, may_close_by_itself)
-          ? "the purge goes on by itself; wait until `syncline status` shows no backlog"
-          : "fix that");
+Leftover leftover_of(const PurgeRun& run, const PurgeRun::Gap& gap, const std::string& server) {
+  const std::string place = fmt::format("{} ({})", server, purge_gap_text(run, gap));
+  if (is_unsearched_place(gap.remainder))
+    return {server, "the purge was sent, but copies may remain on " + place,
+            "look for them there yourself"};
+  Leftover left{server, "not erased yet on " + place, "fix that", "", true};
+  if (may_close_by_itself(gap))
+    left.remedy = "the purge goes on by itself; wait until `syncline status` shows no backlog";
+  if (gap.why == PurgeRun::Gap::Why::down)
+    left.remedy = "start the servers that are down, or evict them";
+  return left;
 }
 
 const char* relation_text(PurgeSelection::Relation relation) {
@@ -153,12 +150,25 @@ std::set<std::string> load_saved_paths(const Index& index, std::string_view list
   return paths;
 }
 
-std::string left_over_text(const std::set<std::string>& paths, const std::string& root) {
-  return fmt::format(
-      "some of the contents remain in the history of {}{}; if that is the same file, run `syncline "
-      "history purge {}`, and then this command again",
-      *paths.begin(), paths.size() > 1 ? " and " + counted(paths.size() - 1, "other path") : "",
-      shell_word(root + '/' + *paths.begin()));
+Leftover leftover_of(const std::set<std::string>& paths, const std::string& root) {
+  const std::string others =
+      paths.size() > 1 ? " and " + counted(paths.size() - 1, "other path") : "";
+  return {"", "some of the contents remain in the history of " + *paths.begin() + others,
+          "if that is the same file, run",
+          "syncline history purge " + shell_word(root + '/' + *paths.begin()), true};
+}
+
+Leftover leftover_on_archive(const std::string& archive, const PurgeReply& reply) {
+  const std::string& pattern = reply.pattern;
+  std::string typed;  // without what with_only_stars() has added
+  for (std::size_t at = 0; at < pattern.size(); ++at) typed += pattern[at += pattern[at] == '\\'];
+  const std::string place =
+      !pattern.empty() ? "--folder " + shell_word(reply.folder) + ' ' + shell_word(typed)
+                       : shell_word(reply.folder + (reply.path.empty() ? "" : '/' + reply.path));
+  return {archive,
+          "the purge was sent, but the archive " + archive +
+              " still has these versions, unless they were purged there too",
+          "run this on the archive", "syncline history purge " + place};
 }
 
 // Like a path, a pattern with an inner slash counts from the top of the folder.
@@ -184,50 +194,38 @@ std::string with_only_stars(const std::string& pattern) {
 // begins with `*` at the top may select as much as the folder's root does.
 Status check_way_to_root(const CommandPaths& paths, const PurgeRequest& request,
                          const Target& target) {
-  const auto is_trusted = [](const Target& each) {
-    return each.reach == Target::Reach::below || each.reach == Target::Reach::named;
-  };
   const std::size_t stars = request.path.find("/*");
   const bool is_at_top =
       target.pattern.starts_with("/*") && stars != 0 && stars != std::string::npos;
   const std::string way = is_at_top ? request.path.substr(0, stars) : request.path;
   const auto reached = is_at_top && is_absolute_path(way) ? paths.pin(request.folder, way) : target;
-  if (reached && is_trusted(*reached)) return {};
-  return std::unexpected(whole_folder_refusal(way, *target.folder));
+  if (reached && reached->reach == Target::Reach::below) return {};
+  if (reached && reached->reach == Target::Reach::named && !request.by_current_directory) return {};
+  return std::unexpected(whole_folder_refusal(
+      request.by_current_directory ? "the current directory" : way, *target.folder));
 }
 
 }  // namespace
 
-PurgeCommand::PurgeCommand(Loop& loop, WorkScheduler& scheduler, ReplicaDriver& driver,
-                           const Members& members, const Folders& folders, Links& links)
-    : driver_(driver),
-      members_(members),
-      folders_(folders),
-      links_(links),
-      inspector_(scheduler, driver, folders),
-      alarm_(loop.alarm([this] { poll(); })) {
-  links_.on_purge_message = std::bind_front(&PurgeCommand::on_message, this);
-}
-
-Result<PurgeTarget> PurgeCommand::target_of(const PurgeRequest& request) const {
+Result<PurgeTarget> PurgeCommand::find_target() const {
   using Takes = CommandPaths::Takes;
-  const bool has_stars = request.path.find('*') != std::string::npos;
-  const auto all = paths_.pin_everywhere(request.folder, request.path,
-                                         has_stars ? Takes::path_or_wildcards : Takes::path);
+  const bool has_stars = request_.path.find('*') != std::string::npos;
+  const auto all = paths().pin_everywhere(request_.folder, request_.path,
+                                          has_stars ? Takes::path_or_wildcards : Takes::path);
   if (!all) return std::unexpected(all.error());
   const Target& target = all->front();
   const LocalFolder& folder = *target.folder;
-  if (const Status trusted = check_way_to_root(paths_, request, target); !trusted)
+  if (const Status trusted = check_way_to_root(paths(), request_, target); !trusted)
     return std::unexpected(trusted.error());
   if (!target.pattern.empty() && all->size() > 1)
     return fail(
         Error::Code::invalid,
         "this server has several folders; say with --folder to which one the pattern applies");
-  if (const auto known_in = paths_.folders_knowing(request.folder, request.path);
+  if (const auto known_in = paths().folders_knowing(request_.folder, request_.path);
       known_in.size() > 1)
     return fail(Error::Code::invalid,
                 fmt::format("{} is known in the folders {}; say with --folder which one you mean",
-                            request.path, fmt::join(known_in, ", ")));
+                            request_.path, fmt::join(known_in, ", ")));
   // An archive must keep what a hostile member has renamed. And ransomware renames its victims, so
   // that a purge of its files would erase the originals.
   const bool trusts_renames = !traits_of(members_.all().front()).archive &&
@@ -238,22 +236,14 @@ Result<PurgeTarget> PurgeCommand::target_of(const PurgeRequest& request) const {
     return fail(Error::Code::invalid, "the pattern is too long");
   purged.named_before = load_saved_paths(driver_.index(), "related", purged);
   purged.left_before = load_saved_paths(driver_.index(), "left over", purged);
-  purged.never_renamed = request.never_renamed;
+  purged.never_renamed = request_.never_renamed;
   return purged;
 }
 
-Result<std::uint64_t> PurgeCommand::start(const PurgeRequest& request) {
-  const auto target = target_of(request);
+Status PurgeCommand::start() {
+  const auto target = find_target();
   if (!target) return std::unexpected(target.error());
   if (!driver_.problem().empty()) return fail(Error::Code::refused, driver_.problem());
-  if (jobs_.size() >= kMaxPurgeJobs) {
-    const auto idle = std::ranges::find_if(jobs_, [](const auto& each) {
-      const Job& job = each.second;
-      return !job.answer && (job.request.dry_run || job.run->phase() == PurgePhase::over);
-    });
-    if (idle == jobs_.end()) return fail(Error::Code::busy, "too many purges at once; try again");
-    jobs_.erase(idle);
-  }
   const auto obeying = [this] {
     std::vector<NodeId> members{members_.all().front().node};
     for (const NodeId& peer : members_.peers())
@@ -265,142 +255,95 @@ Result<std::uint64_t> PurgeCommand::start(const PurgeRequest& request) {
   // run's wait covers this read.
   if (!target->path.empty() && driver_.replica().folder_stopped(target->folder).empty())
     driver_.replica().read_path(target->folder, target->path, {}, now);
-  // IDs come from the clock, because a client may still ask for an ID from before a restart.
-  last_id_ = std::max(last_id_ + 1, now.wall_ms);
-  Job& job = jobs_[last_id_];
-  job.request = request;
-  job.run.emplace(driver_.replica(), driver_.index(),
-                  PurgeRun::Host{[this] { driver_.post(Tick{}); }, obeying,
-                                 std::bind_front(&PurgeCommand::ask, this)},
-                  *target, members_without(target->folder, members_, links_), !request.dry_run,
-                  now);
-  return last_id_;
+  run_.emplace(driver_.replica(), driver_.index(),
+               PurgeRun::Host{[this] { driver_.post(Tick{}); }, obeying,
+                              std::bind_front(&PurgeInspector::ask, &inspector_)},
+               *target, members_without(target->folder, members_, links_), !request_.dry_run, now);
+  return {};
 }
 
-void PurgeCommand::purge(const PurgeRequest& request, ControlAnswer answer) {
-  const auto id = request.run == 0 ? start(request) : request.run;
-  if (!id) return answer(std::unexpected(id.error()));
-  const auto found = jobs_.find(*id);
-  if (found == jobs_.end() || found->second.answer)
-    return answer(
-        fail(Error::Code::refused, "Syncline no longer knows this purge; run the command again"));
-  Job& job = found->second;
-  job.request.dry_run &= request.dry_run;
-  job.request.timeout_ms = request.timeout_ms;
-  job.answer = std::move(answer);
-  job.asked_ms = current_time().mono_ms;
-  if (!request.dry_run) job.run->confirm();
-  alarm_.set(Clock::now());
+Status PurgeCommand::take(const PurgeRequest& request) {
+  request_.dry_run &= request.dry_run;
+  request_.timeout_ms = request.timeout_ms;
+  return {};
 }
 
-bool PurgeCommand::ask(const NodeId& member, const PurgeQuery& query) {
-  if (member != members_.all().front().node) return links_.send_purge_message(member, query);
-  inspector_.inspect(query, [this, member, ordered = query.ordered](Remainder own) {
-    on_message(member, PurgeAnswer{ordered, std::move(own)});
+Coroutines::Wait PurgeCommand::reach(PurgePhase phase) {
+  return work_.until([this, phase] {
+    const Now now = current_time();
+    const std::uint64_t due_ms = run_->poll(now);
+    if (due_ms != UINT64_MAX)
+      work_.wake_in(std::chrono::milliseconds(due_ms - std::min(due_ms, now.mono_ms)));
+    return run_->phase() >= phase;
   });
-  return true;
 }
 
-void PurgeCommand::on_message(const NodeId& peer, const PurgeMessage& message) {
-  if (const auto* query = std::get_if<PurgeQuery>(&message)) {
-    inspector_.inspect(*query, [this, peer, ordered = query->ordered](Remainder remainder) {
-      (void)links_.send_purge_message(peer, PurgeAnswer{ordered, std::move(remainder)});
-    });
-    return;
+AsyncReply PurgeCommand::carry_out() {
+  if (const Status started = start(); !started) co_return std::unexpected(started.error());
+  co_await reach(PurgePhase::planned);
+  if (has_news()) {
+    const bool is_meant = co_await await_client([this] { return !request_.dry_run; });
+    if (!is_meant) co_return unknown_run();
   }
-  for (auto& [id, job] : jobs_)
-    job.run->on_answer(peer, std::get<PurgeAnswer>(message), current_time());
-  if (!jobs_.empty()) alarm_.set(Clock::now());
+  run_->confirm();
+  co_await reach(PurgePhase::ordering);
+  if (!run_->error()) save_related_paths(driver_.index(), run_->selection());
+  inspector_.listeners.insert(&*run_);
+  co_await reach(PurgePhase::over);
+  inspector_.listeners.erase(&*run_);
+  PurgeReply reply = describe();
+  if (run_->error() && run_->error()->code == Error::Code::not_found) {
+    const Error miss{Error::Code::not_found,
+                     fmt::format("this server knows no {} in the folder {}, and no connected "
+                                 "server has old versions of it",
+                                 reply.pattern.empty() ? reply.path : reply.pattern, reply.folder)};
+    co_return std::unexpected(paths().with_hint(miss, request_.folder, request_.path));
+  }
+  if (run_->error()) co_return std::unexpected(*run_->error());
+  add_verdict(reply);
+  if (request_.timeout_ms == 0 && !reply.failure.empty())
+    co_return fail(Error::Code::refused, reply.failure);
+  co_return reply;
 }
 
-void PurgeCommand::poll() {
-  if (jobs_.empty()) return;
-  const Now now = current_time();
-  std::uint64_t due_ms = now.mono_ms + kPurgePlanLifetimeMs;
-  for (auto at = jobs_.begin(); at != jobs_.end();) {
-    Job& job = at->second;
-    due_ms = std::min(due_ms, job.run->poll(now));
-    const PurgePhase phase = job.run->phase();
-    if (phase >= PurgePhase::ordering && !job.run->error() &&
-        !std::exchange(job.has_saved_related, true))
-      save_related_paths(driver_.index(), job.run->selection());
-    const bool is_over = phase == PurgePhase::over;
-    const bool has_stopped = is_over || (phase == PurgePhase::planned && job.request.dry_run);
-    const bool is_polled = job.answer && job.request.timeout_ms != 0;
-    const std::uint64_t reply_ms = is_polled ? job.asked_ms + job.request.timeout_ms : UINT64_MAX;
-    const bool answers = job.answer && (has_stopped || now.mono_ms >= reply_ms);
-    if (answers)
-      std::exchange(job.answer, {})(reply_of(at->first, job));
-    else
-      due_ms = std::min(due_ms, reply_ms);
-    const bool has_expired = has_stopped && now.mono_ms >= job.asked_ms + kPurgePlanLifetimeMs;
-    at = (is_over && answers) || has_expired ? jobs_.erase(at) : std::next(at);
-  }
-  alarm_.set(Clock::now() + std::chrono::milliseconds(due_ms - std::min(due_ms, now.mono_ms)));
-}
-
-void PurgeCommand::add_result(const PurgeRun& run, PurgeReply& reply) const {
-  // Somebody may have restored a file since the plan was made.
-  const auto is_current = [&](const std::string& path) {
-    const auto entry =
-        path.empty() ? std::nullopt : driver_.index().get(run.selection().target().folder, path);
-    return entry && core::exists(*entry) && entry->held != Held::ignored &&
-           (entry->live->content.kind != Kind::directory || entry->live->cause == Cause::restore);
-  };
-  const auto current = std::ranges::count_if(run.selection().paths(), is_current);
-  reply.current = std::max(reply.current, static_cast<std::uint64_t>(current));
-  const std::vector<PurgeRun::Gap> gaps = run.gaps();
-  std::vector<std::string> places, parts;
-  for (const PurgeRun::Gap& gap : gaps) {
-    const std::string name = members_.name_of(gap.member);
-    places.push_back(fmt::format("{} ({})", name, purge_gap_text(run, gap)));
-    if (gap.why == PurgeRun::Gap::Why::down) reply.absent.push_back(name);
-  }
-  reply.archives = members_.other_archives();
-  const std::set<std::string>& left = run.selection().left_over();
-  if (reply.archives.empty() && left.empty() && gaps.size() == reply.absent.size()) return;
-  if (!gaps.empty()) parts.push_back(unerased_text(gaps, places));
-  if (const LocalFolder* folder = folders_.find(run.selection().target().folder); !left.empty())
-    parts.push_back(left_over_text(left, folder ? folder->path() : reply.folder));
-  if (!reply.archives.empty()) {
-    const std::string& pattern = reply.pattern;
-    std::string typed;  // without what with_only_stars() has added
-    for (std::size_t at = 0; at < pattern.size(); ++at) typed += pattern[at += pattern[at] == '\\'];
-    const std::string place =
-        !pattern.empty() ? "--folder " + shell_word(reply.folder) + ' ' + shell_word(typed)
-                         : shell_word(reply.folder + (reply.path.empty() ? "" : '/' + reply.path));
-    parts.push_back(fmt::format(
-        "the purge was sent, but the archive {} still has these versions, unless "
-        "they were purged there too; run this on the archive: syncline history purge {}",
-        fmt::join(reply.archives, " and the archive "), place));
-  }
-  reply.failure = fmt::format("{}", fmt::join(parts, "; "));
-}
-
-Result<ControlReply> PurgeCommand::reply_of(std::uint64_t id, const Job& job) const {
-  const PurgeRun& run = *job.run;
-  const PurgeTarget& target = run.selection().target();
-  PurgeReply reply{.run = id,
-                   .phase = run.phase(),
+PurgeReply PurgeCommand::describe() const {
+  const PurgeTarget& target = run_->selection().target();
+  PurgeReply reply{.run = id_,
+                   .phase = run_->phase(),
                    .folder = folders_.name_of(target.folder),
                    .path = target.path,
                    .pattern = target.pattern};
-  if (run.error() && run.error()->code == Error::Code::not_found) {
-    const Error miss{
-        Error::Code::not_found,
-        fmt::format("this server knows no {} in the folder {}, and no connected "
-                    "server has old versions of it",
-                    target.pattern.empty() ? target.path : target.pattern, reply.folder)};
-    return std::unexpected(paths_.with_hint(miss, job.request.folder, job.request.path));
-  }
-  if (run.error()) return std::unexpected(*run.error());
-  std::tie(reply.count, reply.total) = run.progress();
+  std::tie(reply.count, reply.total) = run_->progress();
   if (reply.phase == PurgePhase::planned || reply.phase == PurgePhase::over)
-    add_purge_plan(run.selection(), reply);
-  if (reply.phase == PurgePhase::over) add_result(run, reply);
-  if (job.request.timeout_ms == 0 && !reply.failure.empty())
-    return fail(Error::Code::refused, reply.failure);
+    add_purge_plan(run_->selection(), reply);
   return reply;
+}
+
+void PurgeCommand::add_verdict(PurgeReply& reply) const {
+  const PurgeSelection& selection = run_->selection();
+  // Somebody may have restored a file since the plan was made.
+  const auto is_current = [&](const std::string& path) {
+    const auto entry =
+        path.empty() ? std::nullopt : driver_.index().get(selection.target().folder, path);
+    return entry && core::exists(*entry) && entry->held != Held::ignored &&
+           (entry->live->content.kind != Kind::directory || entry->live->cause == Cause::restore);
+  };
+  const auto current = std::ranges::count_if(selection.paths(), is_current);
+  reply.current = std::max(reply.current, static_cast<std::uint64_t>(current));
+  std::vector<Leftover>& left = reply.verdict.left;
+  for (const PurgeRun::Gap& gap : run_->gaps()) {
+    left.push_back(leftover_of(*run_, gap, members_.name_of(gap.member)));
+    if (gap.why == PurgeRun::Gap::Why::down) reply.absent.push_back(left.back().server);
+  }
+  const LocalFolder* folder = folders_.find(selection.target().folder);
+  if (!selection.left_over().empty())
+    left.push_back(leftover_of(selection.left_over(), folder ? folder->path() : reply.folder));
+  reply.archives = members_.other_archives();
+  for (const std::string& archive : reply.archives)
+    left.push_back(leftover_on_archive(archive, reply));
+  const bool are_all_down = left.size() == reply.absent.size();
+  conclude(reply.verdict);
+  if (!are_all_down) reply.failure = left_text(reply.verdict);
 }
 
 }  // namespace syncline

@@ -1,49 +1,38 @@
 #pragma once
-#include <map>
-
-#include "node/daemon/cluster/links.h"
 #include "node/daemon/commands/purge/purge_inspector.h"
-#include "node/daemon/folders/command_paths.h"
-#include "node/replica/runs/purge_run.h"
+#include "node/daemon/commands/runs/runs.h"
 
 namespace syncline {
 
-// Carries out `syncline history purge`: gives each PurgeRun its clock and its links, and puts its
-// result into words. Also answers the members' questions about their purges. Loop thread.
-class PurgeCommand {
+// One `syncline history purge`: gives a PurgeRun its clock and its links, and puts its result into
+// words. Loop thread.
+class PurgeCommand final : public CommandRun {
  public:
-  PurgeCommand(Loop& loop, WorkScheduler& scheduler, ReplicaDriver& driver, const Members& members,
-               const Folders& folders, Links& links);
+  PurgeCommand(const CommandContext& context, const PurgeRequest& request,
+               PurgeInspector& inspector)
+      : CommandRun(context), request_(request), inspector_(inspector) {}
 
-  void purge(const PurgeRequest& request, ControlAnswer answer);
-  // Advances the runs, and answers their clients. Call every turn.
-  void poll();
+  Status take(const PurgeRequest& request);
+  static std::optional<Clock::duration> timeout_of(const PurgeRequest& request) {
+    return request.timeout_ms == 0 ? std::nullopt : CommandRun::timeout_of(request);
+  }
 
  private:
-  // A run that is confirmed goes on without its client.
-  struct Job {
-    PurgeRequest request;  // the first one, but with the latest `dry_run` and `timeout_ms`
-    std::optional<PurgeRun> run{};
-    ControlAnswer answer{};  // empty while no client waits
-    std::uint64_t asked_ms = 0;
-    bool has_saved_related = false;
-  };
-  Result<PurgeTarget> target_of(const PurgeRequest& request) const;
-  Result<std::uint64_t> start(const PurgeRequest& request);
-  bool ask(const NodeId& member, const PurgeQuery& query);
-  void on_message(const NodeId& peer, const PurgeMessage& message);
-  void add_result(const PurgeRun& run, PurgeReply& reply) const;
-  Result<ControlReply> reply_of(std::uint64_t id, const Job& job) const;
+  AsyncReply carry_out() override;
+  ControlReply progress() override { return describe(); }
+  bool has_news() const override {
+    return request_.dry_run && run_ && run_->phase() == PurgePhase::planned;
+  }
 
-  ReplicaDriver& driver_;
-  const Members& members_;
-  const Folders& folders_;
-  Links& links_;
-  const CommandPaths paths_{driver_, folders_};
-  PurgeInspector inspector_;
-  Loop::Alarm& alarm_;
-  std::map<std::uint64_t, Job> jobs_;
-  std::uint64_t last_id_ = 0;
+  Result<PurgeTarget> find_target() const;
+  Status start();
+  Coroutines::Wait reach(PurgePhase phase);
+  PurgeReply describe() const;
+  void add_verdict(PurgeReply& reply) const;
+
+  PurgeRequest request_;  // the first one, but with the latest `dry_run` and `timeout_ms`
+  PurgeInspector& inspector_;
+  std::optional<PurgeRun> run_;
 };
 
 }  // namespace syncline

@@ -99,61 +99,73 @@ std::string first_ignored_copy(FileSystem& fs, const IndexReader& index, const P
 
 }  // namespace
 
-// The node no longer touches a folder that was removed, so only an administrator can erase it.
-void PurgeInspector::inspect_former_store(FolderId folder, Done done) {
-  const std::string store = LostStore::last_place(driver_.index(), folder);
-  if (store.empty()) return done({});
-  const auto is_gone = [store] {
-    std::error_code error;
-    return std::filesystem::status(store, error).type() == std::filesystem::file_type::not_found;
-  };
-  ++running_;
-  scheduler_.run("", Priority::ordinary, is_gone, [this, store, done](bool gone) {
-    --running_;
-    done(gone ? Remainder{} : Remainder{Remainder::What::removed_folder, store});
-  });
+PurgeInspector::PurgeInspector(const CommandContext& context) : CommandContext(context) {
+  links_.on_purge_message = std::bind_front(&PurgeInspector::on_message, this);
 }
 
-void PurgeInspector::inspect(const PurgeQuery& purge, Done done) {
-  if (purge.pattern.empty()) return inspect_path(purge, std::move(done));
-  // Release 1.7.1 can still connect, and skips the pattern. So the answer repeats the pattern, to
-  // show that it was searched for.
-  const auto answer = [pattern = purge.pattern, done = std::move(done)](Remainder remainder) {
-    if (remainder.what == Remainder::What::nothing) remainder.path = pattern;
-    done(std::move(remainder));
-  };
-  if (purge.ordered == Hlc{}) return inspect_pattern(purge, answer);
-  inspect_path(purge, [this, purge, answer](Remainder remainder) {
-    if (remainder.what != Remainder::What::nothing) return answer(std::move(remainder));
-    inspect_pattern(purge, answer);
+bool PurgeInspector::ask(const NodeId& member, const PurgeQuery& query) {
+  if (member != home_.identity.node) return links_.send_purge_message(member, query);
+  on_message(member, query);
+  return true;
+}
+
+void PurgeInspector::on_message(const NodeId& peer, const PurgeMessage& message) {
+  if (const auto* query = std::get_if<PurgeQuery>(&message))
+    return work_.keep(answer(peer, *query));
+  for (PurgeRun* run : listeners)
+    run->on_answer(peer, std::get<PurgeAnswer>(message), current_time());
+  work_.wake_in({});
+}
+
+Async<bool> PurgeInspector::answer(NodeId member, PurgeQuery purge) {
+  PurgeAnswer reply{purge.ordered, {}};
+  Remainder& left = reply.remainder;
+  if (purge.pattern.empty() || purge.ordered != Hlc{}) left = co_await inspect_path(purge);
+  if (!purge.pattern.empty() && left.what == Remainder::What::nothing) {
+    left = co_await inspect_pattern(purge);
+    // Release 1.7.1 can still connect, and skips the pattern. So the answer repeats the pattern, to
+    // show that it was searched for.
+    if (left.what == Remainder::What::nothing) left.path = purge.pattern;
+  }
+  if (member != home_.identity.node) co_return links_.send_purge_message(member, reply);
+  on_message(member, reply);
+  co_return true;
+}
+
+// The node no longer touches a folder that was removed, so only an administrator can erase it.
+Async<Remainder> PurgeInspector::inspect_former_store(FolderId folder) {
+  const std::string store = LostStore::last_place(driver_.index(), folder);
+  if (store.empty()) co_return {};
+  ++running_;
+  const bool is_gone = co_await on_worker(Priority::ordinary, [&] {
+    std::error_code error;
+    return std::filesystem::status(store, error).type() == std::filesystem::file_type::not_found;
   });
+  --running_;
+  co_return is_gone ? Remainder{} : Remainder{Remainder::What::removed_folder, store};
 }
 
 // The search may read the whole disk. Meanwhile the asker repeats its query, and sees the progress.
-void PurgeInspector::inspect_pattern(const PurgeQuery& purge, Done done) {
+Async<Remainder> PurgeInspector::inspect_pattern(const PurgeQuery& purge) {
   using What = Remainder::What;
-  if (searched_) return done({What::unfinished, "", *searched_});
+  if (searched_) co_return {What::unfinished, "", *searched_};
   const LocalFolder* folder = folders_.find(purge.folder);
-  if (!folder || folder->home.removing) return inspect_former_store(purge.folder, std::move(done));
+  if (!folder || folder->home.removing) co_return co_await inspect_former_store(purge.folder);
   const auto open = folder->runner->open();
-  if (!open) return done({What::stopped});
-  searched_ = std::make_shared<std::atomic<std::uint64_t>>(0);
-  const auto search = [open, purge, searched = searched_, index = IndexReader(driver_.kv())] {
-    return find_unsynced_matches(*open->fs, index, purge.folder, purge.pattern, *searched);
+  if (!open) co_return {What::stopped};
+  const auto search = [&, &searched = searched_.emplace(0), index = IndexReader(driver_.kv())] {
+    return find_unsynced_matches(*open->fs, index, purge.folder, purge.pattern, searched);
   };
+  const std::vector<std::string> found = co_await on_worker(Priority::ordinary, search);
+  searched_.reset();
   // The other files are uploads that are not published yet.
-  const auto judge = [this, id = purge.folder, done](const std::vector<std::string>& found) {
-    searched_.reset();
-    const auto ignored = std::ranges::find_if(found, [&](const std::string& path) {
-      return !path.ends_with('/') && is_ignored_as(id, path, Kind::file);
-    });
-    if (ignored != found.end()) return done({What::ignored_copy, *ignored});
-    const auto closed =
-        std::ranges::find_if(found, [](const std::string& path) { return path.ends_with('/'); });
-    if (closed != found.end()) return done({What::ignored_copy, *closed});
-    done({found.size() < kMaxUnsyncedMatches ? What::nothing : What::unfinished});
-  };
-  scheduler_.run("", Priority::ordinary, search, judge);
+  for (const std::string& path : found) {
+    if (!path.ends_with('/') && is_ignored_as(purge.folder, path, Kind::file))
+      co_return {What::ignored_copy, path};
+  }
+  for (const std::string& path : found)
+    if (path.ends_with('/')) co_return {What::ignored_copy, path};
+  co_return {found.size() < kMaxUnsyncedMatches ? What::nothing : What::unfinished};
 }
 
 bool PurgeInspector::is_ignored_as(FolderId folder, const std::string& path, Kind kind) const {
@@ -161,16 +173,16 @@ bool PurgeInspector::is_ignored_as(FolderId folder, const std::string& path, Kin
          PathReason::ignored;
 }
 
-void PurgeInspector::inspect_path(const PurgeQuery& purge, Done done) {
+Async<Remainder> PurgeInspector::inspect_path(const PurgeQuery& purge) {
   using What = Remainder::What;
-  if (running_ >= kMaxPurgeInspections) return done({What::unfinished});
+  if (running_ >= kMaxPurgeInspections) co_return {What::unfinished};
   const LocalFolder* folder = folders_.find(purge.folder);
-  if (!folder || folder->home.removing) return inspect_former_store(purge.folder, std::move(done));
-  if (!driver_.problem().empty()) return done({What::stopped});
+  if (!folder || folder->home.removing) co_return co_await inspect_former_store(purge.folder);
+  if (!driver_.problem().empty()) co_return {What::stopped};
   const Remainder known = driver_.replica().purge_remainder(purge);
-  if (known.what != What::nothing) return done(known);
+  if (known.what != What::nothing) co_return known;
   const auto open = folder->runner->open();
-  if (!open) return done({What::stopped});
+  if (!open) co_return {What::stopped};
   // Nobody expects a purge of the whole folder to remove its caches and other ignored files.
   const bool is_part = !purge.path.empty();
   // A deleted directory stays on a disk on which it has ignored files.
@@ -180,8 +192,7 @@ void PurgeInspector::inspect_path(const PurgeQuery& purge, Done done) {
   const bool is_ignored =
       is_part && (is_left_over || is_ignored_as(purge.folder, purge.path, Kind::file) ||
                   is_ignored_as(purge.folder, purge.path, Kind::directory));
-  const auto look = [open, root = folder->path(), purge, is_part, is_ignored,
-                     index = IndexReader(driver_.kv()),
+  const auto look = [&, root = folder->path(), index = IndexReader(driver_.kv()),
                      former = LostStore::former_places(driver_.index(), purge.folder),
                      present = LostStore::last_place(driver_.index(), purge.folder)] {
     StoreLeftovers found = find_leftovers(*open->fs, root, purge.path);
@@ -193,20 +204,17 @@ void PurgeInspector::inspect_path(const PurgeQuery& purge, Done done) {
     if (!copy.empty()) found.remainder = {What::ignored_copy, copy};
     return found;
   };
-  const auto judge = [this, id = purge.folder, erased = known.erased,
-                      done](const StoreLeftovers& found) {
-    --running_;
-    // A version that was replaced after the purge is on its way into the history, and may stay.
-    const HistoryTable history(driver_.index(), id);
-    const auto must_go = [&](const Hash128& hash) {
-      return !history.keeps(hash) && !driver_.index().conflict_needs(hash);
-    };
-    const auto left = static_cast<std::uint64_t>(std::ranges::count_if(found.retired, must_go));
-    done(left == 0 ? found.remainder
-                   : Remainder{What::undeleted, "", erased - std::min(erased, left)});
-  };
   ++running_;
-  scheduler_.run("", Priority::ordinary, look, judge);
+  const StoreLeftovers found = co_await on_worker(Priority::ordinary, look);
+  --running_;
+  // A version that was replaced after the purge is on its way into the history, and may stay.
+  const HistoryTable history(driver_.index(), purge.folder);
+  const auto must_go = [&](const Hash128& hash) {
+    return !history.keeps(hash) && !driver_.index().conflict_needs(hash);
+  };
+  const auto left = static_cast<std::uint64_t>(std::ranges::count_if(found.retired, must_go));
+  if (left == 0) co_return found.remainder;
+  co_return {What::undeleted, "", known.erased - std::min(known.erased, left)};
 }
 
 }  // namespace syncline

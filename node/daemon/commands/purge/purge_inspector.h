@@ -1,36 +1,33 @@
 #pragma once
 #include <atomic>
-#include <functional>
 
-#include "node/daemon/folders/folders.h"
+#include "node/daemon/commands/runs/command_context.h"
+#include "node/replica/runs/purge_run.h"
 
 namespace syncline {
 
-// Finds out what this server may still have of the contents that a purge covers. It asks the
-// replica, and then looks in the places that the index does not follow: some of the store, and
-// ignored files. Changes nothing. Loop thread.
-class PurgeInspector {
+// Finds out what the servers may still have of the contents that a purge covers. For this server,
+// it asks the replica, and then looks in the places that the index does not follow: some of the
+// store, and ignored files. Changes nothing. Loop thread.
+class PurgeInspector : CommandContext {
  public:
-  using Done = std::function<void(Remainder)>;
+  explicit PurgeInspector(const CommandContext& context);
 
-  PurgeInspector(WorkScheduler& scheduler, ReplicaDriver& driver, const Folders& folders)
-      : scheduler_(scheduler), driver_(driver), folders_(folders) {}
-
-  // Calls `done` exactly once, at once or when a worker has asked the disk.
-  void inspect(const PurgeQuery& purge, Done done);
+  // Asks a member or this node, as PurgeRun::Host::ask does. All `listeners` get the answer.
+  bool ask(const NodeId& member, const PurgeQuery& query);
+  std::set<PurgeRun*> listeners;
 
  private:
-  void inspect_path(const PurgeQuery& purge, Done done);
-  void inspect_pattern(const PurgeQuery& purge, Done done);
+  void on_message(const NodeId& peer, const PurgeMessage& message);
+  Async<bool> answer(NodeId member, PurgeQuery purge);
+  Async<Remainder> inspect_path(const PurgeQuery& purge);
+  Async<Remainder> inspect_pattern(const PurgeQuery& purge);
+  Async<Remainder> inspect_former_store(FolderId folder);
   bool is_ignored_as(FolderId folder, const std::string& path, Kind kind) const;
-  void inspect_former_store(FolderId folder, Done done);
 
-  WorkScheduler& scheduler_;
-  ReplicaDriver& driver_;
-  const Folders& folders_;
   std::size_t running_ = 0;  // tasks on workers
-  // The names that the search for a pattern has seen so far; null if none is running.
-  std::shared_ptr<std::atomic<std::uint64_t>> searched_;
+  // The names that the search for a pattern has seen so far; nullopt if none is running.
+  std::optional<std::atomic<std::uint64_t>> searched_;
 };
 
 }  // namespace syncline

@@ -11,7 +11,8 @@
 
 namespace syncline {
 
-constexpr std::chrono::seconds kRecoveryVersionsTimeout{10};
+constexpr std::chrono::seconds kRecoveryVersionsTimeout{10}, kRecoveryLinesTimeout{30};
+constexpr std::uint64_t kCheckablePlanMs = 7 * 24 * kPlanLifetimeMs;
 
 // Returns the paths that a wait for the order must cover. Each costs every server a flush, so many
 // are replaced by their common directory.
@@ -24,61 +25,124 @@ static std::vector<std::string> scopes_of_order(const HistoryOrder& order) {
 }
 
 // Returns why this server cannot restore files in the folder, or "".
-static std::string why_cannot_restore(const RecoveryContext& context, FolderId id) {
-  if (!context.driver.replica().folder_stopped(id).empty())
+static std::string why_cannot_restore(const Replica& replica, const LocalFolder& folder) {
+  if (!replica.folder_stopped(folder.id()).empty())
     return "the folder is paused or stopped on this server";
-  const LocalFolder* folder = context.folders.find(id);
-  const bool is_receive_only = folder && folder->home.settings.mode == FolderMode::receive_only;
+  const bool is_receive_only = folder.home.settings.mode == FolderMode::receive_only;
   return is_receive_only ? "the folder is receive-only on this server" : "";
 }
 
-Recovery::Recovery(const RecoveryContext& context, const RewindRequest& request,
-                   PinnedRecovery pinned)
-    : context_(context),
-      request_(request),
-      pinned_(std::move(pinned)),
-      parts_(pinned_.parts),
-      versions_(context.driver.replica(), [&driver = context.driver] { driver.post(Tick{}); }),
-      versions_deadline_(Clock::now() + kRecoveryVersionsTimeout) {
+AsyncReply Recovery::carry_out() {
+  const RecoveryPlanner planner(*this);
+  request_ = planner.interpret(request_);
+  auto pinned = planner.pin(request_);
+  if (!pinned) co_return std::unexpected(pinned.error());
+  parts_ = std::move(pinned->parts);
+  reply_ = std::move(pinned->reply);
   if (parts_.size() == 1) {
-    pinned_.reply.folder = context_.folders.name_of(parts_.front().order.folder);
-    pinned_.reply.path = parts_.front().order.path;
+    reply_.folder = folders_.name_of(parts_.front().order.folder);
+    reply_.path = parts_.front().order.path;
   } else {
-    for (Part& part : pinned_.parts)
-      part.why_read_only = why_cannot_restore(context_, part.order.folder);
-    parts_ = pinned_.parts;
+    for (Part& part : parts_)
+      part.why_read_only = why_cannot_restore(driver_.replica(), *folders_.find(part.order.folder));
   }
   if (request_.dry_run) request_.plan.clear();
-  if (!request_.plan.empty()) began_ = plan_began(request_.plan, current_time().wall_ms);
-  for (const Part& part : parts_) {
-    const HistoryOrder& order = part.order;
-    for (const std::string& path : scopes_of_order(order))
-      versions_.add_versions(order.folder, path,
-                             members_without(order.folder, context_.members, context_.links));
-  }
+  began_ = plan_began(request_.plan, request_.check ? kCheckablePlanMs : kPlanLifetimeMs);
+  if (request_.check && !began_) co_return unknown_run();
+  co_await await_versions();
+  Status done = co_await plan();
+  if (done && !request_.dry_run) done = co_await write();
+  // To a check, every change from now on is a later edit.
+  if (!request_.check) began_ = driver_.replica().timestamp(current_time());
+  co_return result_of(done);
+}
+
+// Keeps the counts of the changes, and finds out anew what is left. A copy cannot be looked for,
+// because its path is taken.
+AsyncReply Recovery::check_again(Result<ControlReply> result) {
+  if (!result || reply_.dry_run || reply_.verdict.complete || !request_.as.empty())
+    co_return result;
+  request_.check = true;
+  reply_.failed = reply_.spared = reply_.unverified = 0;
+  reply_.failures = reply_.spared_paths = reply_.unverified_paths = {};
+  reply_.absent.clear();
+  reply_.verdict = {.advice = reply_.verdict.advice};
+  co_await await_versions();
+  Status done = co_await run_phase(Phase::checking);
+  if (done) done = co_await write();
+  co_return result_of(done);
 }
 
 // A server that is down or paused is not waited for. The verdict names it.
-bool Recovery::has_versions() {
-  const bool has_all = versions_.poll(current_time()) || versions_.is_checked_here();
-  if (!has_all && Clock::now() < versions_deadline_) return false;
-  versions_.end();
-  reply_ = pinned_.reply;
-  if (has_all) return true;
-  const std::set<NodeId> members = versions_.unconfirmed();
+Async<bool> Recovery::await_versions() {
+  phase_ = Phase::waiting;
+  WaitGroup versions = new_waits();
+  for (const Part& part : parts_) {
+    const FolderId folder = part.order.folder;
+    for (const std::string& path : scopes_of_order(part.order))
+      versions.add_versions(folder, path, members_without(folder, members_, links_));
+  }
+  const bool has_all = co_await work_.until(
+      [&] { return versions.poll(current_time()) || versions.is_checked_here(); },
+      kRecoveryVersionsTimeout);
+  if (has_all) co_return true;
+  const std::set<NodeId> members = versions.unconfirmed();
   const std::string why =
       fmt::format("changes may still be on their way from or to {}",
-                  fmt::join(context_.members.names_of({members.begin(), members.end()}), ", "));
+                  fmt::join(members_.names_of({members.begin(), members.end()}), ", "));
   for (const Part& part : parts_)
     add_unverified(reply_, shown(part.order.folder, part.order.path), why);
-  advise("run this command again when `syncline status` shows that all servers have caught up");
-  pinned_.reply = reply_;
-  return true;
+  add_left(
+      reply_.verdict,
+      {"", why, "wait until `syncline status` shows that all servers have caught up", "", true});
+  co_return false;
 }
 
-void Recovery::advise(std::string advice) {
-  if (std::ranges::count(reply_.verdict.advice, advice) == 0)
-    reply_.verdict.advice.push_back(std::move(advice));
+// If the request confirms a plan that is out of date, it becomes a dry run. That is as of now, so
+// that it covers the changes that have outdated the old one.
+Async<Status> Recovery::plan() {
+  const std::pair unplanned(parts_, reply_);
+  Status done = co_await run_phase(Phase::measuring);
+  if (done) done = co_await run_phase(Phase::checking);
+  if (!done || request_.check || (!request_.dry_run && request_.plan.empty())) co_return done;
+  const RewindReply checked = reply_;
+  done = co_await run_phase(Phase::planning);
+  if (!done) co_return done;
+  if (is_confirmed(request_, began_.value_or(Hlc{}), std::exchange(facts_, {}), reply_.plan)) {
+    reply_ = checked;
+    co_return {};
+  }
+  if (!std::exchange(request_.dry_run, true)) {
+    std::tie(parts_, reply_) = unplanned;
+    began_.reset();
+    co_return co_await plan();
+  }
+  reply_.plan.asks |= request_.action == RewindRequest::Action::reject ||
+                      (request_.action == RewindRequest::Action::rewind && reply_.has_work());
+  for (const Part& part : parts_)
+    if (part.has_selected) arrivals_.add_servers_in_trouble(reply_.verdict, part.order.folder);
+  co_return {};
+}
+
+Async<Status> Recovery::write() {
+  const Status done = co_await run_phase(Phase::writing);
+  if (!done) co_return done;
+  phase_ = Phase::verifying;
+  std::map<FolderId, Async<std::vector<Arrivals::Missing>>> checks;
+  for (const auto& [folder, paths] : written_)
+    checks.emplace(folder, arrivals_.await_files(folder, paths));
+  for (auto& check : checks) {
+    const std::vector<Arrivals::Missing> missing = co_await check.second;
+    std::set<std::string> named;
+    for (const auto& [path, server] : missing) {
+      add_unverified(reply_, shown(check.first, path),
+                     fmt::format("on {}: {}", server.name, server.reason));
+      if (named.insert(server.name).second)
+        add_left(reply_.verdict, server, folders_.name_of(check.first),
+                 "the files are not restored yet", request_.as.empty());
+    }
+  }
+  co_return {};
 }
 
 // Returns nullopt if the part needs no run in the present phase.
@@ -88,114 +152,119 @@ std::optional<HistoryOrder> Recovery::order_for(const Part& part) const {
   order.began = began_;
   // A dry run tells whether it matters that this server cannot write to the folder.
   const bool can_write = part.why_read_only.empty();
-  order.dry_run = phase_ != Phase::writing || !can_write;
+  order.is_check = request_.check;
+  order.dry_run = phase_ != Phase::writing || !can_write || request_.check;
   order.lists_all = phase_ == Phase::planning && request_.dry_run && request_.all && can_write;
-  bool is_needed = order.what != What::check;
-  if (phase_ == Phase::measuring) is_needed = part.needs_measuring;
-  if (phase_ == Phase::planning) is_needed &= request_.dry_run || !request_.plan.empty();
+  bool is_needed = phase_ != Phase::measuring || part.needs_measuring;
   if (phase_ == Phase::checking) {
     is_needed = order.what != What::undelete && order.what != What::version;
     order.what = What::check;
   }
-  return is_needed ? std::optional(std::move(order)) : std::nullopt;
+  return is_needed && part.why_skipped.empty() ? std::optional(std::move(order)) : std::nullopt;
 }
 
-// Starts the part's run if it has none yet. Returns null if the part has no run in this phase.
-Result<const HistoryView*> Recovery::run_for(Part& part) {
-  Replica& replica = context_.driver.replica();
-  if (run_ == 0) {
-    auto order = order_for(part);
-    if (!order || !part.why_skipped.empty()) return nullptr;
-    const auto run = replica.start_history(*std::move(order), current_time());
-    if (!run) return std::unexpected(run.error());
-    run_ = *run;
-    context_.driver.post(Tick{});
+Async<Status> Recovery::run_phase(Phase phase) {
+  phase_ = phase;
+  for (Part& part : parts_) {
+    Status done;
+    if (const auto order = order_for(part)) done = co_await run_part(part, *order);
+    if (!done) {
+      Error& error = done.error();
+      if (parts_.size() > 1)
+        error.message = fmt::format("in the folder {} (to search only one, add --folder): {}",
+                                    folders_.name_of(part.order.folder), error.message);
+      const bool is_miss = error.code == Error::Code::not_found && part.arguments.size() == 1;
+      co_return std::unexpected(is_miss ? with_hint(error, part.arguments.front()) : error);
+    }
+    if (part.why_skipped.empty() || phase < Phase::planning || request_.check) continue;
+    reply_.plan.warnings.push_back(
+        {"skipped_folder", fmt::format("the folder {} was not searched: {}",
+                                       folders_.name_of(part.order.folder), part.why_skipped)});
+    for (const PinnedRecovery::Argument& argument : part.arguments)
+      refuse(part, argument, part.why_skipped);
   }
-  const HistoryView* view = replica.history_state(run_);
-  if (!view) return fail(Error::Code::io, "Syncline no longer knows this request; see its log");
-  if (!view->error) return view;
-  // A run that has started refuses only for lack of a history, and before it changes anything.
-  const Error& error = *view->error;
-  if (parts_.size() == 1 || error.code != Error::Code::refused) return std::unexpected(error);
-  part.why_skipped = error.message + (error.time_ms == 0 ? "" : ' ' + iso8601({error.time_ms}));
-  return nullptr;
+  // A pattern is refused only if it has selected nothing in any folder.
+  std::erase_if(reply_.refused, [this](const auto& each) { return found_.contains(each.path); });
+  found_.clear();
+  listed_.clear();
+  co_return {};
 }
 
-// Returns true once the phase has had its run for every part, or one has failed.
-bool Recovery::advance_runs() {
-  for (; part_ < parts_.size() && !error_; ++part_, run_ = 0) {
-    if (has_lines()) return false;
-    Part& part = parts_[part_];
-    const auto run = run_for(part);
-    if (!run) take_error(part, run.error());
-    if (!part.why_skipped.empty()) report_skipped(part);
-    const HistoryView* view = run.value_or(nullptr);
-    if (!view) continue;
+Async<Status> Recovery::run_part(Part& part, HistoryOrder order) {
+  const auto watch = [this](std::uint64_t run, const HistoryView& view) {
+    run_ = run;
+    if (view.over || !view.order.lists_all || !view.has_many_lines() || !may_add_lines()) return;
+    add_main_lines(reply_, view, std::bind_front(&Recovery::shown, this, view.order.folder));
+    driver_.replica().take_history_lines(run);
+    driver_.post(Tick{});
+  };
+  const auto view = co_await run_history(std::move(order), watch);
+  const bool has_started = std::exchange(run_, 0) != 0;
+  if (view) {
+    if (has_news()) co_await work_.until([this] { return may_add_lines(); });
     began_ = view->began;
-    if (!view->over && view->order.lists_all && view->has_many_lines()) take_lines(*view);
-    if (!view->over) return false;
     take_result(part, *view);
+    co_return {};
   }
-  return true;
+  // A run that has started refuses only for lack of a history, and before it changes anything.
+  const Error& error = view.error();
+  if (!has_started || parts_.size() == 1 || error.code != Error::Code::refused)
+    co_return std::unexpected(error);
+  part.why_skipped = error.message + (error.time_ms == 0 ? "" : ' ' + iso8601({error.time_ms}));
+  co_return {};
 }
 
-void Recovery::take_error(const Part& part, Error error) {
-  if (parts_.size() > 1)
-    error.message = fmt::format("in the folder {} (to search only one, add --folder): {}",
-                                context_.folders.name_of(part.order.folder), error.message);
-  const bool is_miss = error.code == Error::Code::not_found && part.arguments.size() == 1;
-  error_ = is_miss ? with_hint(std::move(error), part.arguments.front()) : std::move(error);
-}
-
-// end_phase() drops the refusal of an argument that has selected something in another folder.
-void Recovery::report_skipped(const Part& part) {
-  if (phase_ != Phase::planning && phase_ != Phase::writing) return;
-  reply_.plan.warnings.push_back(
-      {"skipped_folder",
-       fmt::format("the folder {} was not searched: {}",
-                   context_.folders.name_of(part.order.folder), part.why_skipped)});
-  for (const PinnedRecovery::Argument& argument : part.arguments)
-    refuse(part, argument, part.why_skipped);
-}
-
-bool Recovery::has_lines() const {
+bool Recovery::has_news() const {
   return phase_ == Phase::planning && request_.dry_run && request_.all &&
          reply_.changes.size() + reply_.failures.size() + reply_.spared_paths.size() > 0;
 }
 
+// A run whose lines nobody fetches must still end, or it would keep its place in the replica.
+bool Recovery::may_add_lines() {
+  if (has_news() && !is_watched(kRecoveryLinesTimeout)) {
+    has_lost_lines_ = true;
+    progress();
+  }
+  return !has_news();
+}
+
 // Puts the folder's name in front, if the request has several folders.
 std::string Recovery::shown(FolderId folder, const std::string& path) const {
-  return (parts_.size() > 1 ? context_.folders.name_of(folder) + '/' : "") +
-         context_.driver.replica().shown(folder, path);
+  return (parts_.size() > 1 ? folders_.name_of(folder) + '/' : "") +
+         driver_.replica().shown(folder, path);
 }
 
 // Adds the path that the user may have meant.
 Error Recovery::with_hint(Error miss, const PinnedRecovery::Argument& argument) const {
   if (parts_.size() > 1 || argument.is_known) return miss;
-  return CommandPaths(context_.driver, context_.folders)
-      .with_hint(std::move(miss), request_.folder, argument.typed);
-}
-
-void Recovery::take_lines(const HistoryView& view) {
-  add_main_lines(reply_, view, std::bind_front(&Recovery::shown, this, view.order.folder));
-  context_.driver.replica().take_history_lines(run_);
-  context_.driver.post(Tick{});
+  return paths().with_hint(std::move(miss), request_.folder, argument.typed);
 }
 
 void Recovery::take_result(Part& part, const HistoryView& view) {
+  const FolderId folder = view.order.folder;
+  const ShownPath shown_path = std::bind_front(&Recovery::shown, this, folder);
   if (view.order.what == HistoryOrder::What::reject && phase_ == Phase::measuring) {
     part.order.until_ms = view.mass_change_end_ms;
     part.order.pauses = view.mass_change_pauses;
-    add_bursts(reply_.plan, view, std::bind_front(&Recovery::shown, this, view.order.folder));
+    add_bursts(reply_.plan, view, shown_path);
   }
-  if (phase_ != Phase::checking) take_targets(part, view);
+  const bool is_check = request_.check && phase_ == Phase::writing;
+  if (phase_ != Phase::checking && !is_check) take_targets(part, view);
   if (phase_ == Phase::measuring) return;
-  const ShownPath shown_path = std::bind_front(&Recovery::shown, this, view.order.folder);
-  if (!part.why_read_only.empty() && phase_ != Phase::checking)
-    add_unwritten(reply_, view, shown_path, part.why_read_only,
-                  context_.folders.name_of(view.order.folder));
+  if (phase_ == Phase::checking || (part.why_read_only.empty() && !is_check))
+    add_result(reply_, view, shown_path, members_, folders_);
   else
-    add_result(reply_, view, shown_path, context_.members, context_.folders);
+    add_unwritten(reply_, view, shown_path, is_check ? "not restored" : part.why_read_only);
+  if (!part.why_read_only.empty() && !view.changes.empty())
+    add_left(reply_.verdict, {home_.config.name, part.why_read_only,
+                              "for the folder " + folders_.name_of(folder) +
+                                  ", run this command on a server that can write to it"});
+  // Its writer may still be publishing damage, which a check would take for later edits.
+  if (is_check && !reply_.server.empty() &&
+      std::ranges::contains(driver_.replica().history_summary(folder).alarms, view.order.writer,
+                            &MassChange::writer))
+    add_left(reply_.verdict,
+             {"", "the alarm is still open", "to end the alarm, run", reject_command(reply_)});
   // Their names come with advice for a break-in, which the return of a few files does not suggest.
   if (!view.order.targets.empty() || view.order.what == HistoryOrder::What::version)
     reply_.writers.clear();
@@ -204,17 +273,17 @@ void Recovery::take_result(Part& part, const HistoryView& view) {
   const auto is_miss = [](const HistoryView::TargetResult& each) { return !each.miss.empty(); };
   part.has_selected = view.targets.empty() || !std::ranges::all_of(view.targets, is_miss);
   if (phase_ == Phase::planning && part.has_selected)
-    facts_ += fmt::format("{} {} {} {};", view.order.folder, view.order.at_ms,
-                          to_hex(view.order.writer), to_hex(view.digest));
-  if (phase_ == Phase::writing && part.has_selected) verify(view);
+    facts_ += fmt::format("{} {} {} {};", folder, view.order.at_ms, to_hex(view.order.writer),
+                          to_hex(view.digest));
+  if (phase_ == Phase::writing && part.has_selected)
+    written_.emplace(folder, paths_to_verify(view));
 }
 
 // A hint costs many lookups, so only the first few refusals get one.
 void Recovery::refuse(const Part& part, const PinnedRecovery::Argument& argument,
                       const std::string& miss) {
-  Error error{
-      Error::Code::not_found,
-      fmt::format("in the folder {}: {}", context_.folders.name_of(part.order.folder), miss)};
+  Error error{Error::Code::not_found,
+              fmt::format("in the folder {}: {}", folders_.name_of(part.order.folder), miss)};
   if (reply_.refused.size() < Plan::kFewLines) error = with_hint(std::move(error), argument);
   reply_.refused.push_back({argument.typed, std::move(error.message)});
 }
@@ -257,7 +326,7 @@ void Recovery::take_targets(Part& part, const HistoryView& view) {
 }
 
 // A restore is about its own files, so that trouble with others does not count.
-void Recovery::verify(const HistoryView& view) {
+std::vector<std::string> Recovery::paths_to_verify(const HistoryView& view) const {
   const FolderId folder = view.order.folder;
   std::vector<std::string> paths = view.results;
   if (request_.action == RewindRequest::Action::rewind ||
@@ -265,78 +334,10 @@ void Recovery::verify(const HistoryView& view) {
       paths.size() > limits::history_listed)
     paths = view.order.as.empty() ? scopes_of_order(view.order) : std::vector{view.order.as};
   for (std::string& path : paths) {  // only its directory can show that a path is gone
-    while (!path.empty() &&
-           !core::exists(context_.driver.index().get(folder, path).value_or(PathEntry{})))
+    while (!path.empty() && !core::exists(driver_.index().get(folder, path).value_or(PathEntry{})))
       path.resize(parent_path(path).size());
   }
-  ++open_checks_;
-  context_.arrivals.await(folder, paths, std::bind_front(&Recovery::take_missing, this, folder));
-}
-
-void Recovery::take_missing(FolderId folder, const std::vector<Arrivals::Missing>& missing) {
-  --open_checks_;
-  for (const auto& [path, server] : missing)
-    add_unverified(reply_, shown(folder, path),
-                   fmt::format("on {}: {}", server.name, server.reason));
-  const std::vector<ServerState> servers = servers_of(missing);
-  add_servers(reply_, servers);
-  for (const ServerState& server : servers)
-    advise(advice_for(server, context_.folders.name_of(folder)) +
-           (request_.as.empty() ? ", then run this command again" : ""));
-}
-
-void Recovery::end_planning() {
-  const std::string token = plan_token(began_.value_or(Hlc{}), facts_);
-  if (request_.dry_run) {
-    reply_.plan.token = token;
-    reply_.plan.asks |= request_.action == RewindRequest::Action::reject ||
-                        (request_.action == RewindRequest::Action::rewind && reply_.has_work());
-    for (const Part& part : parts_)
-      if (part.has_selected)
-        add_servers(reply_, context_.arrivals.servers_in_trouble(part.order.folder));
-    phase_ = Phase::over;
-  } else if (request_.plan.empty() || request_.plan == token) {
-    reply_ = before_planning_;
-    phase_ = Phase::writing;
-  } else {  // the new plan is as of now, so that it covers the changes that have outdated the old
-            // one
-    request_.dry_run = true;
-    began_.reset();
-    facts_.clear();
-    parts_ = pinned_.parts;
-    reply_ = pinned_.reply;
-    reply_.plan.warnings.insert(reply_.plan.warnings.begin(), plan_changed_warning());
-    phase_ = Phase::measuring;
-  }
-}
-
-void Recovery::end_phase() {
-  // A pattern is refused only if it has selected nothing in any folder.
-  std::erase_if(reply_.refused, [this](const auto& each) { return found_.contains(each.path); });
-  found_.clear();
-  listed_.clear();
-  part_ = 0;
-  run_ = 0;
-  if (error_ && open_checks_ == 0) {
-    phase_ = Phase::over;
-  } else if (phase_ == Phase::planning) {
-    end_planning();
-  } else {
-    if (phase_ == Phase::checking) before_planning_ = reply_;
-    if (phase_ == Phase::verifying)
-      reply_.verdict.complete = reply_.failed + reply_.spared + reply_.unverified == 0;
-    phase_ = static_cast<Phase>(static_cast<int>(phase_) + 1);
-  }
-}
-
-void Recovery::poll() {
-  while (!is_over()) {
-    const bool has_ended = phase_ == Phase::waiting     ? has_versions()
-                           : phase_ == Phase::verifying ? open_checks_ == 0
-                                                        : advance_runs();
-    if (!has_ended) return;
-    end_phase();
-  }
+  return paths;
 }
 
 // Joins what each folder has said about the first argument.
@@ -347,31 +348,33 @@ static std::string misses_of_first(const std::vector<RewindReply::Line>& refused
   return fmt::format("{}", fmt::join(misses, "; "));
 }
 
-Result<RewindReply> Recovery::take_reply() {
+Result<ControlReply> Recovery::result_of(const Status& done) {
+  if (!done) return std::unexpected(done.error());
+  if (has_lost_lines_) return unknown_run();
+  if (reply_.paths.empty() && !reply_.refused.empty())
+    return fail(Error::Code::not_found, misses_of_first(reply_.refused));
+  reply_.run = id_;
   reply_.dry_run = request_.dry_run;
-  reply_.done = is_over();
-  if (is_over()) {
-    if (error_) return std::unexpected(*error_);
-    if (reply_.paths.empty() && !reply_.refused.empty())
-      return fail(Error::Code::not_found, misses_of_first(reply_.refused));
-    cut_warnings(reply_.plan);
-    cut_advice(reply_.verdict);
-    return reply_;
-  }
-  RewindReply progress{.dry_run = reply_.dry_run, .folder = pinned_.reply.folder};
+  reply_.done = true;
+  cut_warnings(reply_.plan);
+  conclude(reply_);
+  return reply_;
+}
+
+ControlReply Recovery::progress() {
+  RewindReply progress{.run = id_, .dry_run = request_.dry_run, .folder = reply_.folder};
   progress.phase = phase_ == Phase::waiting     ? "waiting"
                    : phase_ == Phase::writing   ? "writing"
                    : phase_ == Phase::verifying ? "verifying"
                                                 : "planning";
-  if (const HistoryView* view = context_.driver.replica().history_state(run_)) {
+  if (const HistoryView* view = driver_.replica().history_state(run_)) {
     progress.examined = view->examined;
     if (phase_ == Phase::writing || request_.dry_run) add_counts(progress, *view);
   }
-  if (!has_lines()) return progress;
+  if (!has_news()) return progress;
   for (const auto lines :
        {&RewindReply::changes, &RewindReply::failures, &RewindReply::spared_paths})
     progress.*lines = std::exchange(reply_.*lines, {});
-  context_.driver.post(Tick{});
   return progress;
 }
 

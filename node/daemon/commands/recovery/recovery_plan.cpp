@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "node/daemon/commands/history/recent_deletions.h"
+#include "node/daemon/commands/runs/plan_token.h"
 #include "node/replica/base/entries.h"
 #include "protocol/subtree.h"
 #include "storage/index/history_table.h"
@@ -55,6 +56,27 @@ Result<RecoveryPlanner::Alarm> RecoveryPlanner::find_alarm(const std::string& fo
                           found.size(), choice(found[0]), choice(found[1])));
 }
 
+AsyncReply RecoveryPlanner::approve(ApproveRequest request, Arrivals& arrivals) const {
+  const auto alarm = find_alarm(request.folder, request.server, false);
+  if (!alarm) co_return std::unexpected(alarm.error());
+  const MassChange& change = alarm->change;
+  ApproveReply reply{.absent = absent_servers(),
+                     .archives = members_.other_archives(),
+                     .folder = folders_.name_of(alarm->folder),
+                     .server = members_.name_of(change.writer),
+                     .since = {change.period.first_ms},
+                     .files = change.files};
+  arrivals.add_servers_down(reply.verdict);
+  const std::string facts = fmt::format("{} {} {} {}", alarm->folder, to_hex(change.writer),
+                                        change.period.first_ms, change.files);
+  reply.dry_run = !is_confirmed(request, plan_began_or_now(request.plan), facts, reply.plan);
+  if (reply.dry_run) co_return reply;
+  const Status approved = driver_.replica().approve(alarm->folder, change.writer, current_time());
+  if (!approved) co_return std::unexpected(approved.error());
+  reply.verdict = co_await arrivals.await_decision(std::vector(1, alarm->folder));
+  co_return reply;
+}
+
 Result<PinnedRecovery> RecoveryPlanner::pin_alarm(const RewindRequest& request,
                                                   HistoryOrder order) const {
   const auto alarm = find_alarm(request.folder, request.server, true);
@@ -77,8 +99,8 @@ Result<PinnedRecovery> RecoveryPlanner::pin_alarm(const RewindRequest& request,
 // A directory that is back still counts, so that a repeated request checks all servers again.
 std::optional<std::uint64_t> RecoveryPlanner::end_of_named_removal(
     const RewindRequest& request) const {
-  const auto target =
-      paths_.pin(request.folder, request.paths.empty() ? request.path : request.paths.front().path);
+  const auto target = paths().pin(
+      request.folder, request.paths.empty() ? request.path : request.paths.front().path);
   if (!target || target->path.empty()) return std::nullopt;
   const FolderId folder = target->folder->id();
   const PathEntry entry = driver_.index().get(folder, target->path).value_or(PathEntry{});
@@ -166,7 +188,7 @@ Status RecoveryPlanner::add_argument(const RewindRequest& request, const std::st
   const Takes takes = request.action == Action::undelete ? Takes::pattern
                       : request.action == Action::rewind ? Takes::path
                                                          : Takes::path_or_wildcards;
-  auto targets = paths_.pin_everywhere(request.folder, typed, takes);
+  auto targets = paths().pin_everywhere(request.folder, typed, takes);
   if (!targets) return std::unexpected(targets.error());
   // Wildcards stay in a target's path only if the folder knows a file with that very name.
   const auto is_name = [](const Target& each) { return each.path.find_first_of("*?[") != npos; };
@@ -204,7 +226,7 @@ Status RecoveryPlanner::add_target(const RewindRequest& request, const std::stri
   first.folder = target.folder->id();
   first.path = target.path;
   if (!request.as.empty() && !undeletes) {
-    const auto copy = paths_.locate_copy(target.folder->home.name, target.path, request.as);
+    const auto copy = paths().locate_copy(target.folder->home.name, target.path, request.as);
     if (!copy) return std::unexpected(copy.error());
     first.as = copy->path;
   }
@@ -215,7 +237,7 @@ Status RecoveryPlanner::add_target(const RewindRequest& request, const std::stri
   while (!is_at_or_below(target.path, order.path))
     order.path.resize(parent_path(order.path).size());
   auto& argument = part->arguments.emplace_back(argument_for(typed, target, is_everywhere));
-  argument.is_known = target.pattern.empty() && paths_.is_known({target.folder, target.path});
+  argument.is_known = target.pattern.empty() && paths().is_known({target.folder, target.path});
   argument.is_everywhere = is_everywhere;
   if (is_rewind) return {};
   if (request.version.empty()) order.targets.push_back({target.path, target.pattern});

@@ -1,6 +1,5 @@
 #pragma once
-#include "node/daemon/folders/command_paths.h"
-#include "node/membership/members.h"
+#include "node/daemon/commands/runs/arrivals.h"
 
 namespace syncline {
 
@@ -28,8 +27,8 @@ struct PinnedRecovery {
   RewindReply reply;        // with the warnings and the refusals so far
 };
 
-// Turns requests into orders for the replica. Loop thread.
-class RecoveryPlanner {
+// Turns requests into orders for the replica, and carries out `syncline approve`. Loop thread.
+class RecoveryPlanner : CommandContext {
  public:
   struct Alarm {
     FolderId folder;
@@ -37,8 +36,7 @@ class RecoveryPlanner {
     bool is_open = true;
   };
 
-  RecoveryPlanner(ReplicaDriver& driver, const Members& members, const Folders& folders)
-      : driver_(driver), members_(members), folders_(folders) {}
+  explicit RecoveryPlanner(const CommandContext& context) : CommandContext(context) {}
 
   // Returns the request as it is meant. The version of a deleted directory stands for the files
   // that were deleted with it, because nobody wants an empty directory back.
@@ -49,6 +47,7 @@ class RecoveryPlanner {
   // that was rejected within a week. Errors: as for ApproveRequest.
   Result<Alarm> find_alarm(const std::string& folder, const std::string& server,
                            bool or_rejected) const;
+  AsyncReply approve(ApproveRequest request, Arrivals& arrivals) const;
 
  private:
   std::optional<std::uint64_t> end_of_named_removal(const RewindRequest& request) const;
@@ -58,11 +57,6 @@ class RecoveryPlanner {
                       const HistoryOrder& common, PinnedRecovery& pinned) const;
   Status add_target(const RewindRequest& request, const std::string& typed, Target target,
                     bool is_everywhere, const HistoryOrder& common, PinnedRecovery& pinned) const;
-
-  ReplicaDriver& driver_;
-  const Members& members_;
-  const Folders& folders_;
-  const CommandPaths paths_{driver_, folders_};
 };
 
 // Makes the plan ask, because the argument selects more than it names.

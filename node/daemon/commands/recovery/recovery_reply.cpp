@@ -57,6 +57,11 @@ static void add_space(RewindReply& reply, const HistoryView& view, const Members
   }
 }
 
+std::string reject_command(const RewindReply& reply) {
+  return "syncline reject --folder " + shell_word(reply.folder) + " --server " +
+         shell_word(reply.server);
+}
+
 static void add_guidance(RewindReply& reply, const HistoryView& view, const std::string& folder) {
   const std::string refill = "syncline folder refill " + shell_word(folder);
   if (view.changes_rules && view.order.dry_run)
@@ -93,9 +98,8 @@ static void add_guidance(RewindReply& reply, const HistoryView& view, const std:
     advice.push_back(
         fmt::format("a web shell may be older than the mass change, so check the earlier uploads "
                     "yourself; to remove what {} has added since, which --dry-run lists in full, "
-                    "run: syncline reject --folder {} "
-                    "--server {} --remove-new",
-                    reply.server, shell_word(folder), shell_word(reply.server)));
+                    "run: {} --remove-new",
+                    reply.server, reject_command(reply)));
 }
 
 // A few lines of each kind must do, or they would push the plan's other warnings out of its list.
@@ -177,17 +181,17 @@ void add_result(RewindReply& reply, const HistoryView& view, const ShownPath& sh
 }
 
 void add_unwritten(RewindReply& reply, const HistoryView& view, const ShownPath& shown,
-                   const std::string& why, const std::string& folder) {
-  reply.failed +=
-      view.failed +
-      std::max<std::uint64_t>(view.restored + view.reverted + view.removed, view.changes.size());
+                   const std::string& why) {
+  const std::uint64_t files = view.restored + view.reverted + view.removed;
+  reply.failed += view.failed + (files > 0 ? files : view.directories);
+  reply.spared += view.spared;
+  reply.unverified += view.unverified;
   std::vector<HistoryView::Line> changes = view.changes;
   for (HistoryView::Line& line : changes) line.what = why;
   add_shown_lines(reply.failures, changes, shown);
   add_shown_lines(reply.failures, view.failures, shown);
-  if (!changes.empty())
-    reply.verdict.advice.push_back("for the folder " + folder +
-                                   ", run this command on a server that can write to it");
+  add_shown_lines(reply.spared_paths, view.spared_paths, shown);
+  add_shown_lines(reply.unverified_paths, view.unverified_paths, shown);
 }
 
 void add_unverified(RewindReply& reply, const std::string& path, std::string why) {
@@ -196,18 +200,25 @@ void add_unverified(RewindReply& reply, const std::string& path, std::string why
     reply.unverified_paths.push_back({path.empty() ? reply.folder : path, std::move(why)});
 }
 
-void add_servers(RewindReply& reply, const std::vector<ServerState>& servers) {
-  for (const ServerState& server : servers) {
-    if (std::ranges::count(reply.verdict.servers, server.name, &ServerState::name) == 0)
-      reply.verdict.servers.push_back(server);
+void conclude(RewindReply& reply) {
+  const auto first_of = [&](const std::vector<RewindReply::Line>& lines) {
+    const std::string folder =
+        reply.folder.empty() ? "" : reply.folder + '/';  // or the path has it
+    return lines.empty() ? "PATH" : shell_word(folder + lines.front().path);
+  };
+  std::vector<Leftover> files;
+  if (reply.failed > 0)
+    files.push_back({"", "not everything was restored", "for other versions see",
+                     "syncline history " + first_of(reply.failures)});
+  if (reply.unverified + reply.spared > 0)
+    files.push_back({"", "some files may not have been restored"});
+  if (reply.spared > 0) {
+    files.back().remedy = "to restore a file that was skipped, run";
+    files.back().command = fmt::format("syncline restore {} --at {}", first_of(reply.spared_paths),
+                                       iso8601(reply.since));
   }
-}
-
-std::string advice_for(const ServerState& server, const std::string& folder) {
-  if (server.state == "down") return fmt::format("start {}, or evict it", server.name);
-  if (server.state == "paused")
-    return fmt::format("on {}, run `syncline folder resume {}`", server.name, shell_word(folder));
-  return fmt::format("fix what `syncline status` shows for {}", server.name);
+  reply.verdict.left.insert(reply.verdict.left.begin(), files.begin(), files.end());
+  conclude(reply.verdict, reply.dry_run);
 }
 
 }  // namespace syncline

@@ -10,21 +10,20 @@ namespace syncline {
 // Returns a path of a view's folder as the reply lists it.
 using ShownPath = std::function<std::string(const std::string&)>;
 
+std::string reject_command(const RewindReply& reply);  // which repeats a reject
 void add_counts(RewindReply& reply, const HistoryView& view);
 // Adds the lists that Replica::take_history_lines() empties.
 void add_main_lines(RewindReply& reply, const HistoryView& view, const ShownPath& shown);
 // Adds all of a run that is over.
 void add_result(RewindReply& reply, const HistoryView& view, const ShownPath& shown,
                 const Members& members, const Folders& folders);
-// Adds a dry run in a folder to which this server cannot write. Its changes count as failures.
+// Adds a dry run in place of a real one. Its changes count as failures, with the cause `why`.
 void add_unwritten(RewindReply& reply, const HistoryView& view, const ShownPath& shown,
-                   const std::string& why, const std::string& folder);
+                   const std::string& why);
 // An empty `path` stands for the folder.
 void add_unverified(RewindReply& reply, const std::string& path, std::string why);
-// Leaves out those that the reply has already.
-void add_servers(RewindReply& reply, const std::vector<ServerState>& servers);
-// Returns what to do so that the server gets the result.
-std::string advice_for(const ServerState& server, const std::string& folder);
+// Adds the paths that are not restored for certain to what is left, and concludes the verdict.
+void conclude(RewindReply& reply);
 
 // Lists the bursts of the mass change that a reject has measured.
 void add_bursts(Plan& plan, const HistoryView& view, const ShownPath& shown);

@@ -8,11 +8,11 @@ namespace syncline {
 
 // Servers report about once a second, so a problem counts only once it has outlasted a report.
 constexpr std::chrono::milliseconds kArrivalReportAge{1'500}, kArrivalInspection{250};
-constexpr std::chrono::seconds kArrivalStall{15};
-constexpr std::string_view kServerBehind = "behind";
+constexpr std::chrono::seconds kArrivalStall{15}, kDecisionTimeout{10};
+constexpr const char* kServerBehind = "behind";
 
 // Returns the ServerState::state. It is kServerBehind if waiting may help.
-static std::string_view server_state_of(PathReason reason) {
+static std::string server_state_of(PathReason reason) {
   using enum PathReason;
   constexpr PathReason kLasting[] = {no_folder, folder_stopped, ignored,     receive_only,
                                      send_only, disk_full,      cannot_hold, stuck};
@@ -43,46 +43,53 @@ static std::vector<Arrivals::Missing> reported_troubles(
   return troubles;
 }
 
-static ServerState down_server(const std::string& name) {
-  return {name, "down", std::string(text_of(PathReason::server_down).text)};
-}
-
-std::vector<ServerState> servers_of(const std::vector<Arrivals::Missing>& missing) {
-  std::vector<ServerState> servers;
-  for (const auto& [path, server] : missing) {
-    if (std::ranges::count(servers, server.name, &ServerState::name) == 0)
-      servers.push_back(server);
-  }
-  return servers;
-}
-
-std::vector<ServerState> Arrivals::servers_in_trouble(FolderId folder) const {
+void Arrivals::add_servers_in_trouble(RecoveryVerdict& verdict, FolderId folder) const {
   const StatusReply status = status_();
   const std::string name = folders_.name_of(folder);
-  auto troubles = reported_troubles(status, name, &std::string::empty);
+  for (const Missing& trouble : reported_troubles(status, name, &std::string::empty))
+    add_server(verdict, trouble.server);
   for (const PeerStatus& peer : status.peers) {
     if (!peer.linked && std::ranges::count(peer.declined, name) == 0)
-      troubles.push_back({"", down_server(peer.name)});
+      add_server(verdict, down_server(peer.name));
   }
   for (const MassChange& alarm : driver_.replica().history_summary(folder).alarms) {
     const std::string reason = "holds the changes of " + members_.name_of(alarm.writer) + " back";
     for (const NodeId& member : alarm.held_on)
-      troubles.push_back({"", {members_.name_of(member), "holding", reason}});
+      add_server(verdict, {members_.name_of(member), "holding", reason});
   }
-  return servers_of(troubles);
 }
 
-void Arrivals::await(FolderId folder, const std::vector<std::string>& paths, Done done) {
-  Check& check = checks_.emplace_back();
-  check.folder = folder;
-  check.paths = paths;
-  check.done = std::move(done);
-  check.waits.emplace(driver_.replica(), [this] { driver_.post(Tick{}); });
-  driver_.post(Tick{});
-  if (members_.is_gone()) return;  // an evicted archive has only its own folder to put back
-  const std::vector<NodeId> declined = members_declining(folder, members_, links_);
-  for (const std::string& path : check.paths)
-    check.waits->add(folder, path, arrival_goal(path, declined));
+void Arrivals::add_servers_down(RecoveryVerdict& verdict) const {
+  for (const std::string& name : absent_servers()) add_server(verdict, down_server(name));
+}
+
+// A server whose folder is paused takes decisions, but answers no wait. Its acknowledgement of all
+// changes counts as well, but comes later, and on a busy site perhaps never.
+Async<RecoveryVerdict> Arrivals::await_decision(std::vector<FolderId> folders) {
+  co_await commit();
+  WaitGroup waits = new_waits();
+  for (const FolderId id : folders)
+    waits.add_versions(id, "", members_without(id, members_, links_));
+  RecoveryVerdict verdict;
+  const auto has_arrived = [&] {
+    waits.poll(current_time());
+    verdict = {};
+    for (const PeerView& peer : driver_.replica().peers()) {
+      const auto has_answered = [&](const WaitGroup::Wait& wait) {
+        return std::ranges::contains(wait.view.have, peer.node);
+      };
+      if (peer.linked && peer.behind > 0 && std::ranges::contains(members_.peers(), peer.node) &&
+          !std::ranges::all_of(waits.waits(), has_answered))
+        add_server(verdict, {members_.name_of(peer.node), "behind", "it has not confirmed it"});
+    }
+    return verdict.servers.empty();
+  };
+  co_await work_.until(has_arrived, kDecisionTimeout);
+  add_servers_down(verdict);
+  for (const ServerState& server : std::vector(verdict.servers))
+    add_left(verdict, server, "", "the decision is made, but is not in force yet");
+  conclude(verdict);
+  co_return verdict;
 }
 
 void Arrivals::Check::note_left(const std::string& what, std::uint64_t left) {
@@ -94,7 +101,7 @@ void Arrivals::Check::note_left(const std::string& what, std::uint64_t left) {
 
 // Only a new minimum is progress, because on a busy site the backlogs never stand still.
 void Arrivals::note_progress(Check& check, const StatusReply& status) {
-  const auto& waits = check.waits->waits();
+  const auto& waits = check.waits.waits();
   const auto is_open = [](const WaitGroup::Wait& wait) { return !wait.view.over; };
   const auto open = static_cast<std::uint64_t>(std::ranges::count_if(waits, is_open));
   check.note_left("waits", open);
@@ -105,33 +112,28 @@ void Arrivals::note_progress(Check& check, const StatusReply& status) {
     if (peer.progress.bytes_left > 0)
       check.note_left("bytes of " + peer.name, peer.progress.bytes_left);
   }
-  // A transfer's text has its percentage.
-  for (const ServerExplanation& each : check.explanation->servers) {
-    if (check.least_left.size() < limits::history_listed)
-      check.note_left(each.server + each.text, 0);
-  }
+  if (status.progress.bytes_left > 0) check.note_left("bytes", status.progress.bytes_left);
 }
 
 // Adds the servers that have not confirmed a path. Returns whether one of them may still do so.
 bool Arrivals::add_unconfirmed(Check& check, std::vector<Missing>& missing) const {
-  const auto peers = driver_.replica().peers();
-  const std::vector<ServerState> reported = servers_of(missing);
+  std::set<std::string> reported;
+  for (const Missing& each : missing) reported.insert(each.server.name);
   const NodeId& self = members_.all().front().node;
   const auto state_of = [&](const NodeId& member, const WaitGroup::Wait& wait) -> ServerState {
     const std::string name = members_.name_of(member);
-    const auto peer = std::ranges::find(peers, member, &PeerView::node);
-    if (member != self && (peer == peers.end() || !peer->linked)) return down_server(name);
+    if (member != self && !is_linked(member)) return down_server(name);
     if (member == self && !wait.view.refusal.empty()) return {name, "problem", wait.view.refusal};
     for (const ServerExplanation& each : check.explanation->servers) {
       const PathReason reason = path_reason_named(each.reason).value_or(PathReason::stuck);
       if (each.server == name && check.explanation->path == wait.path && !is_settled(reason))
-        return {name, std::string(server_state_of(reason)), each.text};
+        return {name, server_state_of(reason), each.text};
     }
-    return {name, std::string(kServerBehind), "has not applied all changes; see: syncline status"};
+    return {name, kServerBehind, "has not applied all changes; see: syncline status"};
   };
   std::set<NodeId> seen;
   bool is_awaited = false, is_explained = false;
-  for (const WaitGroup::Wait& wait : check.waits->waits()) {
+  for (const WaitGroup::Wait& wait : check.waits.waits()) {
     std::vector<NodeId> members = wait.view.lacking;
     members.insert(members.end(), wait.view.absent.begin(), wait.view.absent.end());
     if (!wait.view.refusal.empty()) members = {self};
@@ -142,8 +144,7 @@ bool Arrivals::add_unconfirmed(Check& check, std::vector<Missing>& missing) cons
       if (server.state != "down" && !wait.path.empty() && !std::exchange(is_explained, true))
         explainer_.explain(check.folder, wait.path, kArrivalReportAge,
                            [kept = check.explanation](ExplainReply reply) { *kept = reply; });
-      const bool is_reported = std::ranges::count(reported, server.name, &ServerState::name) > 0;
-      if (is_reported && server.state == kServerBehind) continue;
+      if (reported.contains(server.name) && server.state == kServerBehind) continue;
       is_awaited |= server.state == kServerBehind && !wait.view.over;
       // An explanation is more exact than a report, and would otherwise appear beside it.
       std::erase_if(missing, [&](const Missing& other) {
@@ -157,11 +158,9 @@ bool Arrivals::add_unconfirmed(Check& check, std::vector<Missing>& missing) cons
   return is_awaited;
 }
 
-std::optional<std::vector<Arrivals::Missing>> Arrivals::advance(Check& check) {
-  const bool is_over = check.waits->poll(current_time());
-  const bool has_just_ended = is_over && !std::exchange(check.were_waits_over, true);
-  if (!has_just_ended && Clock::now() < check.next_inspection) return std::nullopt;
-  check.next_inspection = Clock::now() + kArrivalInspection;
+// Returns nullopt if it is worth waiting longer.
+std::optional<std::vector<Arrivals::Missing>> Arrivals::inspect(Check& check, bool is_over,
+                                                                bool is_due) {
   const StatusReply status = status_();
   note_progress(check, status);
   const auto concerns = [&](const std::string& path) {
@@ -173,24 +172,36 @@ std::optional<std::vector<Arrivals::Missing>> Arrivals::advance(Check& check) {
   // A server's confirmation covers the named files, whatever else is wrong there. But a directory
   // may contain something that is not synced at all, such as a FIFO or an open file.
   const auto is_subtree = [](const WaitGroup::Wait& wait) { return wait.view.is_subtree; };
-  if (is_over && check.waits->unconfirmed().empty() &&
-      std::ranges::none_of(check.waits->waits(), is_subtree))
+  if (is_over && check.waits.unconfirmed().empty() &&
+      std::ranges::none_of(check.waits.waits(), is_subtree))
     missing.clear();
   const bool is_awaited = add_unconfirmed(check, missing);
   if (is_over && missing.empty()) return missing;
   const auto stalled = Clock::now() - check.advanced;
-  if (stalled < (is_awaited || missing.empty() ? kArrivalStall : kArrivalReportAge))
+  if (!is_due && stalled < (is_awaited || missing.empty() ? kArrivalStall : kArrivalReportAge))
     return std::nullopt;
   if (missing.empty())
     missing.push_back({"", {status.node, "behind", "has not checked all paths"}});
   return missing;
 }
 
-void Arrivals::poll() {
-  for (auto check = checks_.begin(); check != checks_.end();) {
-    const auto missing = advance(*check);
-    if (missing) check->done(*missing);
-    check = missing ? checks_.erase(check) : std::next(check);
+Async<std::vector<Arrivals::Missing>> Arrivals::await_files(
+    FolderId folder, std::vector<std::string> paths, std::optional<Clock::duration> timeout) {
+  WaitGroup waits = new_waits();
+  Check check{folder, std::move(paths), waits};
+  const std::vector<NodeId> declined = members_declining(folder, members_, links_);
+  if (!members_.is_gone()) {  // an evicted archive has only its own folder to put back
+    for (const std::string& path : check.paths)
+      waits.add(folder, path, arrival_goal(path, declined));
+  }
+  co_await commit();
+  for (bool is_over = false;;) {
+    const auto has_just_ended = [&] {
+      return waits.poll(current_time()) && !std::exchange(is_over, true);
+    };
+    co_await work_.until(has_just_ended, kArrivalInspection);
+    auto missing = inspect(check, is_over, timeout && Clock::now() >= check.began + *timeout);
+    if (missing) co_return *std::move(missing);
   }
 }
 

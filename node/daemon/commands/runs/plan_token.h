@@ -3,33 +3,40 @@
 
 #include <algorithm>
 #include <charconv>
-#include <optional>
 #include <set>
 
+#include "node/daemon/drivers/replica_driver.h"
 #include "protocol/content_hash.h"
 #include "protocol/control/recovery.h"
-#include "protocol/hlc.h"
 #include "protocol/text/text.h"
 
 // Plan::token. To check a confirmation, make the plan again as of plan_began(), and compare the
-// tokens. Thread-safe.
+// tokens. Loop thread.
 namespace syncline {
 
-// `facts` is any encoding of all that the plan would change.
-inline std::string plan_token(Hlc began, BytesView facts) {
-  return fmt::format("{:x}-{}", began.value, to_hex(HashKey(Key32{}).hash(facts)));
-}
+inline constexpr std::uint64_t kPlanLifetimeMs = 3'600'000;
 
-// Returns nullopt if the token is malformed, or over an hour old.
-inline std::optional<Hlc> plan_began(const std::string& token, std::uint64_t now_ms) {
-  constexpr std::uint64_t kLifetimeMs = 3'600'000;
+// Returns nullopt if the token is malformed, or has expired.
+inline std::optional<Hlc> plan_began(const std::string& token,
+                                     std::uint64_t lifetime_ms = kPlanLifetimeMs) {
   Hlc began;
   std::from_chars(token.data(), token.data() + token.size(), began.value, 16);
-  return began.ms() + kLifetimeMs > now_ms ? std::optional(began) : std::nullopt;
+  return began.ms() + lifetime_ms > current_time().wall_ms ? std::optional(began) : std::nullopt;
 }
 
-inline PlanWarning plan_changed_warning() {
-  return {kPlanChanged, "nothing was changed, because the plan that you confirmed is out of date"};
+inline Hlc plan_began_or_now(const std::string& token) {
+  return plan_began(token).value_or(Hlc::at_ms(current_time().wall_ms));
+}
+
+// Gives the plan its token, and returns whether the request may carry it out. `facts` is any
+// encoding of all that the plan would change.
+inline bool is_confirmed(const auto& request, Hlc began, BytesView facts, Plan& plan) {
+  plan.token = fmt::format("{:x}-{}", began.value, to_hex(HashKey(Key32{}).hash(facts)));
+  if (request.plan.empty() || request.plan == plan.token) return !request.dry_run;
+  plan.warnings.insert(
+      plan.warnings.begin(),
+      {kPlanChanged, "nothing was changed, because the plan that you confirmed is out of date"});
+  return false;
 }
 
 // Makes the warnings fit a reply, and says how many are left out. The first warning of each code is
@@ -49,16 +56,6 @@ inline void cut_warnings(Plan& plan) {
       {"more_warnings", fmt::format("and {} more warnings of these kinds; to see them, name fewer "
                                     "paths at a time",
                                     left_out)});
-}
-
-// Makes the advice fit a reply, and says how much is left out.
-inline void cut_advice(RecoveryVerdict& verdict) {
-  if (verdict.advice.size() <= RecoveryVerdict::kMaxAdvice) return;
-  const std::size_t left_out = verdict.advice.size() - (RecoveryVerdict::kMaxAdvice - 1);
-  verdict.advice.resize(RecoveryVerdict::kMaxAdvice - 1);
-  verdict.advice.push_back(fmt::format(
-      "and {} more lines of advice; to see them, follow these and run this command again",
-      left_out));
 }
 
 }  // namespace syncline

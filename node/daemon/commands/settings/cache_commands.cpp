@@ -110,10 +110,9 @@ std::vector<std::string> CacheCommands::Survey::questions() const {
 Result<CacheRules> CacheCommands::edited_rules(const CacheRequest& request,
                                                LocalFolder& folder) const {
   const bool adds = request.action == CacheRequest::Action::add;
-  const CommandPaths paths(driver_, folders_);
   std::vector<IgnoreRule> rules;
   for (const std::string& text : request.rules) {
-    if (const Status fits = adds ? check_is_no_path(text, folder, paths) : Status{}; !fits)
+    if (const Status fits = adds ? check_is_no_path(text, folder, paths()) : Status{}; !fits)
       return std::unexpected(fits.error());
     rules.push_back({0, text});
   }
@@ -159,44 +158,30 @@ Result<std::vector<CacheCommands::Survey>> CacheCommands::surveys_for(
   return surveys;
 }
 
-Result<CacheReply> CacheCommands::finish(const CacheRequest& request,
-                                         const std::vector<Survey>& surveys) {
+AsyncReply CacheCommands::handle(CacheRequest request) {
+  settings_.poll();
+  auto surveys = surveys_for(request);
+  if (!surveys) co_return std::unexpected(surveys.error());
   CacheReply reply{.only_here = traits_of(members_.all().front()).archive};
-  for (const Survey& survey : surveys)
+  for (Survey& survey : *surveys) {
+    while (survey.read_page(driver_.index())) co_await work_.pause();
     reply.folders.push_back(survey.report(folders_.name_of(survey.folder), request.rules));
-  if (request.action == CacheRequest::Action::list) return reply;
-  if (!request.yes) reply.questions = surveys.front().questions();
-  if (!reply.questions.empty()) return reply;
+  }
+  if (request.action == CacheRequest::Action::list) co_return reply;
+  if (!request.yes) reply.questions = surveys->front().questions();
+  if (!reply.questions.empty()) co_return reply;
   // The edit is made again, because another server may have changed the rules meanwhile.
   const Status done = folders_.named_or_only(request.folder).and_then([&](LocalFolder* folder) {
     return edited_rules(request, *folder).and_then([&](const CacheRules& rules) {
       return settings_.set_caches(folder->id(), rules);
     });
   });
-  if (!done) return std::unexpected(done.error());
-  if (reply.only_here) return reply;
-  reply.absent = settings_.absent_servers();
-  reply.archives = members_.other_archives();
-  return reply;
-}
-
-void CacheCommands::handle(const CacheRequest& request, const ControlAnswer& answer) {
-  settings_.poll();
-  auto planned = surveys_for(request);
-  if (!planned) return answer(std::unexpected(planned.error()));
-  const auto surveys = std::make_shared<std::vector<Survey>>(*std::move(planned));
-  work_.add([this, request, answer, surveys]() -> std::optional<Clock::duration> {
-    for (Survey& survey : *surveys)
-      if (survey.read_page(driver_.index())) return SlicedWork::kSoon;
-    const auto reply = finish(request, *surveys);
-    if (!reply)
-      answer(std::unexpected(reply.error()));
-    else if (request.action == CacheRequest::Action::list || !reply->questions.empty())
-      answer(*reply);
-    else
-      settings_.answer_when_stored(*reply, answer);
-    return std::nullopt;
-  });
+  if (!done) co_return std::unexpected(done.error());
+  if (!reply.only_here) {
+    reply.absent = absent_servers();
+    reply.archives = members_.other_archives();
+  }
+  co_return co_await settings_.when_stored(reply);
 }
 
 }  // namespace syncline

@@ -2,6 +2,7 @@
 
 #include <spdlog/spdlog.h>
 
+#include "node/daemon/folders/chosen_folders.h"
 #include "protocol/text/plural.h"
 #include "protocol/text/text.h"
 
@@ -214,17 +215,6 @@ void ClusterSettings::poll() {
   if (std::exchange(dirty_, false) && read() != texts_) update();
 }
 
-Result<std::vector<const LocalFolder*>> ClusterSettings::folders_of(
-    const ConfigRequest& request) const {
-  using List = std::vector<const LocalFolder*>;
-  if (!request.folder.empty())
-    return folders_.named(request.folder).transform([](const LocalFolder* f) { return List{f}; });
-  List all;
-  for (const auto& folder : folders_.all())
-    if (!folder->home.removing) all.push_back(folder.get());
-  return all;
-}
-
 // Fails if some member would drop versions. Each has its own config.toml, and may be down.
 Status ClusterSettings::check_retention(const LocalFolder& folder, const Texts& next) const {
   SettingValues of_file = setting_values(home_.config, folder.home.settings);
@@ -256,13 +246,6 @@ Status ClusterSettings::check_is_member() const {
   if (!members_.is_gone() || home_.config.archive) return {};
   return fail(Error::Code::refused,
               "this server is no longer in the cluster; run the command on another one");
-}
-
-std::vector<std::string> ClusterSettings::absent_servers() const {
-  std::vector<NodeId> absent = members_.peers();
-  for (const PeerView& peer : driver_.replica().peers())
-    if (peer.linked) std::erase(absent, peer.node);
-  return members_.names_of(absent);
 }
 
 // The request's folder must exist.
@@ -298,7 +281,7 @@ Status ClusterSettings::change(const ConfigRequest& request, const SettingKey& k
 
 Result<ConfigReply> ClusterSettings::carry_out(const ConfigRequest& request) {
   using Action = ConfigRequest::Action;
-  const auto folders = folders_of(request);
+  const auto folders = chosen_folders(folders_, request.folder);
   if (!folders) return std::unexpected(folders.error());
   std::vector<SettingKey> keys = setting_keys();
   if (request.action != Action::list) {
@@ -316,10 +299,11 @@ Result<ConfigReply> ClusterSettings::carry_out(const ConfigRequest& request) {
     if (!is_attribute_key(keys.front())) reply.archives = members_.other_archives();
   }
   const SettingValues defaults = setting_values(Config{}, FolderSettings{});
-  for (const LocalFolder* folder : *folders) {
+  for (const FolderId id : *folders) {
+    const LocalFolder* folder = folders_.find(id);
     InForce now = in_force(*folder, texts_);
     for (const SettingKey& key : keys) {
-      if (!key.is_per_folder && folder != folders->back()) continue;
+      if (!key.is_per_folder && id != folders->back()) continue;
       SettingEntry entry{key.name, setting_text(now.values, key),
                          key.is_per_folder ? folder->home.name : "", now.sources[key.name]};
       entry.is_default =
@@ -330,21 +314,19 @@ Result<ConfigReply> ClusterSettings::carry_out(const ConfigRequest& request) {
   return reply;
 }
 
-void ClusterSettings::handle(const ConfigRequest& request, ControlAnswer answer) {
+AsyncReply ClusterSettings::handle(ConfigRequest request) {
   poll();
   const auto reply = carry_out(request);
-  if (!reply) return answer(std::unexpected(reply.error()));
-  if (request.action < ConfigRequest::Action::set) return answer(*reply);
-  answer_when_stored(*reply, std::move(answer));
+  if (!reply) co_return std::unexpected(reply.error());
+  if (request.action < ConfigRequest::Action::set) co_return *reply;
+  co_return co_await when_stored(*reply);
 }
 
-void ClusterSettings::answer_when_stored(ControlReply reply, ControlAnswer answer) {
-  driver_.defer([this, answer = std::move(answer), reply = std::move(reply)] {
-    if (const std::string& why = driver_.problem(); !why.empty())
-      return answer(
-          fail(Error::Code::full, why + "; the other servers will receive the change later"));
-    answer(reply);
-  });
+AsyncReply ClusterSettings::when_stored(ControlReply reply) {
+  co_await commit();
+  if (const std::string& why = driver_.problem(); !why.empty())
+    co_return fail(Error::Code::full, why + "; the other servers will receive the change later");
+  co_return reply;
 }
 
 }  // namespace syncline

@@ -1,6 +1,5 @@
 #pragma once
-#include "node/daemon/cluster/links.h"
-#include "node/daemon/folders/folders.h"
+#include "node/daemon/commands/runs/command_context.h"
 #include "node/home/setting_keys.h"
 
 namespace syncline {
@@ -13,24 +12,20 @@ void set_log_level(LogLevel level);  // of the whole process; thread-safe
 //
 // An archive takes only the keys of attributes from there. For all others it has values of its own,
 // in its index: those that were typed on it, and those of the cluster that have once kept more.
-class ClusterSettings {
+class ClusterSettings : CommandContext {
  public:
-  ClusterSettings(const Home& home, ReplicaDriver& driver, const MemberDriver& members,
-                  Folders& folders, Links& links)
-      : home_(home), driver_(driver), members_(members), folders_(folders), links_(links) {}
+  explicit ClusterSettings(const CommandContext& context) : CommandContext(context) {}
 
   // Puts the settings into force. Call it before a folder starts.
   void update();
   void mark_dirty() { dirty_ = true; }  // the cluster's own folder has changed
   void poll();                          // updates if so; call every turn
-  void handle(const ConfigRequest& request, ControlAnswer answer);
+  AsyncReply handle(ConfigRequest request);
   // Stores the rules for all servers but archives, or on an archive only for that one. Fails with
   // Error::refused if this server has left the cluster.
   Status set_caches(FolderId folder, const CacheRules& rules);
-  // Answers a change once it has been committed, or with the reason why it has not.
-  void answer_when_stored(ControlReply reply, ControlAnswer answer);
-  // Returns the servers that get a change only when they have reconnected.
-  std::vector<std::string> absent_servers() const;
+  // Returns the reply to a change once that has been committed, or the reason why it has not.
+  AsyncReply when_stored(ControlReply reply);
   HealthPortSetting health_port() const { return health_port_; }  // as of the last update()
   // The values of `health_page` that are set, by folder. May name a folder that has been removed.
   const std::map<std::string, std::string>& health_pages() const { return health_pages_; }
@@ -56,15 +51,9 @@ class ClusterSettings {
   void log_changes(const Texts& texts);
   void update_caches(FolderId folder);
   Status check_is_member() const;
-  Result<std::vector<const LocalFolder*>> folders_of(const ConfigRequest& request) const;
   Status change(const ConfigRequest& request, const SettingKey& key);
   Result<ConfigReply> carry_out(const ConfigRequest& request);
 
-  const Home& home_;
-  ReplicaDriver& driver_;
-  const MemberDriver& members_;
-  Folders& folders_;
-  Links& links_;
   Texts texts_;  // as of the last update()
   HealthPortSetting health_port_;
   std::map<std::string, std::string> health_pages_;

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "node/daemon/folders/command_paths.h"
+#include "node/daemon/folders/chosen_folders.h"
 #include "node/home/ignore_editor.h"
 #include "node/replica/base/entries.h"
 #include "node/replica/base/missing_rules.h"
@@ -77,55 +77,36 @@ Status check_may_edit_rules(const LocalFolder& folder, ReplicaDriver& driver) {
   return {};
 }
 
-// Counts the replicated files that each added rule excludes. Its tasks keep it alive.
-struct IgnoredFileCount {
-  IndexReader index;
-  FolderId folder;
-  EditedRules edited;
-  ControlAnswer answer;
-  std::string after{};
-
-  // Runs on a worker, for one page of the index. Returns false at the end.
-  bool count_page() {
-    std::map<std::size_t, IgnoreEditReply::Rule*> by_line;
-    for (IgnoreEditReply::Rule& rule : edited.reply.rules) by_line[rule.line] = &rule;
-    const auto page = index.below(folder, "", after, 4 * core::kPageEntries);
-    for (const auto& [path, entry] : page) {
-      if (!core::exists(entry) || core::live_kind(entry) == Kind::directory) continue;
-      const auto decision = edited.rules.decide(path, false);
-      if (!decision.ignored || !decision.rule) continue;
-      if (const auto added = by_line.find(decision.rule->line); added != by_line.end()) {
-        ++added->second->files;
-        added->second->bytes += entry.live->content.size;
-      }
+// Runs on a worker. Adds the replicated files of the page behind `after` to the added rules that
+// exclude them, and moves `after` on. Returns false at the end.
+bool count_ignored_files(const IndexReader& index, FolderId folder, std::string& after,
+                         EditedRules& edited) {
+  std::map<std::size_t, IgnoreEditReply::Rule*> by_line;
+  for (IgnoreEditReply::Rule& rule : edited.reply.rules) by_line[rule.line] = &rule;
+  const auto page = index.below(folder, "", after, 4 * core::kPageEntries);
+  for (const auto& [path, entry] : page) {
+    if (!core::exists(entry) || core::live_kind(entry) == Kind::directory) continue;
+    const auto decision = edited.rules.decide(path, false);
+    if (!decision.ignored || !decision.rule) continue;
+    if (const auto added = by_line.find(decision.rule->line); added != by_line.end()) {
+      ++added->second->files;
+      added->second->bytes += entry.live->content.size;
     }
-    if (!page.empty()) after = page.back().first;
-    return !page.empty();
   }
-};
-
-void count_ignored_files(const std::shared_ptr<IgnoredFileCount>& count, WorkScheduler& scheduler) {
-  scheduler.run(
-      "", Priority::ordinary, [count] { return count->count_page(); },
-      [count, &scheduler](bool has_more) {
-        if (has_more) return count_ignored_files(count, scheduler);
-        count->answer(count->edited.reply);
-      });
+  if (!page.empty()) after = page.back().first;
+  return !page.empty();
 }
 
 // A relative path that names no folder has a meaning in each of them.
 Result<std::vector<Folders::Location>> places_to_check(const IgnoreCheckRequest& request,
                                                        const Folders& folders,
-                                                       ReplicaDriver& driver) {
-  const CommandPaths paths(driver, folders);
-  const std::string path = with_slashes(request.path), first = path.substr(0, path.find('/'));
+                                                       const CommandPaths& paths) {
   std::vector<std::string> names{request.folder};
-  if (request.folder.empty() && !first.empty() && !is_absolute_path(path) &&
-      !folders.id_of(first)) {
+  if (!paths.names_folder(request.folder, request.path) && !request.path.empty() &&
+      !is_absolute_path(request.path)) {
     names.clear();
-    for (const auto& folder : folders.all()) {
-      if (!folder->home.removing) names.push_back(folder->home.name);
-    }
+    for (const FolderId id : chosen_folders(folders, "").value())
+      names.push_back(folders.name_of(id));
   }
   std::vector<Folders::Location> places;
   for (const std::string& name : names) {
@@ -174,68 +155,57 @@ Status check_is_no_path(const std::string& rule, LocalFolder& folder, const Comm
                           rule, rule.substr(0, sign), place->path, text.ends_with('/') ? "/" : ""));
 }
 
-Result<ControlReply> list_ignore_rules(const IgnoreListRequest& request, const Folders& folders) {
-  const auto named = folders.named(request.folder);
-  if (!named) return std::unexpected(named.error());
+Result<ControlReply> IgnoreCommands::list(const IgnoreListRequest& request) const {
+  const auto chosen = chosen_folders(folders_, request.folder);
+  if (!chosen) return std::unexpected(chosen.error());
   IgnoreListReply reply;
-  for (const auto& folder : folders.all()) {
-    if (!folder->home.removing && (request.folder.empty() || folder.get() == *named))
-      reply.folders.push_back(listed_ignore_rules(*folder));
-  }
+  for (const FolderId id : *chosen)
+    reply.folders.push_back(listed_ignore_rules(*folders_.find(id)));
   return reply;
 }
 
-void change_ignore_rules(const IgnoreEditRequest& request, const Folders& folders,
-                         ReplicaDriver& driver, WorkScheduler& scheduler, ControlAnswer answer) {
-  auto named = folders.named_or_only(request.folder);
+AsyncReply IgnoreCommands::edit(IgnoreEditRequest request) {
+  auto named = folders_.named_or_only(request.folder);
   if (!named && request.folder.empty()) named.error().message += "; add --folder NAME";
-  if (!named) return answer(std::unexpected(named.error()));
-  const LocalFolder& folder = **named;
-  if (const Status may = check_may_edit_rules(folder, driver); !may)
-    return answer(std::unexpected(may.error()));
-  const bool counts = request.action == IgnoreEditRequest::Action::add;
-  for (const IgnoreLine& rule : request.rules) {
-    const CommandPaths paths(driver, folders);
-    if (const Status fits = counts ? check_is_no_path(rule.text, **named, paths) : Status{}; !fits)
-      return answer(std::unexpected(fits.error()));
-  }
-  const auto open = folder.runner->open();
-  const auto edit = [open, path = folder.path(), request] {
+  if (!named) co_return std::unexpected(named.error());
+  Status may = check_may_edit_rules(**named, driver_);
+  const bool adds = request.action == IgnoreEditRequest::Action::add;
+  for (const IgnoreLine& rule : request.rules)
+    if (may && adds) may = check_is_no_path(rule.text, **named, paths());
+  if (!may) co_return std::unexpected(may.error());
+  const FolderId id = (*named)->id();
+  const std::string name = (*named)->home.name, path = (*named)->path();
+  const auto open = (*named)->runner->open();
+  const auto write = [&] {
     return open->fs->check_root().and_then(
         [&] { return edit_ignore_rules(*open->fs, path, request); });
   };
-  const auto finish = [&folders, &driver, &scheduler, open, id = folder.id(),
-                       name = folder.home.name, counts,
-                       answer = std::move(answer)](Result<EditedRules> edited) {
-    if (!edited) return answer(std::unexpected(edited.error()));
-    edited->reply.folder = name;
-    if (FolderRunner* runner = folders.runner(id); runner && runner->open() == open)
-      runner->adopt_ignore_rules(edited->rules);
-    if (!counts) return answer(edited->reply);
-    count_ignored_files(std::make_shared<IgnoredFileCount>(IgnoredFileCount{
-                            IndexReader(driver.kv()), id, *std::move(edited), answer}),
-                        scheduler);
-  };
-  scheduler.run(std::string(kIgnoreFile), Priority::ordinary, edit, finish);
+  auto edited = co_await on_worker(Priority::ordinary, write, std::string(kIgnoreFile));
+  if (!edited) co_return std::unexpected(edited.error());
+  edited->reply.folder = name;
+  if (FolderRunner* runner = folders_.runner(id); runner && runner->open() == open)
+    runner->adopt_ignore_rules(edited->rules);
+  const IndexReader index(driver_.kv());
+  std::string after;
+  const auto count = [&] { return count_ignored_files(index, id, after, *edited); };
+  for (bool has_more = adds; has_more;) has_more = co_await on_worker(Priority::ordinary, count);
+  co_return edited->reply;
 }
 
-void check_ignored_path(const IgnoreCheckRequest& request, const Folders& folders,
-                        ReplicaDriver& driver, WorkScheduler& scheduler, ControlAnswer answer) {
-  const auto places = places_to_check(request, folders, driver);
-  if (!places) return answer(std::unexpected(places.error()));
+AsyncReply IgnoreCommands::check(IgnoreCheckRequest request) {
+  const auto places = places_to_check(request, folders_, paths());
+  if (!places) co_return std::unexpected(places.error());
   std::vector<IgnoreQuestion> questions;
   for (const auto& [folder, path] : *places) {
     questions.push_back(
         {folder->home.name, path, folder->runner->open(), folder->runner->exclusions().rules()});
   }
-  const auto decide = [questions, is_directory = request.directory] {
+  co_return co_await on_worker(Priority::ordinary, [&] {
     IgnoreCheckReply reply;
     for (const IgnoreQuestion& question : questions)
-      reply.paths.push_back(question.verdict(is_directory));
+      reply.paths.push_back(question.verdict(request.directory));
     return reply;
-  };
-  scheduler.run("", Priority::ordinary, decide,
-                [answer = std::move(answer)](const IgnoreCheckReply& reply) { answer(reply); });
+  });
 }
 
 }  // namespace syncline
