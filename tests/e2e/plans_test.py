@@ -9,6 +9,7 @@ from farm.clock import mark
 from terminal import Terminal
 
 PAUSE_S = 2.2  # changes that are further apart belong to different bursts
+GIVE_UP_S = 10  # from the report that no server sends a content, until it would count as lost
 PHOTOS = {f"{n:02}.jpg": f"photo {n}".ljust(100) for n in range(30)}
 
 
@@ -100,6 +101,22 @@ class Verdicts(PlanTest):
         while not reply["done"]:
             reply = self.one.ask("rewind", run=reply["run"])
         return reply
+
+    def test_contents_that_only_a_paused_server_has_arrive_after_the_resume(self):
+        self.write(self.one, {"a": "good"})
+        then = mark()
+        self.write(self.one, {"a": "bad"})  # in place, so that only web2 keeps the old contents
+        self.until(lambda: self.one.json("history", "a")["versions"][1]["kept_on"], "it is kept")
+        self.two.command("folder", "pause")
+        rewind = ("rewind", "uploads", "--to", then, "--yes")
+        done = self.one.cli(*rewind)
+        self.assertEqual(1, done.returncode, done.stdout)
+        self.assertIn("cannot be restored: 1", done.stdout)
+        time.sleep(GIVE_UP_S)
+        self.two.command(*re.search("on web2, run `syncline (.*)`", done.stdout)[1].split())
+        self.until(lambda: (self.one.folder / "a").read_text() == "good", "the file arrives")
+        self.assertIn("done: ", self.one.command(*rewind))
+        self.assert_disks({"a": "good"})
 
     def test_asking_again_checks_the_run_and_leaves_a_later_edit(self):
         self.write(self.two, {"a": "good", "b": "good"})

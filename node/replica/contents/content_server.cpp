@@ -116,7 +116,8 @@ void ContentServer::on_read_failed(const NodeId& peer, const Want::Item& want,
     // or the history (see KeptVersions).
     if (kept_.may_have(want.hash)) return start_read(peer, want, {});
   }
-  if (in_tree) {
+  // A folder that is paused or stopped reads nothing, so its failure says nothing about its disk.
+  if (in_tree || folder_.stopped()) {
     say_not_now(peer, want);
   } else {
     deny(peer, want);

@@ -314,6 +314,10 @@ std::size_t Restorer::poll_unapplied() {
     first_since_ms_ = std::min(first_since_ms_, now_ms);
     const bool is_late = now_ms > first_since_ms_ + kRestoreTimeoutMs + size / kMinBytesPerMs;
     const bool lacks_space = folder_.problems.lacks_space(path);
+    if (const auto& live = folder_.peek(path).live; live && live->cause == Cause::loss) {
+      report_failure(path, "no server could send its content");
+      continue;
+    }
     if (!folder_.peek(path).pending() || folder_.problems.is_unsupported(path)) continue;
     if (lacks_space && !is_finished_ && postponed_.size() < kMaxPostponed)
       postponed_.push_back(unapplied_.front());
