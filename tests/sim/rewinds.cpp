@@ -89,6 +89,13 @@ bool was_overwritten_in_place(World& world, const ReplacedFile& file) {
   });
 }
 
+// The trees need not be equal otherwise.
+bool can_rewind(const World& world, const std::vector<Node*>& members) {
+  const auto is_one_way = [](const Node* node) { return node->mode() != FolderMode::send_receive; };
+  return members.size() >= 2 && !has_step(world, Verb::ignore) &&
+         std::ranges::none_of(members, is_one_way);
+}
+
 class RewindDrill {
  public:
   RewindDrill(World& world, const std::vector<Node*>& members)
@@ -141,22 +148,45 @@ class RewindDrill {
     for (Node* node : members_) node->start();
   }
 
-  // Takes the steps of the daemon's Recovery, while the damage may still be on its way. Returns as
-  // soon as that would answer, and whether it would say "done".
   bool rewind_until_verdict(std::uint64_t to_ms) {
-    Node& node = *random_.pick(members_);
-    const auto wake = [&] { node.feed(Tick{}); };
-    WaitGroup versions(node.replica(), wake), disks(node.replica(), wake);
-    versions.add_versions(kFirstFolder, "", {});
-    if (!run_until([&] { return versions.poll(node.now()) || versions.is_checked_here(); }))
-      return false;
-    const std::uint64_t run = rewind(node, to_ms);
-    const auto view = [&] { return node.replica().history_state(run); };
-    if (!view() || !run_until([&] { return view()->over; })) return false;
-    if (view()->error || view()->failed + view()->unverified > 0) return false;
-    disks.add(kFirstFolder, "", arrival_goal("", {}));
-    return run_until([&] { return disks.poll(node.now()); }) && disks.refusal().empty() &&
-           disks.unconfirmed().empty();
+    return recover_until_verdict(*random_.pick(members_), rewind_order(to_ms));
+  }
+
+  // One server destroys a directory's files in a burst, and adds one.
+  bool reject_until_verdict(const std::function<bool()>& converge) {
+    constexpr int kFiles = 12;
+    Node& writer = *random_.pick(members_);
+    const auto change_all = [&](const std::vector<Verb>& verbs, int files) {
+      for (int n = 0; n < files; ++n)
+        perform(writer, n < kFiles ? random_.pick(verbs) : Verb::write, fmt::format("album{}", n));
+    };
+    change_all({Verb::write}, kFiles);
+    if (!converge()) return false;
+    run_for(5 * kSecondUs);  // or the reject takes the files for the first of the burst
+    const auto mark_ms = mark_time();
+    if (!mark_ms) return false;
+    remember_trees();
+    change_all({Verb::write, Verb::save, Verb::remove}, kFiles + 1);
+    return recover_until_verdict(*random_.pick(members_), {.what = HistoryOrder::What::reject,
+                                                           .at_ms = *mark_ms,
+                                                           .writer = node_id(writer.number()),
+                                                           .remove_new = true,
+                                                           .noticed_ms = writer.wall_ms()});
+  }
+
+  // Rewinds on the damaged server while all others, which alone have the old contents, are paused.
+  // Then takes the steps of a client that checks again.
+  bool rewind_during_pause(std::uint64_t to_ms) {
+    constexpr std::uint64_t kPauseUs = 90 * kSecondUs;  // long enough to give contents up as lost
+    Node& node = **std::ranges::find(members_, damaged_);
+    for (Node* other : members_)
+      if (other != &node) other->pause();
+    rewind(node, to_ms);
+    run_for(kPauseUs);
+    for (Node* other : members_) other->unpause();
+    HistoryOrder check = rewind_order(to_ms);
+    check.dry_run = check.is_check = true;
+    return recover_until_verdict(node, check);
   }
 
   void compare(const char* promise) {
@@ -204,10 +234,53 @@ class RewindDrill {
     return false;
   }
 
-  std::uint64_t rewind(Node& node, std::uint64_t to_ms) {
-    world_.trace(fmt::format("==== {} rewinds to {}", node.name(), to_ms));
-    const auto started = node.replica().start_history(
-        {.what = HistoryOrder::What::rewind, .at_ms = to_ms, .remove_new = true}, node.now());
+  void perform(Node& node, Verb verb, const std::string& path) {
+    const Step step{0, node.number(), verb, path, "", 500};
+    world_.trace("==== " + to_text(step));
+    node.run_application(step);
+  }
+
+  // Takes the steps of the daemon's Recovery, while the damage may still be on its way. Returns as
+  // soon as that would answer, and whether it would say "done".
+  bool recover_until_verdict(Node& node, HistoryOrder order) {
+    const auto wake = [&] { node.feed(Tick{}); };
+    WaitGroup versions(node.replica(), wake), disks(node.replica(), wake);
+    versions.add_versions(kFirstFolder, "", {});
+    if (!run_until([&] { return versions.poll(node.now()) || versions.is_checked_here(); }))
+      return false;
+    if (order.what == HistoryOrder::What::reject) {
+      order.dry_run = true;
+      const HistoryView* measured = result_of(node, order);
+      if (!measured) return false;
+      order.dry_run = false;
+      order.until_ms = measured->mass_change_end_ms;
+      order.pauses = measured->mass_change_pauses;
+    }
+    const HistoryView* view = result_of(node, order);
+    if (!view || view->failed + view->unverified + view->spared + view->later > 0) return false;
+    if (order.is_check && view->restored + view->reverted + view->removed + view->directories > 0)
+      return false;
+    disks.add(kFirstFolder, "", arrival_goal("", {}));
+    return run_until([&] { return disks.poll(node.now()); }) && disks.refusal().empty() &&
+           disks.unconfirmed().empty();
+  }
+
+  // Returns null if the run fails, or does not end.
+  const HistoryView* result_of(Node& node, const HistoryOrder& order) {
+    const std::uint64_t run = start(node, order);
+    const auto view = [&] { return node.replica().history_state(run); };
+    return view() && run_until([&] { return view()->over; }) && !view()->error ? view() : nullptr;
+  }
+
+  static HistoryOrder rewind_order(std::uint64_t to_ms) {
+    return {.what = HistoryOrder::What::rewind, .at_ms = to_ms, .remove_new = true};
+  }
+
+  std::uint64_t rewind(Node& node, std::uint64_t to_ms) { return start(node, rewind_order(to_ms)); }
+
+  std::uint64_t start(Node& node, const HistoryOrder& order) {
+    world_.trace(fmt::format("==== {} goes back to {}", node.name(), order.at_ms));
+    const auto started = node.replica().start_history(order, node.now());
     if (!started) world_.violation("rewind restores the tree", started.error().message);
     node.feed(Tick{});
     return started.value_or(0);
@@ -247,10 +320,7 @@ void check_kept_versions(World& world, const std::vector<Node*>& members) {
 
 void check_rewind(World& world, const std::vector<Node*>& members,
                   const std::function<bool()>& converge) {
-  const auto is_one_way = [](const Node* node) { return node->mode() != FolderMode::send_receive; };
-  if (members.size() < 2 || has_step(world, Verb::ignore) ||
-      std::ranges::any_of(members, is_one_way))
-    return;  // the trees need not be equal
+  if (!can_rewind(world, members)) return;
   world.conditions.ambush_per_mille = 0;
   RewindDrill drill(world, members);
   while (world.stats.rewinds < world.conditions.rewinds && world.violations.empty()) {
@@ -270,6 +340,20 @@ void check_rewind(World& world, const std::vector<Node*>& members,
   if (!drill.rewind_until_verdict(*mark_ms)) return;
   drill.compare("a rewind that is done is on every disk");
   if (converge()) drill.compare("a rewind that is done stays done");
+}
+
+void check_verdicts(World& world, const std::vector<Node*>& members,
+                    const std::function<bool()>& converge) {
+  if (!can_rewind(world, members) || !std::ranges::all_of(members, &Node::running)) return;
+  RewindDrill drill(world, members);
+  if (drill.reject_until_verdict(converge)) drill.compare("a reject that is done is on every disk");
+  const auto mark_ms = converge() ? drill.mark_time() : std::nullopt;
+  if (!mark_ms) return;
+  drill.remember_trees();
+  drill.damage(true);
+  if (!converge()) return;
+  if (drill.rewind_during_pause(*mark_ms)) drill.compare("a check that finds nothing left is true");
+  if (converge()) drill.compare("a rewind outlasts a pause");
 }
 
 }  // namespace syncline::sim

@@ -13,4 +13,8 @@ void check_kept_versions(World& world, const std::vector<Node*>& members);
 void check_rewind(World& world, const std::vector<Node*>& members,
                   const std::function<bool()>& converge);
 
+// Does the same for a reject, and for a rewind while the servers with the old contents are paused.
+void check_verdicts(World& world, const std::vector<Node*>& members,
+                    const std::function<bool()>& converge);
+
 }  // namespace syncline::sim

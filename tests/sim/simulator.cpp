@@ -598,6 +598,8 @@ void Simulator::judge() {
     check_rewind(world_, members(), [this] { return converge(world_.queue.now_us()); });
   if (world_.violations.empty() && world_.conditions.rewinds != 0)
     check_purge(world_, members(), [this] { return converge(world_.queue.now_us()); });
+  if (world_.violations.empty() && world_.conditions.rewinds != 0)
+    check_verdicts(world_, members(), [this] { return converge(world_.queue.now_us()); });
   std::ranges::move(wrong_claims, std::back_inserter(world_.violations));
 }
 
