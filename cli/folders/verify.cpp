@@ -48,11 +48,12 @@ std::uint64_t files_to_verify(const Context& context, const std::string& folder)
 
 // The requests are short, because the node notices a Ctrl-C only when the next one fails to come.
 int run_verify(const Context& context, VerifyRequest request) {
-  const std::uint64_t total = files_to_verify(context, request.folder);
   request.timeout_ms = 250;
+  std::optional<std::uint64_t> total;
   bool has_announced = false;
   const auto is_final = [&](const VerifyReply& reply, ProgressDisplay& progress) {
-    progress.count(reply.files + reply.changed + reply.unreadable_count, total);
+    if (!total) total = files_to_verify(context, request.folder);
+    progress.count(reply.files + reply.changed + reply.unreadable_count, *total);
     if (reply.replacing > 0 && !std::exchange(has_announced, true)) {
       progress.erase();
       announce(context, counted(reply.replacing, "damaged file") +
