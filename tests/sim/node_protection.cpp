@@ -47,6 +47,7 @@ void Node::confirm_plan(std::uint64_t run) {
     HistoryOrder order = plan->order;
     order.dry_run = false;
     order.began = plan->began;
+    order.stops_at_exposure = true;
     world_.stats.undeleted += plan->restored;
     if (replica().start_history(std::move(order), now())) feed(Tick{});
   });

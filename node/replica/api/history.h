@@ -72,6 +72,9 @@ struct HistoryOrder {
   // The HistoryView::began of the plan that this order repeats. Paths that have changed since are
   // left alone.
   std::optional<Hlc> began{};
+  // That plan had no HistoryView::exposures, so nobody has agreed to one. If the run meets one all
+  // the same, it restores no further file.
+  bool stops_at_exposure = false;
   Pauses pauses{};  // What::reject undoes no change in these
   // The dry run finds what an earlier run has left undone, so it skips all edits after `began`.
   bool is_check = false;

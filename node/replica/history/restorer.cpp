@@ -163,6 +163,10 @@ std::string Restorer::find_obstacle(const FoundVersion& version, const PathEntry
            content.kind == Kind::file && !order_.dry_run &&
                !find_rule_above(folder_.index, folder_.id, path, has_just_gone).empty()))
     return "its directory has been deleted meanwhile, with its access rule";
+  if (RULE(unconfirmed_exposure_stops_restore, content.kind == Kind::file &&
+                                                   order_.stops_at_exposure && !order_.dry_run &&
+                                                   !view_.exposures.empty()))
+    return "the protection of some files has changed since the plan; run the command again";
   if (!version.is_restorable() && folder_.path_with(content.hash).empty())
     return "no server that answered has its content";
   if (content.kind != Kind::directory && !(order_.dry_run && order_.remove_new) &&

@@ -272,6 +272,7 @@ void Recovery::take_result(Part& part, const HistoryView& view) {
   // The confirmation leaves out the arguments that have selected nothing.
   const auto is_miss = [](const HistoryView::TargetResult& each) { return !each.miss.empty(); };
   part.has_selected = view.targets.empty() || !std::ranges::all_of(view.targets, is_miss);
+  if (phase_ == Phase::planning) part.order.stops_at_exposure = view.exposures.empty();
   if (phase_ == Phase::planning && part.has_selected)
     facts_ += fmt::format("{} {} {} {};", folder, view.order.at_ms, to_hex(view.order.writer),
                           to_hex(view.digest));

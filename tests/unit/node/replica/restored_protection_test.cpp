@@ -51,6 +51,20 @@ TEST_F(RestoredProtectionTest, AWiderDirectoryIsReported) {
   expect_everywhere("d/.htaccess", "deny");
 }
 
+TEST_F(RestoredProtectionTest, AnExposureThatThePlanDidNotHaveStopsTheRestore) {
+  disk(0).app_chmod("d", 0700);
+  farm_.observe(0, "d");
+  upload(0, "a.jpg", "public");
+  remove(0, "a.jpg");
+  remove_tree(0);
+  make_directory(0, "d");
+  HistoryOrder order{.what = What::undelete, .targets = {{"a.jpg"}, {"d/old.pdf"}}};
+  order.stops_at_exposure = true;
+  EXPECT_GT(run(1, order).failed, 0u);
+  expect_everywhere("a.jpg", "public");
+  expect_everywhere("d/old.pdf", kNothing);
+}
+
 TEST_F(RestoredProtectionTest, ARuleWithoutContentsIsReported) {
   remove_tree(0);
   const std::string rule = folder_names::past(HashKey(Key32{}).hash("deny"));
