@@ -31,15 +31,16 @@ void add_history(FolderStatus& status, const HistorySummary& summary, const Memb
 }
 
 // Returns a sentence on how to keep the directory's old versions out of the history, or "".
-static std::string advice_for_directory(const std::string& folder, const std::string& directory) {
+static std::string advice_for_directory(const std::string& folder, const std::string& directory,
+                                        bool awaits_approval) {
   constexpr std::size_t kLongestName = 200;  // an application chooses it, and status has a limit
   if (directory.empty() || directory.size() > kLongestName) return "";
   const std::string rule = literal_pattern(directory) + '/';
   const std::string origin = fmt::format(". Most old versions are from {}/", printable(directory));
   switch (purpose_of_path(directory, true)) {
     case PathPurpose::cache:
-      return fmt::format("{}. If the application can make these files again, run `{}`", origin,
-                         cache_add_command(folder, rule));
+      return fmt::format("{}. If the application can make these files again, {}run `{}`", origin,
+                         awaits_approval ? "first " : "", cache_add_command(folder, rule));
     case PathPurpose::server_output:
       return fmt::format("{}. If that directory contains only backups or logs, first run `{}`",
                          origin, ignore_add_command(folder, rule));
@@ -63,11 +64,11 @@ std::string alarm_text(const AlarmStatus& alarm, const std::string& folder,
     return text +
            fmt::format("; to accept it, run `syncline approve --folder {} --server {}`",
                        shell_word(folder), shell_word(alarm.node)) +
-           advice_for_directory(folder, directory);
+           advice_for_directory(folder, directory, true);
   text += ". If it was intended, you need not do anything, because the alarm ends in a day";
   // A flush would raise this alarm again and again.
   if (purpose_of_path(directory, true) == PathPurpose::cache)
-    text += advice_for_directory(folder, directory);
+    text += advice_for_directory(folder, directory, false);
   return text;
 }
 
