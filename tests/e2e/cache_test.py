@@ -111,6 +111,16 @@ class Caches(TwoFoldersTest):
         self.assert_refused(self.web1.cli("cache", "add", "/cache/"), 1, "--folder")
         self.assertEqual({"uploads": [], MEDIA: []}, self.rules(self.web1))
 
+    def test_an_ignored_cache_is_refused_until_the_advice_is_followed(self):
+        self.web1.command("ignore", "add", "--folder", "uploads", "/styles/", "*.log")
+        for rule in ("/styles/", "/styles/small/"):
+            done = self.web1.cli("cache", "add", "--folder", "uploads", rule)
+            self.assert_refused(done, 1, "ignore remove --folder uploads /styles/")
+        self.add("/cache/")
+        self.web1.command(*shlex.split(done.stderr.split("`")[1])[1:])
+        self.add("/styles/")
+        self.assertEqual(["/cache/", "/styles/"], self.rules(self.web2)["uploads"])
+
     def test_a_rule_is_for_one_folder_outlasts_a_restart_and_can_be_removed(self):
         self.add("/cache/")
         self.assertIn("has `/cache/`", self.add("/cache/"))

@@ -7,6 +7,7 @@
 #include "node/replica/base/entries.h"
 #include "protocol/ignore_edit.h"
 #include "protocol/text/plural.h"
+#include "protocol/text/text.h"
 #include "storage/index/history_table.h"
 
 namespace syncline {
@@ -107,14 +108,30 @@ std::vector<std::string> CacheCommands::Survey::questions() const {
   return found;
 }
 
+// An ignored cache is not replicated, so its flush would stay on one server.
+static Status check_is_not_ignored(const IgnoreRule& rule, const LocalFolder& folder) {
+  const IgnoreRules& ignored = folder.runner->exclusions().file_rules();
+  const std::size_t line =
+      rule.includes() ? 0 : ignored.overruling({0, "+ " + std::string(rule.pattern())}).line;
+  const auto found = std::ranges::find(ignored.rules(), line, &IgnoreRule::line);
+  if (found == ignored.rules().end()) return {};
+  return fail(Error::Code::refused,
+              fmt::format("{} is ignored, so its deletions would stay on one server; first run "
+                          "`syncline ignore remove --folder {} {}`",
+                          rule.text, shell_word(folder.home.name), shell_word(found->pattern())));
+}
+
 Result<CacheRules> CacheCommands::edited_rules(const CacheRequest& request,
                                                LocalFolder& folder) const {
   const bool adds = request.action == CacheRequest::Action::add;
   std::vector<IgnoreRule> rules;
   for (const std::string& text : request.rules) {
-    if (const Status fits = adds ? check_is_no_path(text, folder, paths()) : Status{}; !fits)
-      return std::unexpected(fits.error());
     rules.push_back({0, text});
+    if (!adds) continue;
+    const Status fits = check_is_no_path(text, folder, paths()).and_then([&] {
+      return check_is_not_ignored(rules.back(), folder);
+    });
+    if (!fits) return std::unexpected(fits.error());
   }
   const std::string_view text = driver_.replica().caches(folder.id()).text();
   const auto edit =
