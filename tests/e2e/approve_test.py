@@ -57,6 +57,23 @@ class Approve(MassChange):
         self.wait_equal()
         self.assertEqual({}, tree.contents(self.two.folder))
 
+    def test_a_reject_that_has_left_the_alarm_open_is_not_checked_as_complete(self):
+        def follow(**fields):
+            reply = self.two.ask("rewind", **fields)
+            while not reply["done"]:
+                reply = self.two.ask("rewind", run=reply["run"])
+            return reply
+
+        self.one.command("folder", "pause")
+        self.until(lambda: self.two.status()["peers"][0]["state"] == "paused", "web2 knows")
+        run = follow(action="reject")["run"]
+        self.one.command("folder", "resume", "--yes")
+        self.until(lambda: not follow(run=run)["servers"], "web1 has the files")
+        (left,) = follow(run=run)["left"]
+        self.assertEqual("the alarm is still open", left["cause"])
+        self.two.command(*left["command"].split()[1:], "--yes")
+        self.assertTrue(follow(run=run)["complete"])
+
     def test_a_server_that_hangs_is_named(self):
         self.two.process.send_signal(signal.SIGSTOP)
         self.addCleanup(self.two.process.send_signal, signal.SIGCONT)
