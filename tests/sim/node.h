@@ -131,6 +131,8 @@ class Node {
   }
   bool powered() const { return powered_; }
   bool running() const { return process_ != nullptr; }
+  // Is called before the process ends, which it may do by itself, as after a fork.
+  std::function<void()> on_death;
   bool linkable() const { return process_ != nullptr && process_->scanned; }
   // The daemon connects from its start. Simulated nodes wait for their first scan, except for a
   // send-only one, whose scan can wait for the cluster's ignore rules.

@@ -161,6 +161,7 @@ std::set<std::string> Node::untold(const Index& index) {
 }
 
 void Node::die() {
+  if (on_death) on_death();
   ++world_.stats.crashes;
   world_.trace(fmt::format("{} {}", name_, crash_by_power_ ? "loses power" : "is killed"));
   world_.history.killed(number_, untold(*process_->index));

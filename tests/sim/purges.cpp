@@ -15,7 +15,10 @@ class PurgeDrill {
         converge_(std::move(converge)),
         random_(world.schedule.seed, 62),
         writer_(*random_.pick(members)),
-        asker_(*random_.pick(members)) {}
+        asker_(*random_.pick(members)) {
+    asker_.on_death = [this] { run_.reset(); };
+  }
+  ~PurgeDrill() { asker_.on_death = nullptr; }
 
   void run() {
     if (!write(kTemporary) || !write(kTemporary)) return;
@@ -74,11 +77,12 @@ class PurgeDrill {
     constexpr std::uint64_t kPollUs = 5'000;
     const std::uint64_t kill_at = random_.below(40), start_at = kill_at + random_.below(400);
     for (std::uint64_t polls = 0;; ++polls) {
+      if (!run_) return false;
       if (victim && polls == kill_at) victim->crash(false, random_.below(12));
       if (victim && polls == start_at) victim->start();
       run_->poll(asker_.now());
       if (std::exchange(is_woken_, false)) asker_.feed(Tick{});
-      if (run_->phase() == PurgePhase::over) break;
+      if (run_ && run_->phase() == PurgePhase::over) break;
       world_.queue.run_until(world_.queue.now_us() + kPollUs);
     }
     for (const auto& [relation, path] : run_->selection().related()) named_.insert(path);
