@@ -7,7 +7,7 @@ namespace syncline::core {
 constexpr std::chrono::milliseconds kRollRetry{200};
 
 void RollCalls::start(const Peer& peer) {
-  if (env_.disposable.empty()) return;
+  if (env_.disposable.empty() || !peer.greeted) return;  // its Hello starts the roll call
   calls_[peer.node] = {.folders = {env_.disposable.begin(), env_.disposable.end()},
                        .progress_ms = env_.now.mono_ms};
 }

@@ -75,6 +75,19 @@ struct DisposableTest : ::testing::Test {
   int sessions = 0;
 };
 
+TEST_F(DisposableTest, AFolderCanBecomeDisposableBeforeAPeerHasGreeted) {
+  farm.machines[0].replica->set_disposable(1, false, farm.now());
+  farm.cut(0, 2);
+  farm.held = [](const auto& packet) { return packet.template is<Hello>(); };
+  farm.link(0, 2);
+  farm.machines[0].replica->set_disposable(1, true, farm.now());
+  pass_seconds(1);
+  farm.held = nullptr;
+  farm.upload(0, "session", "user=1");
+  pass_seconds(5);
+  EXPECT_EQ(farm.shown(2, "session"), "user=1");
+}
+
 TEST_F(DisposableTest, AReturningServerIsReadyOnlyWithoutEndedSessions) {
   forget_while_away();
   farm.held = [](const auto& packet) { return packet.template is<RollAnswer>(); };
