@@ -125,6 +125,11 @@ class Restoring(e2e_case.ClusterTest):
         self.assertEqual(DENY, (self.private / ".htaccess").read_text())
         self.assertEqual(0o700, self.private.stat().st_mode & 0o777)
 
+    def test_wait_covers_the_deliberate_deletion_of_a_rule(self):
+        (self.private / ".htaccess").unlink()
+        self.second.command("wait")
+        self.assertEqual(["a.pdf"], os.listdir(self.second.folder / "private"))
+
     def test_a_wider_directory_needs_a_yes(self):
         self.remove()
         self.private.mkdir()

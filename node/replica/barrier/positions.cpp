@@ -22,7 +22,7 @@ void Positions::on_query(const Peer& peer, const PositionQuery& query) {
   const bool took_chunk =
       query.role == ClientRole::uploader && last_seen.role == ClientRole::writer;
   if (took_upload || took_chunk) last_seen.role = ClientRole::uploader;
-  enqueue({.role = last_seen.role, .needs_scan = took_upload}, open);
+  enqueue({.role = last_seen.role, .needs_scan = took_upload, .is_barrier = true}, open);
 }
 
 // A query for one file does not wait for the first scan. It typically comes from an application
@@ -107,6 +107,7 @@ bool Positions::is_published(Tree& tree, Round& round) {
     if (round.expedited.insert(folder.id).second) folder.table.expedite_below(scope.path);
     if (!folder.table.has_read_everything(*round.upto, scope.path)) return false;
   }
+  if (!scope.is_barrier && folder.table.has_postponed_read(*round.upto, scope.path)) return false;
   if (scope.everything && folder.table.is_scanning() && (scope.folder == 0 || round.needs_scans))
     return false;
   if (obstacle == Obstacle::Kind::awaited || (scope.needs_scan && !folder.scanned)) return false;

@@ -56,6 +56,7 @@ class Positions {
     std::string path{};
     bool everything = false;
     bool with_attributes = false;  // `everything` includes this, but has no timeout
+    bool is_barrier = false;
     bool has(FolderId id) const { return folder == 0 || folder == id; }
     auto operator<=>(const Scope&) const = default;
   };

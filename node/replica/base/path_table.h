@@ -110,8 +110,10 @@ class PathTable {
   // waiting for its change.
   bool end_read(const Observation& seen, ReadEnd end);
   // Ends the claim of a read whose result must not be published before `due_ms`, and queues the
-  // read again for then. Flushes wait for it as for a large file, but no scan does.
+  // read again for then. That may take a minute, so neither web requests nor scans wait for it.
   void postpone_read(const std::string& path, std::uint64_t due_ms);
+  // True if such a read at or below `path` is unfinished, and its ticket is at most `upto`.
+  bool has_postponed_read(ChangeTicket upto, const std::string& path);
   // True if the running reads of this priority leave enough worker capacity to start `read`.
   bool has_capacity(Priority priority, const PendingRead& read) const;
 
@@ -252,6 +254,7 @@ class PathTable {
   ReportTime last_report_;
   // The ordered scans that have not ended, by directory.
   std::map<std::string, ChangeTicket> scans_;
+  std::set<std::string> postponed_;  // see postpone_read(); some may have lost their read
   std::size_t running_reads_ = 0, publishing_ = 0, removing_ = 0, scan_backlog_ = 0;
   std::map<Priority, std::uint64_t> read_ended_ms_;  // when each priority last made progress
   bool are_scans_running_ = false;

@@ -205,7 +205,17 @@ void PathTable::postpone_read(const std::string& path, std::uint64_t due_ms) {
   read.delay = Delay::none;
   read.is_expedited = true;
   put_back(std::move(read));
-  changes_.make_large(path);
+  changes_.finish(path, [](ChangeTicket, Change& each) { return each.kind != ChangeKind::scan; });
+  postponed_.insert(path);
+}
+
+bool PathTable::has_postponed_read(ChangeTicket upto, const std::string& path) {
+  for (auto at = postponed_.begin(); at != postponed_.end();) {
+    const PendingRead* read = read_at(*at) ? read_at(*at) : waiting(*at);
+    if (read && read->ticket <= upto && is_at_or_below(*at, path)) return true;
+    at = read ? std::next(at) : postponed_.erase(at);
+  }
+  return false;
 }
 
 bool PathTable::end_read(const Observation& seen, ReadEnd end) {
@@ -216,6 +226,7 @@ bool PathTable::end_read(const Observation& seen, ReadEnd end) {
     put_back(std::move(read));
     return false;
   }
+  postponed_.erase(seen.path);
   scan_backlog_ -= read.is_of_scan;
   for (PendingRead::Callback& callback : read.callbacks) {
     Observation result = seen;

@@ -179,6 +179,19 @@ TEST_F(PathTableTest, TheReadsOfAScanAreStalledOnlyIfNoneEnds) {
   EXPECT_TRUE(table_.stalls(marked_ms).empty());
 }
 
+TEST_F(PathTableTest, OnlyTheCommandWaitWaitsForAPostponedRead) {
+  hear({file(EventKind::vanished, "d/.htaccess")});
+  const ChangeTicket upto = env_.last_change;
+  ASSERT_THAT(begin_reads(), ElementsAre("d/.htaccess"));
+  table_.postpone_read("d/.htaccess", env_.now.mono_ms + 500);
+  EXPECT_EQ(flush(ClientRole::uploader), Obstacle::Kind::none);
+  EXPECT_TRUE(table_.has_postponed_read(upto, ""));
+  EXPECT_FALSE(table_.has_postponed_read(upto, "other"));
+  pass(500);
+  read_all();
+  EXPECT_FALSE(table_.has_postponed_read(upto, ""));
+}
+
 TEST_F(PathTableTest, AFlushWaitsUntilTheChangesBeforeItAreVersions) {
   hear({closed(".session.tmp"), closed("video", 40 << 20), chmod("photo"),
         file(EventKind::created, "open", 0)});
