@@ -44,21 +44,31 @@ void KeptRules::forget(const std::string& rule) {
   if (rules_.erase(rule) > 0) timers_.erase(rule);
 }
 
-// No other server can have deleted a file that an application has just written here.
+// No other server can have deleted a file that an application has just written here. That
+// application may have relied on any rule that it saw, even if the rule's mark is void.
 void KeptRules::on_version(const Record& version) {
-  if (rules_.empty() || version.dot.actor != folder_.env.options.actor || version.revision ||
+  if (version.dot.actor != folder_.env.options.actor || version.revision ||
       version.cause != Cause::edit || version.content.kind == Kind::deleted)
     return;
-  find_rule_above(folder_.index, folder_.id, version.path, [this](const std::string& rule) {
+  const auto bring_back = [&](const std::string& rule) {
+    if (!has_tombstone(folder_.peek(rule))) return false;
     const PathEntry entry = folder_.get(rule);
-    if (RULE(upload_brings_its_rule_back, can_publish(rule, entry))) publish(rule, entry);
+    const bool is_needed = folder_.policy.keeps_rule(rule, entry) ||
+                           RULE(upload_relies_on_old_rule, went_with_directory(*entry.live) &&
+                                                               was_written_under(version, rule));
+    if (RULE(upload_brings_its_rule_back, is_needed && can_publish(rule, entry)))
+      publish(rule, entry);
     return false;
-  });
+  };
+  for (auto above = parent_of(version.path); !above.empty(); above = parent_of(above)) {
+    if (!rules_.empty() || was_written_under(version, above + '/'))
+      find_rule_in(folder_.index, folder_.id, above, bring_back);
+  }
 }
 
 bool KeptRules::can_publish(const std::string& rule, const PathEntry& entry) const {
   return is_leaf_on_disk(entry) && !tasks_.contains(rule) && !folder_.policy.ignores(rule, entry) &&
-         is_deleted_with_directory(folder_.index, folder_.id, entry) && shows_version(entry);
+         shows_version(entry);
 }
 
 void KeptRules::publish(const std::string& rule, const PathEntry& entry) {
@@ -89,7 +99,9 @@ void KeptRules::tick() {
         now_ms >= rules_.at(rule) + delay_ms && folder_.scanned && !peers_.is_catching_up();
     if (!is_due || tasks_.contains(rule)) {
       timers_.set(rule, now_ms + kKeptRulePollMs);
-    } else if (RULE(staying_directory_gets_its_rule_back, can_publish(rule, entry))) {
+    } else if (RULE(staying_directory_gets_its_rule_back,
+                    is_deleted_with_directory(folder_.index, folder_.id, entry) &&
+                        can_publish(rule, entry))) {
       publish(rule, entry);
     } else {
       forget(rule);

@@ -36,9 +36,7 @@ Protector::Level Protector::level_of(std::string directory) const {
   level.live = folder_.get(level.directory).live;
   level.is_settled = level.directory.empty() || level.place == Place::copied;
   find_rule_in(folder_.index, folder_.id, level.directory, [&](const std::string& rule) {
-    const PathEntry& entry = folder_.peek(rule);
-    if (level.place == Place::shared ? has_tombstone(entry) : entry.live.has_value())
-      level.rules.push_back(rule);
+    if (folder_.peek(rule).live) level.rules.push_back(rule);
     return false;
   });
   return level;
@@ -152,6 +150,19 @@ bool Protector::settle_rule(const Level& level, const std::string& rule, const P
       restorer_.report_exposure(rule, "does not protect the copy");
     return true;
   }
+  if (level.place == Place::shared && exists(entry)) {
+    const bool has_gone =
+        version && !version->is_live() &&
+        (version->replaced_by == Kind::deleted || version->until_ms < at_ms + Bursts::kPauseMs);
+    if (!has_gone || same_bytes(version->record.content, entry.live->content)) return false;
+    // A rewind itself reverts the rules in its path.
+    const bool is_reverted =
+        order_.as.empty() && is_at_or_below(rule, order_.path) &&
+        (order_.what == HistoryOrder::What::rewind || order_.what == HistoryOrder::What::reject);
+    if (RULE(new_rule_may_be_weaker, !is_reverted))
+      restorer_.report_exposure(rule, "has been made anew since, with other contents");
+    return true;
+  }
   const bool directory_stayed =
       level.directory.empty() || (level.live && (level.live->content.kind == Kind::directory ||
                                                  arrival_ms(*level.live, folder_.env.now.wall_ms) >=
@@ -184,8 +195,12 @@ bool Protector::settle_rule(const Level& level, const std::string& rule, const P
 bool Protector::check_rules(Level& level, const std::string& path, std::uint64_t at_ms) {
   if (at_ms + kTombstoneMs < folder_.env.now.wall_ms) add_collected_rules(level);
   for (auto rule = level.rules.begin(); rule != level.rules.end();) {
-    const Past* past = *rule == path ? nullptr : past_of(level, *rule);
-    if (!past && *rule != path) return false;
+    const PathEntry& entry = folder_.peek(*rule);
+    const bool is_unchanged = level.place == Place::shared && exists(entry) &&
+                              arrival_ms(*entry.live, folder_.env.now.wall_ms) < at_ms;
+    const bool is_skipped = *rule == path || is_unchanged;
+    const Past* past = is_skipped ? nullptr : past_of(level, *rule);
+    if (!past && !is_skipped) return false;
     rule = past && settle_rule(level, *rule, *past, at_ms) ? level.rules.erase(rule) : rule + 1;
   }
   return true;

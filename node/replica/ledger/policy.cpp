@@ -2,6 +2,7 @@
 
 #include "node/replica/base/access_rules.h"
 #include "node/replica/base/missing_rules.h"
+#include "protocol/former_directory.h"
 #include "protocol/rule.h"
 #include "storage/index/codec.h"
 
@@ -55,13 +56,17 @@ Held Policy::hold_for(const std::string& path, const PathEntry& entry) const {
   return held == Held::no && keeps_rule(path, entry) ? Held::kept : held;
 }
 
-// Release 1.8.0 marks no tombstone, so the directory's own deletion counts, too.
+// Release 1.8.0 marks no tombstone, so the directory's own deletion counts, too. A rule that has
+// stayed for that reason also stays when the directory is revived.
 bool Policy::keeps_rule(const std::string& path, const PathEntry& entry) const {
   if (!has_tombstone(entry) || !is_leaf_on_disk(entry) || !is_access_rule(path)) return false;
   const PathEntry* directory = index_.peek(folder_, parent_path(path));
   const bool is_going = directory && directory->live && live_kind(*directory) != Kind::directory;
+  const bool has_stayed = RULE(unmarked_rule_stays_kept,
+                               entry.held == Held::kept && !went_with_directory(*entry.live) &&
+                                   directory && directory->live && is_revived(*directory->live));
   return RULE(rule_stays_with_its_directory,
-              is_going || is_deleted_with_directory(index_, folder_, entry));
+              is_going || has_stayed || is_deleted_with_directory(index_, folder_, entry));
 }
 
 Held Policy::hold_by_settings(const std::string& path, const PathEntry& entry) const {

@@ -13,11 +13,13 @@ ClusterRules::ClusterRules(FolderScope& folder, Fetcher& fetcher)
       fetcher_(fetcher),
       stored_(StoredClusterRules::load(folder.index, folder.id).sources) {}
 
-// A superseded file stays so if a deploy removes it and writes it again.
+// A superseded file stays so if a deploy removes it and writes it again. The deletion of the
+// cluster's file replaces nothing, because it may be a slip, and the own rules may guard secrets.
 IgnoreSources ClusterRules::sources_for(const PathEntry& entry) const {
   if (!entry.behind() && is_on_disk(entry)) return {};
   IgnoreSources sources{.cluster = hash_of_missing_rules(entry)};
-  if (!folder_.policy.send_only()) return sources;
+  if (!folder_.policy.send_only() || RULE(deletion_replaces_no_rules, has_tombstone(entry)))
+    return sources;
   const Hash128 own = source_of_rules(disk_state(entry).content);
   const bool is_replaced = shows_version(entry) && entry.live->context.covers(entry.disk->dot) &&
                            own != source_of_rules(entry.live->content);

@@ -23,6 +23,10 @@ Status check_follows_ignore_file(const LocalFolder& folder) {
                           folder.home.name));
 }
 
+bool is_superseded(const IgnoreRules& rules) {
+  return !rules.sources.own.is_zero() && rules.sources.own == rules.sources.superseded;
+}
+
 IgnoreListReply::Folder listed_ignore_rules(const LocalFolder& folder) {
   IgnoreListReply::Folder listed{folder.home.name, folder.path()};
   if (const Status open = check_follows_ignore_file(folder); !open) {
@@ -39,7 +43,7 @@ IgnoreListReply::Folder listed_ignore_rules(const LocalFolder& folder) {
     for (const IgnoreProblem& problem : *list)
       listed.problems.push_back({problem.line, problem.text});
   }
-  if (!rules.sources.own.is_zero() && rules.sources.own == rules.sources.superseded)
+  if (is_superseded(rules))
     listed.problems.push_back(
         {0,
          "this send-only folder's own file does not count, because the cluster has replaced it"});
@@ -64,7 +68,8 @@ Status check_may_edit_rules(const LocalFolder& folder, ReplicaDriver& driver) {
   if (Status open = check_follows_ignore_file(folder); !open) return open;
   const PathEntry entry = driver.index().get(folder.id(), kIgnoreFile).value_or(PathEntry{});
   if (folder.home.settings.mode == FolderMode::send_only &&
-      !core::hash_of_missing_rules(entry).is_zero())
+      (!core::hash_of_missing_rules(entry).is_zero() ||
+       is_superseded(folder.runner->exclusions().file_rules())))
     return fail(Error::Code::refused,
                 fmt::format("the folder {} is send-only on this server and lacks the cluster's {}, "
                             "so a change here would replace the rules of all servers; run this "

@@ -295,6 +295,19 @@ TEST_F(SenderRulesTest, ItsOwnFileDoesNotCountOnceTheClusterHasReplacedIt) {
   EXPECT_FALSE(is_published("local"));
 }
 
+TEST_F(SenderRulesTest, ItsOwnFileStillCountsIfTheClustersIsDeleted) {
+  join();
+  write_own("/local\n");
+  farm_.machines[0].disk->app_remove(kFile);
+  farm_.observe(0, kFile);
+  settle();
+  follow_rules("/local\n");
+  farm_.feed(1, ScanFinished{1});
+  bring_files();
+  EXPECT_TRUE(is_published("shared"));
+  EXPECT_FALSE(is_published("local"));
+}
+
 TEST_F(JoiningTest, ItsOwnRulesOfTheSameSizeDoNotPassForTheClusters) {
   replace_member(false);
   disk().app_write(".synclineignore", "/other\n");

@@ -1,5 +1,6 @@
 // An access rule that went with its directory leaves a disk only with that directory.
 #include "node/replica/base/tasks.h"
+#include "protocol/rule.h"
 #include "tests/unit/node/replica/kept_rule_fixture.h"
 
 namespace syncline::testing::kept_rule_cases {
@@ -238,6 +239,29 @@ TEST_F(ReplacedDirectoryTest, AnIgnoredFileKeepsTheOldRule) {
   settle(100);
   make_directory(0, "d");
   expect_rule_until_log_goes();
+}
+
+TEST_F(ReplacedDirectoryTest, AnUploadBelowTheOldRuleBringsItBack) {
+  remove_tree(0);
+  settle(100);
+  make_directory(0, "d");
+  settle(100);
+  upload(1, "d/new.pdf", "secret");
+  expect_everywhere("d/new.pdf", "secret");
+  expect_everywhere("d/.htaccess", "deny");
+}
+
+// Like 1.8.0, node 0 does not mark the rule's tombstone.
+TEST_F(ReplacedDirectoryTest, AnUploadAlsoBringsBackARuleWithoutAMark) {
+  cut_off(1);
+  const auto before = std::exchange(
+      rule_switch, [](std::string_view name) { return !name.starts_with("rule_goes_with_"); });
+  remove_tree(0);
+  rule_switch = before;
+  connect(1);
+  upload(1, "d/new.pdf", "secret");
+  expect_everywhere("d/new.pdf", "secret");
+  expect_everywhere("d/.htaccess", "deny");
 }
 
 TEST_F(ReplacedDirectoryTest, AlsoIfTheDirectoryIsBackBeforeItIsRead) {

@@ -51,6 +51,28 @@ TEST_F(RestoredProtectionTest, AWiderDirectoryIsReported) {
   expect_everywhere("d/.htaccess", "deny");
 }
 
+TEST_F(RestoredProtectionTest, ANewRuleWithOtherContentsIsReported) {
+  HistoryOrder order = undelete("d/old.pdf");
+  order.dry_run = true;
+  const std::uint64_t before = mark();
+  remove_tree(0);
+  make_directory(0, "d");
+  upload(0, "d/.htaccess", "deny");
+  EXPECT_TRUE(run(1, order).exposures.empty());
+  upload(0, "d/.htaccess", "no listings");
+  EXPECT_EQ(run(1, order).exposures.at(0).path, "d/.htaccess");
+  EXPECT_TRUE(run(1, {.what = What::rewind, .path = "d", .at_ms = before}).exposures.empty());
+  expect_everywhere("d/.htaccess", "deny");
+}
+
+TEST_F(RestoredProtectionTest, ALaterEditOfTheRuleIsNotReported) {
+  remove(0, "d/old.pdf");
+  mark();
+  upload(0, "d/.htaccess", "deny, and no listings");
+  EXPECT_TRUE(run(1, undelete("d/old.pdf")).exposures.empty());
+  expect_everywhere("d/old.pdf", "old");
+}
+
 TEST_F(RestoredProtectionTest, AnExposureThatThePlanDidNotHaveStopsTheRestore) {
   disk(0).app_chmod("d", 0700);
   farm_.observe(0, "d");
