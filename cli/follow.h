@@ -21,7 +21,13 @@ Result<typename Request::Reply> follow_run(const Context& context, Request& requ
 // Prints the reply like tell(), and then what is left. Returns kDone only if nothing is.
 int tell_verdict(const Context& context, const auto& reply, std::string_view text) {
   const int status = tell(context, reply, text);
-  return reply.verdict.complete ? status : failed({Error::Code::refused, left_text(reply.verdict)});
+  if (reply.verdict.complete) return status;
+  return failed(
+      {Error::Code::refused,
+       reply.verdict.left.empty()
+           ? "Syncline has not said what is left; if it was upgraded while it was running, "
+             "run `syncline restart`, and try again"
+           : left_text(reply.verdict)});
 }
 
 }  // namespace syncline

@@ -91,9 +91,15 @@ Result<std::string> resolve_for_purge(const Context& context, PurgeRequest& requ
   if (!place) return std::unexpected(place.error());
   // A last name that was typed says which directory is meant, wherever the command runs.
   const std::filesystem::path last = (typed / "").lexically_normal().parent_path().filename();
-  request.by_current_directory =
+  const bool is_by_current_directory =
       typed.is_relative() &&
       (last.empty() || last == ".." || (!place->path.empty() && typed != request.path));
+  // A hacked site may have chosen that directory. A pattern at the top may select all files, too.
+  if (is_by_current_directory && (place->path.empty() || place->path.starts_with('*')))
+    return fail(Error::Code::invalid,
+                fmt::format("the current directory leads to the whole folder {}; name a path below "
+                            "{}, or that directory itself if you mean all files",
+                            place->folder, place->root));
   return place->root;
 }
 

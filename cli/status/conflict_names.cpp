@@ -47,7 +47,6 @@ Result<ConflictChoice> read_conflict_names(const Context& context, const std::st
     if (is_whole_id && !exists_here(word)) continue;
     if (const Status read = paths.resolve_pattern(name.path); !read)
       return std::unexpected(read.error());
-    name.by_current_directory = name.path != word && word.find_first_not_of("./\\") == word.npos;
     if (!is_whole_id && !name.id.empty() && exists_in_a_folder(context, name.path)) name.id.clear();
   }
   const std::size_t bytes = encode_request(ConflictDropRequest{"", choice}).size();

@@ -2,6 +2,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <ranges>
 
 #include "cli/commands.h"
 #include "cli/output.h"
@@ -144,6 +145,18 @@ int run_conflict_drop(const Context& context, const ConflictOptions& options) {
     return usage_error("name the conflicts by their paths or IDs, or give --all, but not both");
   auto choice = read_conflict_names(context, options.folder, options.words);
   if (!choice) return failed(choice.error());
+  // A hacked site may have chosen where the current directory leads.
+  for (const auto& [word, name] : std::views::zip(options.words, choice->names)) {
+    if (name.path == word || word.find_first_not_of("./\\") != word.npos) continue;
+    const auto place = ask(context.home, LocateRequest{options.folder, name.path});
+    if (!place) return failed(place.error());
+    if (!place->path.empty()) continue;
+    return failed(
+        {Error::Code::invalid,
+         fmt::format("{} leads to the whole folder {}; to close all of its conflicts, run: "
+                     "syncline conflicts drop --all --folder {}",
+                     word, place->folder, shell_word(place->folder))});
+  }
   choice->all = options.all;
   return drop_conflicts(context, *choice, options.yes);
 }

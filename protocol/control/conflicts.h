@@ -46,7 +46,6 @@ struct ConflictEntry {
 struct ConflictName {
   std::string id{};    // empty unless the argument may be an ID, or the start of one
   std::string path{};  // as in CommandPaths; a relative one is looked up in every folder
-  bool by_current_directory = false;  // as in PurgeRequest
   bool operator==(const ConflictName&) const = default;
 };
 // The conflicts that a request is about, in the place of its `id`.

@@ -406,7 +406,6 @@ void fields(Io& io, T& v) {
 template <class Io, json::Is<ConflictName> T>
 void fields(Io& io, T& v) {
   io("id", v.id, limits::name_bytes), io("path", v.path, limits::control_path_bytes);
-  io("by_current_directory", v.by_current_directory);
 }
 template <class Io, json::Is<ConflictChoice> T>
 void fields(Io& io, T& v) {

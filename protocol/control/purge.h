@@ -56,9 +56,6 @@ struct PurgeRequest {
   std::uint64_t timeout_ms = 0;
   // The caller knows that the file had no other name. The search for one reads the whole history.
   bool never_renamed = false;
-  // The current directory has led to `path`. A hacked site may have chosen that directory, so the
-  // node refuses to take the path for the whole folder.
-  bool by_current_directory = false;
   bool operator==(const PurgeRequest&) const = default;
 };
 

@@ -37,7 +37,6 @@ template <class Io, json::Is<PurgeRequest> T>
 void fields(Io& io, T& v) {
   io("folder", v.folder, limits::name_bytes), io("path", v.path, limits::control_path_bytes);
   io("dry_run", v.dry_run), io("run", v.run), io("never_renamed", v.never_renamed);
-  io("by_current_directory", v.by_current_directory);
   io("timeout_ms", v.timeout_ms, limits::wait_timeout_ms);
 }
 

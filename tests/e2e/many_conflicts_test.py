@@ -194,6 +194,8 @@ class Plans(ConflictsTest):
         done = self.one.cli("conflicts", "drop", "c", "--json")
         down = (False, [("web2", "down")])
         self.assertEqual((1, down), (done.returncode, states(json.loads(done.stdout))))
+        self.say("a drop of nothing leaves nothing")
+        self.assertEqual((True, []), states(self.one.json("conflicts", "drop", "--all")))
 
 
 if __name__ == "__main__":

@@ -146,8 +146,8 @@ static Target::Reach reach_of_root(const std::string& name, std::string given,
   while (given.ends_with('/')) given.pop_back();
   if (!is_absolute_path(given)) return given == "." ? Reach::implied : Reach::named;
   const std::string directory = lasting_path(given);
-  const bool is_own = directory == folder.path() || directory == real_path(folder.path());
-  return is_own ? Reach::named : Reach::symlink;
+  if (directory != folder.path() && directory != real_path(folder.path())) return Reach::symlink;
+  return given.ends_with("/.") ? Reach::current_directory : Reach::named;
 }
 
 Result<Target> CommandPaths::as_pattern(Target target, const std::string& given) const {
@@ -291,7 +291,7 @@ std::vector<std::string> CommandPaths::folders_knowing(const std::string& name,
 }
 
 Result<ControlReply> CommandPaths::describe(const LocateRequest& request) const {
-  static constexpr std::array kReaches{"below", "named", "symlink", "implied"};
+  static constexpr std::array kReaches{"below", "named", "current_directory", "symlink", "implied"};
   const auto target = pin(request.folder, request.path);
   if (!target) return std::unexpected(target.error());
   const bool is_miss = !is_known({target->folder, target->path});

@@ -13,10 +13,11 @@ Error whole_folder_refusal(const std::string& given, const LocalFolder& folder);
 struct Target {
   // How the argument has reached the folder's root, so that a command can ask or refuse.
   enum class Reach : std::uint8_t {
-    below,    // it has not: it names something in the folder, or has wildcards
-    named,    // the folder's name or directory; or "./" beside a folder's name
-    symlink,  // a symlink or mount with the folder's name that the site cannot have made
-    implied,  // ".", or an unknown name that matches at any depth
+    below,              // it has not: it names something in the folder, or has wildcards
+    named,              // the folder's name or directory; or "./" beside a folder's name
+    current_directory,  // the folder's directory followed by "/."
+    symlink,            // a symlink or mount with the folder's name that the site cannot have made
+    implied,            // ".", or an unknown name that matches at any depth
   };
   LocalFolder* folder = nullptr;
   std::string path;       // canonical; "" for the root. All matches are at or below it.

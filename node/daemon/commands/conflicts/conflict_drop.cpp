@@ -59,6 +59,7 @@ AsyncReply ConflictCommands::drop(ConflictDropRequest request) {
   // count, because on a busy site one of them would always have changed.
   if (open.size() == 1) write(facts, winner_of(open.front()));
   for (const auto& [folder, count] : counts) {
+    arrivals_.add_servers_down(plan.verdict, folder);
     if (has_history(folder)) continue;
     facts.u32(folder);
     plan.plan.asks = true;
@@ -66,7 +67,6 @@ AsyncReply ConflictCommands::drop(ConflictDropRequest request) {
   }
   const bool goes_on = is_confirmed(request, began, facts.data(), plan.plan);
   cut_warnings(plan.plan);
-  arrivals_.add_servers_down(plan.verdict);
   if (!goes_on) co_return plan;
   DropReply reply{.plan = plan.plan};
   reply.dropped = co_await close(open);

@@ -67,7 +67,7 @@ Result<std::vector<Target>> ConflictSelection::targets_of(const std::string& pat
 }
 
 Status ConflictSelection::resolve(std::size_t name) {
-  const auto& [id, path, by_current_directory] = choice_.names[name];
+  const auto& [id, path] = choice_.names[name];
   const auto by_id = id.empty() ? std::vector<ConflictKey>{} : ids_.find(id, searched_);
   if (!path.empty() && (by_id.empty() || id.size() < kConflictIdDigits)) {
     const auto targets = targets_of(path);
@@ -107,10 +107,8 @@ Result<bool> ConflictSelection::add_group(const Target& target, std::size_t name
     return true;
   }
   if (!paths().is_known({target.folder, target.path})) return false;
-  // The site may have chosen where a symlink or the current directory leads.
-  const ConflictName& given = choice_.names[name];
-  const bool is_named =
-      target.reach == Target::Reach::named && !given.by_current_directory && given.path != "./";
+  // The site may have chosen where a symlink leads.
+  const bool is_named = target.reach == Target::Reach::named && choice_.names[name].path != "./";
   if (use_ == Use::drop && target.path.empty() && !is_named)
     return fail(Error::Code::invalid,
                 fmt::format("{} leads to the whole folder {}; to close all of its conflicts, run: "

@@ -190,8 +190,8 @@ std::string with_only_stars(const std::string& pattern) {
   return escaped;
 }
 
-// A hacked site may have chosen where a symlink or the current directory leads. A pattern that
-// begins with `*` at the top may select as much as the folder's root does.
+// A hacked site may have chosen where a symlink leads. A pattern that begins with `*` at the top
+// may select as much as the folder's root does.
 Status check_way_to_root(const CommandPaths& paths, const PurgeRequest& request,
                          const Target& target) {
   const std::size_t stars = request.path.find("/*");
@@ -200,9 +200,8 @@ Status check_way_to_root(const CommandPaths& paths, const PurgeRequest& request,
   const std::string way = is_at_top ? request.path.substr(0, stars) : request.path;
   const auto reached = is_at_top && is_absolute_path(way) ? paths.pin(request.folder, way) : target;
   if (reached && reached->reach == Target::Reach::below) return {};
-  if (reached && reached->reach == Target::Reach::named && !request.by_current_directory) return {};
-  return std::unexpected(whole_folder_refusal(
-      request.by_current_directory ? "the current directory" : way, *target.folder));
+  if (reached && reached->reach == Target::Reach::named) return {};
+  return std::unexpected(whole_folder_refusal(way, *target.folder));
 }
 
 }  // namespace

@@ -66,7 +66,7 @@ AsyncReply RecoveryPlanner::approve(ApproveRequest request, Arrivals& arrivals) 
                      .server = members_.name_of(change.writer),
                      .since = {change.period.first_ms},
                      .files = change.files};
-  arrivals.add_servers_down(reply.verdict);
+  arrivals.add_servers_down(reply.verdict, alarm->folder);
   const std::string facts = fmt::format("{} {} {} {}", alarm->folder, to_hex(change.writer),
                                         change.period.first_ms, change.files);
   reply.dry_run = !is_confirmed(request, plan_began_or_now(request.plan), facts, reply.plan);

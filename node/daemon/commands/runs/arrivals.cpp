@@ -44,14 +44,10 @@ static std::vector<Arrivals::Missing> reported_troubles(
 }
 
 void Arrivals::add_servers_in_trouble(RecoveryVerdict& verdict, FolderId folder) const {
-  const StatusReply status = status_();
   const std::string name = folders_.name_of(folder);
-  for (const Missing& trouble : reported_troubles(status, name, &std::string::empty))
+  for (const Missing& trouble : reported_troubles(status_(), name, &std::string::empty))
     add_server(verdict, trouble.server);
-  for (const PeerStatus& peer : status.peers) {
-    if (!peer.linked && std::ranges::count(peer.declined, name) == 0)
-      add_server(verdict, down_server(peer.name));
-  }
+  add_servers_down(verdict, folder);
   for (const MassChange& alarm : driver_.replica().history_summary(folder).alarms) {
     const std::string reason = "holds the changes of " + members_.name_of(alarm.writer) + " back";
     for (const NodeId& member : alarm.held_on)
@@ -59,8 +55,12 @@ void Arrivals::add_servers_in_trouble(RecoveryVerdict& verdict, FolderId folder)
   }
 }
 
-void Arrivals::add_servers_down(RecoveryVerdict& verdict) const {
-  for (const std::string& name : absent_servers()) add_server(verdict, down_server(name));
+void Arrivals::add_servers_down(RecoveryVerdict& verdict, FolderId folder) const {
+  const auto without = members_without(folder, members_, links_);
+  for (const NodeId& peer : members_.peers()) {
+    if (!is_linked(peer) && !std::ranges::contains(without, peer))
+      add_server(verdict, down_server(members_.name_of(peer)));
+  }
 }
 
 // A server whose folder is paused takes decisions, but answers no wait. Its acknowledgement of all
@@ -85,7 +85,7 @@ Async<RecoveryVerdict> Arrivals::await_decision(std::vector<FolderId> folders) {
     return verdict.servers.empty();
   };
   co_await work_.until(has_arrived, kDecisionTimeout);
-  add_servers_down(verdict);
+  for (const FolderId id : folders) add_servers_down(verdict, id);
   for (const ServerState& server : std::vector(verdict.servers))
     add_left(verdict, server, "", "the decision is made, but is not in force yet");
   conclude(verdict);

@@ -24,7 +24,7 @@ class Arrivals : CommandContext {
   Async<RecoveryVerdict> await_decision(std::vector<FolderId> folders);
   // For a plan: these add the servers that would not take such a change now.
   void add_servers_in_trouble(RecoveryVerdict& verdict, FolderId folder) const;
-  void add_servers_down(RecoveryVerdict& verdict) const;
+  void add_servers_down(RecoveryVerdict& verdict, FolderId folder) const;
 
  private:
   struct Check {

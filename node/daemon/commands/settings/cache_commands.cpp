@@ -127,10 +127,8 @@ Result<CacheRules> CacheCommands::edited_rules(const CacheRequest& request,
   std::vector<IgnoreRule> rules;
   for (const std::string& text : request.rules) {
     rules.push_back({0, text});
-    if (!adds) continue;
-    const Status fits = check_is_no_path(text, folder, paths()).and_then([&] {
-      return check_is_not_ignored(rules.back(), folder);
-    });
+    Status fits = adds ? check_is_no_path(text, folder, paths()) : Status{};
+    if (fits && adds) fits = check_is_not_ignored(rules.back(), folder);
     if (!fits) return std::unexpected(fits.error());
   }
   const std::string_view text = driver_.replica().caches(folder.id()).text();
