@@ -67,11 +67,14 @@ class Approve(MassChange):
         self.one.command("folder", "pause")
         self.until(lambda: self.two.status()["peers"][0]["state"] == "paused", "web2 knows")
         run = follow(action="reject")["run"]
+        verdict = follow(run=run)
+        self.assertFalse(verdict["complete"])
+        commands = {each["cause"]: each["command"] for each in verdict["left"]}
         self.one.command("folder", "resume", "--yes")
         self.until(lambda: not follow(run=run)["servers"], "web1 has the files")
-        (left,) = follow(run=run)["left"]
-        self.assertEqual("the alarm is still open", left["cause"])
-        self.two.command(*left["command"].split()[1:], "--yes")
+        # The alarm may have ended by itself meanwhile, because its change has been undone.
+        self.two.cli(*commands["the alarm is still open"].split()[1:], "--yes")
+        self.assertEqual([], alarms(self.two))
         self.assertTrue(follow(run=run)["complete"])
 
     def test_a_server_that_hangs_is_named(self):

@@ -205,8 +205,13 @@ TEST_P(FolderTest, AChangedFileIsReplaced) {
 }
 
 TEST_P(FolderTest, AFreshFileIsReplacedOnlyIfItsBytesAreThoseExpected) {
-  world->write("a", "old");
-  DiskState expect = folder->observe("a", {}).disk;
+  DiskState expect;
+  // On a busy machine, the file may no longer be fresh when it is read.
+  for (int attempt = 0; attempt == 0 || (expect.fingerprint.is_exact() && attempt < 100);
+       ++attempt) {
+    world->write("a", "old");
+    expect = folder->observe("a", {}).disk;
+  }
   ASSERT_FALSE(expect.fingerprint.is_exact());
   expect.content = file(
       "odd", 0644, expect.content.mtime_ns);  // as if it had been written again in the same tick
