@@ -87,6 +87,18 @@ TEST_F(RestoredProtectionTest, AnExposureThatThePlanDidNotHaveStopsTheRestore) {
   expect_everywhere("d/old.pdf", kNothing);
 }
 
+TEST_F(RestoredProtectionTest, NoFileReturnsIntoADirectoryThatHasGoneSinceThePlan) {
+  remove(0, "d/old.pdf");
+  mark();
+  HistoryOrder order = undelete("d/old.pdf");
+  order.dry_run = true;
+  order.began = run(1, order).began;
+  remove_tree(0);
+  order.dry_run = false;
+  EXPECT_GT(run(1, order).failed, 0u);
+  expect_no_directory();
+}
+
 TEST_F(RestoredProtectionTest, ARuleWithoutContentsIsReported) {
   remove_tree(0);
   const std::string rule = folder_names::past(HashKey(Key32{}).hash("deny"));
