@@ -567,7 +567,13 @@ class Unchanged(Farm):
         self.say("a dead web server")
         web_servers[2].stop()
         self.wait_for_users({"web1", "web2"})
-        done = self.check("haproxy", "--timeout=1ms", "--barrier", "--fetch-on-miss")
+
+        def check_with_test_files():
+            """Within so short a timeout, the check's test files may not have been replicated."""
+            done = self.check("haproxy", "--timeout=1ms", "--barrier", "--fetch-on-miss")
+            return "does not serve the test files" not in done.stdout and done
+
+        done = e2e_case.wait_until(check_with_test_files, "it reads its files", self.deadline(60))
         self.assertEqual(1, done.returncode, done.stdout)
         for problem in ("health checks: web3 is ready, but", "barrier: ", "fetch on miss: "):
             self.assertRegex(done.stdout, rf"(?m)^problem +{problem}")
