@@ -6,6 +6,7 @@
 #include "protocol/arrival.h"
 #include "protocol/content_hash.h"
 #include "protocol/control/recovery.h"
+#include "protocol/former_directory.h"
 #include "protocol/rule.h"
 #include "storage/index/codec.h"
 

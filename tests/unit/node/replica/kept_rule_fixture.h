@@ -1,4 +1,5 @@
 #pragma once
+#include "protocol/subtree.h"
 #include "tests/unit/node/replica/farm.h"
 
 namespace syncline::testing::kept_rule_cases {
