@@ -112,6 +112,7 @@ Status LmdbStore::open_environment(std::uint64_t map_bytes) {
     if (rc = mdb_env_create(&env_); rc != 0) return error(rc, "cannot open");
     mdb_env_set_maxdbs(env_, 2);
     mdb_env_set_mapsize(env_, map_bytes);
+    map_bytes_ = map_bytes;
     rc = mdb_env_open(env_, directory_.c_str(), MDB_NOTLS | MDB_NOLOCK, 0600);
     map_bytes /= 2;
   } while (rc == ENOMEM && map_bytes >= kMapBytesMin);
@@ -226,12 +227,31 @@ void LmdbStore::renew(PooledRead& read) const {
   read.commits = commits_;
 }
 
+// LMDB refuses all further work once it has failed to write a meta page. That write takes a new
+// block on a copy-on-write file system, so a full disk is enough. This is as safe as a restart.
+void LmdbStore::reopen_if_fatal() {
+  MDB_txn* probe = nullptr;
+  const int rc = mdb_txn_begin(env_, nullptr, 0, &probe);
+  if (rc == 0) mdb_txn_abort(probe);
+  if (rc != MDB_PANIC) return;
+  const auto reopened = open(directory_, map_bytes_);
+  if (!reopened) return;
+  std::unique_lock lock(readers_mutex_);
+  reader_back_.wait(lock, [this] { return idle_.size() == limits::kv_readers; });
+  LmdbStore& other = **reopened;
+  std::swap(env_, other.env_);
+  std::swap(items_, other.items_);
+  std::swap(meta_, other.meta_);
+  std::swap(idle_, other.idle_);
+}
+
 Status LmdbStore::commit(const KvOverlay& changes, const State& state) {
   std::unique_lock lock(readers_mutex_);
   // The write may reuse the pages that the last commit has freed.
   reader_back_.wait(lock, [this] { return outdated_ == 0; });
   lock.unlock();
   Status written = write(changes, state);
+  if (!written && written.error().code == Error::Code::full) reopen_if_fatal();
   lock.lock();
   ++commits_;
   for (PooledRead& read : idle_) renew(read);

@@ -38,8 +38,8 @@ class LmdbStore {
   const State& state() const { return state_; }  // as last committed
   // Fails with Error::invalid if the value or the tree is corrupt.
   Result<std::optional<Bytes>> get(BytesView key);
-  // Writes one durable transaction. Error::refused is final: after an earlier failure, only
-  // reopening can tell what is on the disk.
+  // Writes one durable transaction. Error::refused is final: after an earlier failure other
+  // than a full disk, only reopening can tell what is on the disk.
   Status commit(const KvOverlay& changes, const State& state);
   void release_memory();  // drops the mapped pages; any thread
   // Returns the size of the database up to its last page. On Windows the file is much larger,
@@ -97,6 +97,7 @@ class LmdbStore {
   Status open_readers();
   Status check_file() const;
   Status write(const KvOverlay& changes, const State& state);
+  void reopen_if_fatal();
   void renew(PooledRead& read) const;
   std::unexpected<Error> error(int rc, const char* doing) const;
   std::unexpected<Error> damaged(const char* what) const;
@@ -104,6 +105,7 @@ class LmdbStore {
   int put_state(MDB_txn* txn, const State& state);
 
   std::string directory_;
+  std::uint64_t map_bytes_ = 0;
   MDB_env* env_ = nullptr;
   MDB_dbi items_ = 0, meta_ = 0;
   State state_;

@@ -101,43 +101,49 @@ TEST(KvLmdb, AValueDamagedAtRunTimeStopsTheIndexForGood) {
   EXPECT_EQ(kv.error().code, Error::Code::invalid);
 }
 
-// LMDB writes its meta pages by way of a descriptor of their own. While this lives, every such
-// write fails.
-class NoMetaPages {
- public:
-  explicit NoMetaPages(const std::string& database) {
-    for (const auto& item : fs::directory_iterator("/proc/self/fd")) {
-      const int fd = std::stoi(item.path().filename());
-      std::error_code ec;
-      if (fs::read_symlink(item.path(), ec) == database && (::fcntl(fd, F_GETFL) & O_DSYNC) != 0)
-        fd_ = fd;
-    }
-    EXPECT_GE(fd_, 0);
-    real_ = ::dup(fd_);
-    const int full = ::open("/dev/full", O_WRONLY);
-    ::dup2(full, fd_);
-    ::close(full);
+// LMDB writes its meta pages by way of a descriptor of their own. This replaces that descriptor, so
+// that every such write fails: for lack of space with O_WRONLY, and otherwise with another error.
+void refuse_meta_pages(const std::string& database, int access) {
+  int meta = -1;
+  for (const auto& item : fs::directory_iterator("/proc/self/fd")) {
+    const int fd = std::stoi(item.path().filename());
+    std::error_code ec;
+    if (fs::read_symlink(item.path(), ec) == database && (::fcntl(fd, F_GETFL) & O_DSYNC) != 0)
+      meta = fd;
   }
-  ~NoMetaPages() {
-    ::dup2(real_, fd_);
-    ::close(real_);
-  }
+  ASSERT_GE(meta, 0);
+  const int full = ::open("/dev/full", access);
+  ::dup2(full, meta);
+  ::close(full);
+}
 
- private:
-  int fd_ = -1, real_ = -1;
-};
+TEST(KvLmdb, AMetaPageThatMeetsAFullDiskIsWrittenLater) {
+  TempDirectory temp;
+  auto kv = must_open(options_for(temp / "index"));
+  ASSERT_TRUE(kv->apply({{"old", "1"}}));
+  ASSERT_TRUE(kv->flush_wait());
+  refuse_meta_pages(temp / "index/data.mdb", O_WRONLY);
+  ASSERT_TRUE(kv->apply({{"k", "2"}}));
+  (void)kv->flush_wait();
+  EXPECT_EQ(kv->get("old"), "1");
+  ASSERT_TRUE(kv->apply({{"later", "3"}}));
+  ASSERT_TRUE(kv->flush_wait());
+  kv.reset();
+  kv = must_open(options_for(temp / "index"));
+  EXPECT_TRUE(kv->recovery().clean);
+  EXPECT_EQ(kv->get("k"), "2");
+  EXPECT_EQ(kv->get("later"), "3");
+}
 
 TEST(KvLmdb, AFatalWriteErrorRequiresReopening) {
   TempDirectory temp;
   auto kv = must_open(options_for(temp / "index"));
   ASSERT_TRUE(kv->apply({{"k", "1"}}));
   ASSERT_TRUE(kv->flush_wait());
-  {
-    const NoMetaPages failing(temp / "index/data.mdb");
-    ASSERT_TRUE(kv->apply({{"k", "2"}}));
-    ASSERT_FALSE(kv->flush_wait());
-  }
-  ASSERT_FALSE(kv->flush_wait()) << "the disk is well again, this process cannot know";
+  refuse_meta_pages(temp / "index/data.mdb", O_RDONLY);
+  ASSERT_TRUE(kv->apply({{"k", "2"}}));
+  ASSERT_FALSE(kv->flush_wait());
+  ASSERT_FALSE(kv->flush_wait()) << "this process cannot know what is on the disk";
   EXPECT_EQ(kv->apply({{"k", "3"}}).error().code, Error::Code::invalid);
   kv.reset();
   EXPECT_EQ(must_open(options_for(temp / "index"))->get("k"), "2") << "it is not marked as damaged";
