@@ -60,8 +60,8 @@ std::string render_purge_plan(const PurgeReply& plan, const std::string& root, b
                     purge_list("NOT included, but some of the contents may remain there", related,
                                plan.related_count, true);
   if (!related.empty())
-    out += "check those files, and purge them too, for example: syncline history purge " +
-           shell_word(root + '/' + plan.related.front().path) + '\n';
+    out += "check those files, and for each that is the same, run: syncline history purge " +
+           shell_word(root + "/PATH") + '\n';
   if (plan.untraced) out += "there are too many files to search for all of their earlier names\n";
   return out;
 }

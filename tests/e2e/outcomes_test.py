@@ -239,7 +239,9 @@ class Purges(Outcomes):
     def test_a_paused_folder_and_a_recovery_copy_are_reported(self):
         self.keep_in_the_history()
         self.two.command("folder", "pause")
-        self.assert_refused(self.purge(), 1, "web2 (the folder is paused")
+        self.assert_refused(
+            self.purge(), 1, "web2 (the folder is paused", "on web2, run `syncline folder resume"
+        )
         (self.two.folder / "d/secret").write_bytes(SECRET)
         self.two.command("folder", "refill", "--yes")
         (aside,) = self.two.store().glob("refill-*")

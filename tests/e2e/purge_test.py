@@ -74,9 +74,18 @@ class Purge(e2e_case.ClusterTest):
         self.delete("trash/1")
         for _ in range(2):
             done = self.assert_left_over("passport.jpg", "trash/1")
+        self.assert_left_over("pass*", "trash/1")
+        elsewhere = self.two.cli("history", "purge", "passport.jpg", "--yes", timeout=300)
+        self.assert_refused(elsewhere, 1, "remain in the history of trash/1")
         self.assert_erased(re.search("`syncline history purge (.*?)`", done.stderr)[1])
         self.assert_erased("passport.jpg")
         self.assertEqual(set(), self.copies())
+
+    def test_an_empty_file_has_no_copies(self):
+        self.write({"lock": b""})
+        self.write({"other": b""})
+        self.delete("lock", "other")
+        self.assertNotIn("other", self.assert_erased("lock"))
 
     def test_a_pattern_with_a_slash_counts_from_the_top_and_takes_no_directory(self):
         (self.folder / "a/d").mkdir(parents=True)

@@ -2,8 +2,12 @@
 
 #include <fmt/format.h>
 
+#include <ranges>
+
 #include "node/replica/base/entries.h"
 #include "protocol/arrival.h"
+#include "protocol/codec.h"
+#include "protocol/content_hash.h"
 #include "protocol/former_directory.h"
 #include "protocol/subtree.h"
 #include "storage/index/history_table.h"
@@ -66,6 +70,10 @@ void PurgeSelection::take_entry(const std::string& path, const PathEntry& entry,
   const bool is_current = core::exists(entry) && entry.held != Held::ignored;
   current_ += is_current ? 1 : 0;
   add_arrival({live.content, live.dot.actor, arrival_ms(live, wall_ms)});
+  // A purge leaves the tombstone, so every server can still find the copies when it is repeated.
+  if (live.content.kind == Kind::deleted && !live.base.is_zero() &&
+      past_contents_.size() < kMaxTracedArrivals)
+    has_new_arrivals_ |= past_contents_.insert(live.base).second;
   // A current file needs an order only if it has a past. The history may be turned off.
   if (!is_current || !index_.open_conflicts_of(target_.folder, path).empty()) select(path);
 }
@@ -144,11 +152,12 @@ void PurgeSelection::take_other(const FoundVersion& version) {
   }
   if (found.renamed && !found.is_shared && found.arrivals.size() < kMaxTracedArrivals)
     found.arrivals.push_back({record.content, record.dot.actor, version.from_ms});
-  found.keeps_copy |= has_bytes && past_contents_.contains(record.content.hash);
+  const bool is_copy = needs_bytes(record.content) && past_contents_.contains(record.content.hash);
+  found.keeps_copy |= has_bytes && is_copy;
   found.keeps_earlier_contents |=
       has_bytes && needs_bytes(record.content) && found.renamed && !found.is_shared;
   if (found.renamed || !has_bytes) return;
-  if (past_contents_.contains(record.content.hash))
+  if (is_copy)
     found.relation = Relation::past_copy;
   else if (found.was_deleted_beside && !found.relation)
     found.relation = Relation::deleted_beside;
@@ -234,6 +243,33 @@ Status PurgeSelection::check() const {
                             "use a narrower pattern",
                             kMaxPaths));
   return is_known_ ? Status{} : fail(Error::Code::not_found, "no server knows such a path");
+}
+
+static std::string saved_paths_key(std::string_view list, const PurgeTarget& target) {
+  const Hash128 hash = HashKey(Key32{}).hash(target.path + '\0' + target.pattern);
+  return fmt::format("{}/{}/{}", list, target.folder, to_hex(hash));
+}
+
+void save_related_paths(Index& index, const PurgeSelection& selection) {
+  const auto save = [&](std::string_view list, const auto& paths) {
+    const std::string key = saved_paths_key(list, selection.target());
+    if (paths.empty()) return index.drop_meta(key);
+    Writer out;
+    for (const std::string& path : paths) out.bytes(path);
+    index.put_meta(key, out.data());
+  };
+  save("related", selection.related() | std::views::values);
+  save("left over", selection.left_over());
+}
+
+void load_related_paths(const Index& index, PurgeTarget& target) {
+  const auto load = [&](std::string_view list, std::set<std::string>& paths) {
+    const Bytes saved = index.meta(saved_paths_key(list, target)).value_or("");
+    for (Reader in(saved); in.ok() && in.left() > 0;) paths.emplace(in.bytes(limits::path_bytes));
+    paths.erase("");
+  };
+  load("related", target.named_before);
+  load("left over", target.left_before);
 }
 
 }  // namespace syncline

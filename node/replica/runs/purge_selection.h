@@ -126,4 +126,9 @@ class PurgeSelection {
   bool has_new_arrivals_ = false, is_untraced_ = false, is_known_ = false;
 };
 
+// A purge erases the versions that have shown which paths are related, but is often run a second
+// time. These save the paths of a finished selection, and put them into the same target again.
+void save_related_paths(Index& index, const PurgeSelection& selection);
+void load_related_paths(const Index& index, PurgeTarget& target);
+
 }  // namespace syncline

@@ -3,13 +3,9 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <ranges>
-
 #include "node/daemon/commands/runs/verdict.h"
 #include "node/daemon/monitoring/folder_copies.h"
 #include "node/replica/base/entries.h"
-#include "protocol/codec.h"
-#include "protocol/content_hash.h"
 #include "protocol/text/native_path.h"
 #include "protocol/text/plural.h"
 
@@ -75,7 +71,8 @@ bool may_close_by_itself(const PurgeRun::Gap& gap) {
          (gap.why == Why::remainder && gap.remainder.what == Remainder::What::unfinished);
 }
 
-Leftover leftover_of(const PurgeRun& run, const PurgeRun::Gap& gap, const std::string& server) {
+Leftover leftover_of(const PurgeRun& run, const PurgeRun::Gap& gap, const std::string& server,
+                     const std::string& folder) {
   const std::string place = fmt::format("{} ({})", server, purge_gap_text(run, gap));
   if (is_unsearched_place(gap.remainder))
     return {server, "the purge was sent, but copies may remain on " + place,
@@ -84,7 +81,9 @@ Leftover leftover_of(const PurgeRun& run, const PurgeRun::Gap& gap, const std::s
   if (may_close_by_itself(gap))
     left.remedy = "the purge goes on by itself; wait until `syncline status` shows no backlog";
   if (gap.why == PurgeRun::Gap::Why::down)
-    left.remedy = "start the servers that are down, or evict them";
+    left.remedy = "start the servers that are down, which then erase their copies, or evict them";
+  if (gap.remainder.what == Remainder::What::paused)
+    std::tie(left.remedy, left.command) = resume_advice(server, folder);
   return left;
 }
 
@@ -121,33 +120,6 @@ void add_purge_plan(const PurgeSelection& found, PurgeReply& reply) {
   reply.related_count = found.related_count();
   reply.current = found.current();
   reply.untraced = found.is_untraced();
-}
-
-std::string saved_paths_key(std::string_view list, const PurgeTarget& target) {
-  const Hash128 hash = HashKey(Key32{}).hash(target.path + '\0' + target.pattern);
-  return fmt::format("{}/{}/{}", list, target.folder, to_hex(hash));
-}
-
-// A purge erases what has shown that these paths are related, but is often run a second time.
-void save_related_paths(Index& index, const PurgeSelection& selection) {
-  const auto save = [&](std::string_view list, const auto& paths) {
-    const std::string key = saved_paths_key(list, selection.target());
-    if (paths.empty()) return index.drop_meta(key);
-    Writer out;
-    for (const std::string& path : paths) out.bytes(path);
-    index.put_meta(key, out.data());
-  };
-  save("related", selection.related() | std::views::values);
-  save("left over", selection.left_over());
-}
-
-std::set<std::string> load_saved_paths(const Index& index, std::string_view list,
-                                       const PurgeTarget& target) {
-  const Bytes saved = index.meta(saved_paths_key(list, target)).value_or("");
-  std::set<std::string> paths;
-  for (Reader in(saved); in.ok() && in.left() > 0;) paths.emplace(in.bytes(limits::path_bytes));
-  paths.erase("");
-  return paths;
 }
 
 Leftover leftover_of(const std::set<std::string>& paths, const std::string& root) {
@@ -233,8 +205,7 @@ Result<PurgeTarget> PurgeCommand::find_target() const {
                      with_only_stars(anchored_like_a_path(target.pattern)), trusts_renames};
   if (purged.pattern.size() > PurgeQuery::kMaxPatternBytes)
     return fail(Error::Code::invalid, "the pattern is too long");
-  purged.named_before = load_saved_paths(driver_.index(), "related", purged);
-  purged.left_before = load_saved_paths(driver_.index(), "left over", purged);
+  load_related_paths(driver_.index(), purged);
   purged.never_renamed = request_.never_renamed;
   return purged;
 }
@@ -291,6 +262,8 @@ AsyncReply PurgeCommand::carry_out() {
   co_await reach(PurgePhase::over);
   inspector_.listeners.erase(&*run_);
   PurgeReply reply = describe();
+  if (run_->error() && !folders_.find(run_->selection().target().folder))
+    co_return fail(Error::Code::refused, "the folder was removed meanwhile; use another server");
   if (run_->error() && run_->error()->code == Error::Code::not_found) {
     const Error miss{Error::Code::not_found,
                      fmt::format("this server knows no {} in the folder {}, and no connected "
@@ -331,7 +304,7 @@ void PurgeCommand::add_verdict(PurgeReply& reply) const {
   reply.current = std::max(reply.current, static_cast<std::uint64_t>(current));
   std::vector<Leftover>& left = reply.verdict.left;
   for (const PurgeRun::Gap& gap : run_->gaps()) {
-    left.push_back(leftover_of(*run_, gap, members_.name_of(gap.member)));
+    left.push_back(leftover_of(*run_, gap, members_.name_of(gap.member), reply.folder));
     if (gap.why == PurgeRun::Gap::Why::down) reply.absent.push_back(left.back().server);
   }
   const LocalFolder* folder = folders_.find(selection.target().folder);

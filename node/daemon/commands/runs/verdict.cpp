@@ -13,6 +13,11 @@ ServerState down_server(const std::string& name) {
   return {name, "down", std::string(text_of(PathReason::server_down).text)};
 }
 
+std::pair<std::string, std::string> resume_advice(const std::string& server,
+                                                  const std::string& folder) {
+  return {fmt::format("on {}, run", server), "syncline folder resume " + shell_word(folder)};
+}
+
 void add_server(RecoveryVerdict& verdict, const ServerState& server) {
   if (!std::ranges::contains(verdict.servers, server.name, &ServerState::name))
     verdict.servers.push_back(server);
@@ -27,11 +32,10 @@ void add_left(RecoveryVerdict& verdict, const ServerState& server, const std::st
   add_server(verdict, server);
   Leftover left{server.name, fmt::format("{} on {}: {}", lack, server.name, server.reason),
                 "fix what `syncline status` shows for " + server.name, "", repeats};
-  if (server.state == "down") left.remedy = fmt::format("start {}, or evict it", server.name);
-  if (server.state == "paused") {
-    left.remedy = fmt::format("on {}, run", server.name);
-    left.command = "syncline folder resume " + shell_word(folder);
-  }
+  if (server.state == "down")
+    left.remedy = fmt::format("start {}, which then catches up, or evict it", server.name);
+  if (server.state == "paused")
+    std::tie(left.remedy, left.command) = resume_advice(server.name, folder);
   add_left(verdict, std::move(left));
 }
 

@@ -5,6 +5,9 @@
 namespace syncline {
 
 ServerState down_server(const std::string& name);
+// Returns the remedy and the command for a server whose folder is paused.
+std::pair<std::string, std::string> resume_advice(const std::string& server,
+                                                  const std::string& folder);
 // Leaves out an entry that the verdict has already.
 void add_server(RecoveryVerdict& verdict, const ServerState& server);
 void add_left(RecoveryVerdict& verdict, Leftover left);
