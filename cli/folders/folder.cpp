@@ -182,8 +182,9 @@ void declare_folder_resume(Command resume) {
 
 std::string render_refilled(const RefillReply& r) {
   std::string out =
-      fmt::format("refilled: {} unchanged, {} fetched again, {} with their attributes reset\n",
-                  counted(r.files, "file"), counted(r.missing, "path"),
+      fmt::format("{}: {} unchanged, {} {} again, {} with their attributes reset\n",
+                  r.verdict.complete ? "refilled" : "INCOMPLETE", counted(r.files, "file"),
+                  counted(r.missing, "path"), r.verdict.complete ? "fetched" : "to fetch",
                   counted(r.reset, "directory", "directories"));
   if (r.set_aside == 0) return out;
   out += fmt::format("These files differed and were moved to {}. Check them, then delete them:\n",

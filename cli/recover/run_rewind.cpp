@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
+#include <set>
 
 #include "cli/follow.h"
 #include "cli/recover/losses.h"
@@ -63,9 +65,10 @@ int show_rewind(const Context& context, const RewindRequest& request, const Rewi
   return tell(context, reply, heading + render_rewind(reply, request.all) + period);
 }
 
-int report_refused(const RewindReply& reply) {
-  for (const auto& [path, why] : reply.refused) failed({Error::Code::not_found, why});
-  return reply.refused.empty() ? kDone : kFailed;
+// Prints each refusal once, although the plan and the result both have it.
+void show_refused(const RewindReply& reply, std::set<std::string>& shown) {
+  for (const auto& [path, why] : reply.refused)
+    if (shown.insert(why).second) failed({Error::Code::not_found, why});
 }
 
 // The node would close the connection without a word.
@@ -82,9 +85,13 @@ Result<RewindRequest> confirm_plan(const Context& context, RewindOptions options
                                    const RewindReply& plan) {
   RewindRequest& request = options.request;
   const bool asks = plan.plan.asks && !options.yes;
-  // A plan without changes needs no question, but must not turn into one with changes unseen.
-  if (asks || (!options.yes && !plan.has_work())) request.plan = plan.plan.token;
+  // A plan or a path without changes needs no question, but must not get changes unseen.
+  if (asks || (!options.yes && (!plan.has_work() || !plan.refused.empty())))
+    request.plan = plan.plan.token;
   request.paths = plan.paths;
+  const auto refused = plan.refused | std::views::transform(&RewindReply::Line::path);
+  for (const std::string& path : std::ranges::to<std::set>(refused))
+    request.paths.push_back({path});  // so that the verdict covers it
   if (!plan.server.empty()) {
     request.folder = plan.folder;
     request.server = plan.server;
@@ -112,16 +119,18 @@ int run_rewind(const Context& context, RewindOptions options) {
   RewindRequest trial = request;
   trial.dry_run = true;
   auto reply = follow_rewind(context, trial, 0);
-  int status = reply ? report_refused(*reply) : kFailed;
+  std::set<std::string> refusals;
+  if (reply) show_refused(*reply, refusals);
   while (reply && reply->dry_run && !request.dry_run) {
     reply = confirm_plan(context, options, *reply).and_then([&](const RewindRequest& confirmed) {
       return follow_rewind(context, confirmed, reply->changed_files());
     });
-    if (reply) status = std::max(status, report_refused(*reply));
+    if (reply) show_refused(*reply, refusals);
   }
   if (!reply) return failed(reply.error());
-  status = std::max(status, show_rewind(context, request, *reply));
+  const int status = show_rewind(context, request, *reply);
   const std::vector<Leftover>& left = reply->verdict.left;
+  if (!reply->refused.empty() && left.size() <= 1) return kFailed;  // its cause has been printed
   if (request.dry_run ? !options.dry_run_can_fail || left.empty() : reply->verdict.complete)
     return status;
   const Leftover first = left.empty() ? Leftover{} : left.front();  // the report has all remedies

@@ -91,6 +91,20 @@ class BreakIn(e2e_case.ClusterTest):
         self.assert_refused(web.cli("folder", "refill"), 1, "no fully synced server")
         self.assert_doubts(web.cli(*rewind), "uploads")
 
+    def test_a_refill_that_cannot_fetch_a_file_still_says_what_it_has_moved_away(self):
+        archive, web = self.farm.nodes
+        self.write(web, {"photo": "good"})
+        self.wait_equal()
+        for node in (archive, web):
+            node.command("folder", "pause")
+        self.write(web, {"photo": "garbled"})
+        done = web.cli("folder", "refill", "--yes", timeout=200)
+        self.assert_refused(done, 1, "still missing 1 path", "syncline status")
+        self.assertRegex(done.stdout, r"(?s)INCOMPLETE: .* were moved to .*\n  photo\n")
+        archive.command("folder", "resume")
+        self.wait_equal()
+        self.assertEqual("good", (web.folder / "photo").read_text())
+
     def test_a_past_that_has_left_with_its_server_is_named(self):
         archive, web = self.farm.nodes
         self.write(web, {"known": "1", "outdated": "1"})

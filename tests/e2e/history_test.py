@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """history, restore, rewind, purge and the mass-change alarm, on real nodes."""
 import datetime
+import json
 import os
 import re
 import shlex
@@ -297,7 +298,11 @@ class HistoryTest(e2e_case.ClusterTest):
         for options in (["--dry-run"], []):
             self.assertEqual(3, one.json("restore", "d", "*.pdf", "d/b.jpg", *options)["restored"])
         self.say("one that fails stops no other")
-        self.assert_refused(one.cli("restore", "h.css", "a.jpg"), 1, "h.css", "--at")
+        done = one.cli("restore", "h.css", "a.jpg", "--json")
+        self.assert_refused(done, 1, "h.css", "--at")
+        reply = json.loads(done.stdout)
+        self.assertEqual((1, False), (reply["restored"], reply["complete"]))
+        self.assertIn("h.css", reply["left"][0]["cause"])
         del files["g.txt"]
         self.write(one, {"new.css": "new"})
         self.expect({**files, "h.css": "changed", "new.css": "new"})

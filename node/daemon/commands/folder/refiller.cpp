@@ -28,8 +28,11 @@ AsyncReply Refiller::carry_out() {
   reply_.run = id_;
   Status done = pause_folder();
   if (done) done = co_await clean();
-  if (done) done = co_await await_files();
   if (!done) co_return std::unexpected(done.error());
+  // No error, because the administrator must still learn which files were moved away.
+  if (const Status filled = co_await await_files(); !filled)
+    add_left(reply_.verdict, {home_.config.name, filled.error().message,
+                              "to see what this server is waiting for, run", "syncline status"});
   reply_.done = true;
   conclude(reply_.verdict);
   co_return reply_;
@@ -154,7 +157,7 @@ Async<Status> Refiller::await_files() {
       deadline = Clock::now() + kFillTimeout;
     } else if (is_due) {
       if (lack.empty()) lack = "this server is still missing " + counted(pending, "path");
-      co_return fail(Error::Code::timed_out, lack + "; see: syncline status");
+      co_return fail(Error::Code::timed_out, lack);
     }
   }
 }

@@ -269,7 +269,6 @@ void Recovery::take_result(Part& part, const HistoryView& view) {
   if (!view.order.targets.empty() || view.order.what == HistoryOrder::What::version)
     reply_.writers.clear();
   if (phase_ == Phase::checking) return;
-  // The confirmation leaves out the arguments that have selected nothing.
   const auto is_miss = [](const HistoryView::TargetResult& each) { return !each.miss.empty(); };
   part.has_selected = view.targets.empty() || !std::ranges::all_of(view.targets, is_miss);
   if (phase_ == Phase::planning) part.order.stops_at_exposure = view.exposures.empty();
