@@ -134,6 +134,13 @@ void ChangeDetector::start() {
   try_open();
 }
 
+// Without the marker, the removals may be part of an `rm -rf` of the whole folder.
+void ChangeDetector::save_removals() {
+  const auto folder = open();
+  if (folder && in_service() && !condition_.absences_unverified && folder->folder->check_marker())
+    events_.save_removals();
+}
+
 void ChangeDetector::pause() {
   stop_watching();
   reopen_delay_ = kReopen;
@@ -248,6 +255,7 @@ void ChangeDetector::serve(std::shared_ptr<FileSystem> disk) {
   agenda_.is_awaited = true;
   clean_store(context_, *opened->folder);
   stop_watching();
+  events_.load_removals(*opened->fs);
   agenda_.has_missed_files = false;
   start_watching(*opened);
   options().slot->put(opened);

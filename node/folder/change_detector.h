@@ -44,6 +44,9 @@ class ChangeDetector {
   void start();
   // Stops watching, and closes the folder once its jobs have ended and are durable.
   void pause();
+  // Call before a stop or a pause that leaves changes unpublished. The next scan then believes the
+  // removals that the watcher has reported.
+  void save_removals();
   // Ends a pause, or retries a stopped folder at once. A full scan follows in any case. With
   // `accept_deletions`, that scan publishes missing files as deleted, however many they are.
   void resume(bool accept_deletions);

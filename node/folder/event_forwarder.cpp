@@ -1,5 +1,6 @@
 #include "node/folder/event_forwarder.h"
 
+#include "protocol/codec.h"
 #include "protocol/limits.h"
 #include "storage/watch/spellings.h"
 
@@ -15,6 +16,8 @@ constexpr std::uint64_t kRemovalKeptMs = 60'000;
 std::uint64_t wall_ms(FileSystem& disk) {
   return static_cast<std::uint64_t>(std::max<std::int64_t>(disk.now_ns(), 0) / 1'000'000);
 }
+
+std::string removals_key(FolderId folder) { return "removals/" + std::to_string(folder); }
 
 // Adds the file's size to the event. The size decides how urgently the file is read, and whether
 // users' requests on other servers wait for it.
@@ -67,6 +70,24 @@ void EventForwarder::send() {
   if (untaken_ > limits::debounce_queue_paths)
     events.push_back({EventKind::rescan, {}, {}, true, true, {}});
   context_.tell(PathsChanged{context_.options.id, std::move(events)});
+}
+
+void EventForwarder::save_removals() {
+  constexpr std::size_t kMaxSavedBytes = 16 << 20;
+  Writer out;
+  for (const std::string& path : removals_->outermost())
+    if (path.size() <= limits::path_bytes && out.data().size() < kMaxSavedBytes) out.bytes(path);
+  if (!out.data().empty()) context_.index.put_meta(removals_key(context_.options.id), out.data());
+}
+
+void EventForwarder::load_removals(FileSystem& disk) {
+  const std::string key = removals_key(context_.options.id);
+  const auto saved = context_.index.meta(key);
+  if (!saved) return;
+  const std::uint64_t now_ms = wall_ms(disk);
+  for (Reader in(*saved); in.ok() && in.left() > 0;)
+    removals_->add_earlier(std::string(in.bytes(limits::path_bytes)), now_ms);
+  context_.index.drop_meta(key);
 }
 
 void EventForwarder::forget_old_removals() {

@@ -26,6 +26,10 @@ class EventForwarder {
   // Forgets the removals that have surely been published. To be called now and then, between scans.
   void forget_old_removals();
   void forget_removals() { removals_->forget_all(); }
+  // Put the removals into the index, and take them out again, so that the first scan after a
+  // restart or a pause does not take the unpublished ones for a lost disk.
+  void save_removals();
+  void load_removals(FileSystem& disk);
 
  private:
   void forget_removals_until(std::uint64_t ms);

@@ -64,6 +64,26 @@ bool Removals::contains(std::string_view path) const {
   return paths_.contains(path) || at_or_above(subtrees_, path);
 }
 
+bool Removals::was_removed_earlier(std::string_view path) const {
+  const std::lock_guard lock(mutex_);
+  return at_or_above(earlier_, path).has_value();
+}
+
+std::vector<std::string> Removals::outermost() const {
+  const std::lock_guard lock(mutex_);
+  std::vector<std::string> paths;
+  for (const Times* times : {&paths_, &subtrees_, &earlier_}) {
+    for (const auto& [path, ms] : *times)
+      if (!times->contains(parent_path(path))) paths.push_back(path);
+  }
+  return paths;
+}
+
+void Removals::add_earlier(std::string path, std::uint64_t now_ms) {
+  const std::lock_guard lock(mutex_);
+  if (!path.empty() && earlier_.size() < paths_max_) earlier_.emplace(std::move(path), now_ms);
+}
+
 // Freeing a full table in one go would hold up the event loop for a tenth of a second.
 void Removals::discard_tables() {
   for (Times* times : tables()) {

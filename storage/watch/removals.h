@@ -32,6 +32,12 @@ class Removals {
   // True if the watcher has reported the removal of the path, or of a directory with the path in
   // it.
   bool contains(std::string_view path) const;
+  // True if the path is at or below one from add_earlier().
+  bool was_removed_earlier(std::string_view path) const;
+  // Returns the removed paths, without those in a removed directory.
+  std::vector<std::string> outermost() const;
+  // Takes a path from outermost() of the watcher before a restart or a pause. It dates nothing.
+  void add_earlier(std::string path, std::uint64_t now_ms);
   // Forgets the events up to that time. Each call visits at most kVisitedAtOnce paths, and returns
   // true if it has to be called again.
   bool forget_until(std::uint64_t ms);
@@ -44,7 +50,9 @@ class Removals {
   using Times = std::map<std::string, std::uint64_t, std::less<>>;
   static std::optional<std::uint64_t> at_or_above(const Times& times, std::string_view path);
   std::optional<std::uint64_t> inferred_time(std::string_view path) const;
-  std::array<Times*, 4> tables() { return {&paths_, &returns_, &subtrees_, &lost_events_}; }
+  std::array<Times*, 5> tables() {
+    return {&paths_, &returns_, &subtrees_, &lost_events_, &earlier_};
+  }
   void discard_tables();
   void free_discarded(std::size_t count);
 
@@ -54,6 +62,7 @@ class Removals {
   Times returns_;                 // paths that were in paths_ and have come back
   Times subtrees_;                // directories that were moved away with their contents
   Times lost_events_;             // directories below which events were lost; "" is the folder
+  Times earlier_;                 // see add_earlier(); each stands for its subtree
   std::vector<Times> discarded_;  // none is empty
   // Where forget_until() goes on: a position in tables(), and a path.
   std::size_t next_table_ = 0;

@@ -98,7 +98,7 @@ ScanSlice Scanner::step(std::size_t budget) {
 bool Scanner::is_too_much_gone() const {
   const std::uint64_t gone = missing_contents_.gone();
   return gone >= kMassDelete &&
-         gone * 100 > (known_files_ - cached_files_) * options_.missing_percent;
+         gone * 100 > (known_files_ - uncounted_files_) * options_.missing_percent;
 }
 
 // Walks the folder once more, and reads only the new files that have the size of a missing one.
@@ -143,7 +143,7 @@ bool Scanner::believes(std::size_t budget, ScanSlice& slice) {
     end(slice, ScanSlice::State::missing,
         fmt::format("{} of {} files have disappeared since the last scan; their deletion has not "
                     "been sent to other servers",
-                    missing_contents_.gone(), known_files_ - cached_files_));
+                    missing_contents_.gone(), known_files_ - uncounted_files_));
   return false;
 }
 
@@ -260,7 +260,7 @@ void Scanner::met(const WalkEntry& entry, const PathEntry* known, ScanSlice& sli
   totals_.present += known != nullptr && is_present(*known);
   if (known != nullptr && is_file(*known)) {
     ++known_files_;
-    cached_files_ += options_.caches.contains(entry.path, Kind::file);
+    uncounted_files_ += options_.caches.contains(entry.path, Kind::file);
   }
   if (entry.state == WalkEntry::State::elsewhere) {
     blocked_ = entry.path;
@@ -307,9 +307,11 @@ void Scanner::missing(const Indexed& item) {
     ++totals_.present;
     if (!believed_ && is_file(item.second)) {
       ++known_files_;
-      if (options_.caches.contains(item.first, Kind::file))
-        ++cached_files_;
-      else if (!options_.removals || !options_.removals->contains(item.first))
+      const Removals* removals = options_.removals.get();
+      if (options_.caches.contains(item.first, Kind::file) ||
+          (removals && removals->was_removed_earlier(item.first)))
+        ++uncounted_files_;
+      else if (!removals || !removals->contains(item.first))
         missing_contents_.add(item.second.disk->state);
     }
   }

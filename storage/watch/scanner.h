@@ -127,7 +127,7 @@ class Scanner {
   bool believed_ = false;  // The mass-deletion check has passed.
   bool counting_ = false;  // This walk only counts missing paths.
   bool ended_ = false;
-  std::uint64_t known_files_ = 0, cached_files_ = 0;  // the first includes the second
+  std::uint64_t known_files_ = 0, uncounted_files_ = 0;  // the first includes the second
   // How much may still be hashed for a new ctime alone. A backup changes the ctime of all files. If
   // only a few have a new one, they may have been written through a hard link that is gone by now.
   std::uint64_t spare_hash_bytes_ = 4 << 20;

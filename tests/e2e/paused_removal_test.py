@@ -50,5 +50,44 @@ class PausedRemoval(e2e_case.ClusterTest):
                 file.unlink()
 
 
+class InterruptedRemoval(e2e_case.ClusterTest):
+    """The server is alone, so its stop does not wait until the removal is published."""
+
+    nodes = 1
+
+    def setUp(self):
+        super().setUp()
+        self.node = self.farm.nodes[0]
+        for name, count in (("cache", 10_000), ("photos", 200)):
+            (self.node.folder / name).mkdir()
+            for number in range(count):
+                (self.node.folder / name / str(number)).write_text(f"{name} {number}")
+        self.until(lambda folder: folder["files"] == 10_200, "the files are published")
+        (self.node.folder / "cache").rename(self.farm.directory / "trash")
+        self.until(lambda folder: folder["files"] < 10_200, "the removal has begun")
+
+    def until(self, condition, what):
+        e2e_case.wait_until(
+            lambda: condition(self.node.ask("status")["folders"][0]), what, self.deadline(120)
+        )
+
+    def start(self):
+        self.node.start()
+        self.node.wait_answering(self.deadline(60))
+
+    def test_the_rest_is_published_after_a_restart_and_a_pause(self):
+        self.node.stop()
+        self.start()
+        for command in ("pause", "resume"):
+            self.node.command("folder", command)
+        self.until(lambda folder: (folder["state"], folder["files"]) == ("ok", 200), "all is gone")
+
+    def test_other_files_that_disappear_meanwhile_still_stop_the_folder(self):
+        self.node.stop()
+        (self.node.folder / "photos").rename(self.farm.directory / "lost")
+        self.start()
+        self.until(lambda folder: folder["state"] == "stopped", "the folder stops")
+
+
 if __name__ == "__main__":
     e2e_case.main()

@@ -90,6 +90,7 @@ void Folders::stop() {
   (void)driver_.index().commit();
   for (const auto& f : folders_) {
     if (!f->runner) continue;
+    if (is_reading(*f)) f->runner->save_removals();
     f->runner->renew_generation();
     f->runner->restores().save();
   }
@@ -443,6 +444,7 @@ Result<LocalFolder*> Folders::set_paused(const std::string& name, bool paused) {
 Result<ControlReply> Folders::pause(const FolderPauseRequest& request) {
   const auto f = set_paused(request.name, true);
   if (!f) return std::unexpected(f.error());
+  if (is_reading(**f)) (*f)->runner->save_removals();
   (*f)->runner->pause();
   return FolderReply{(*f)->home.name, (*f)->path(), false};
 }

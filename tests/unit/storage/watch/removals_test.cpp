@@ -20,6 +20,23 @@ TEST(Removals, EachFileOfARecursiveDeletionHasItsOwnTime) {
   EXPECT_EQ(removals.time_of("cache/b"), std::nullopt) << "the directory was empty by then";
 }
 
+TEST(Removals, TheNextWatcherKnowsWhatWasRemovedButDatesNothing) {
+  Removals before, after;
+  for (const char* path : {"cache/a", "cache", "photos/old", "photos/again"})
+    before.on_event(event(EventKind::vanished, path), 10);
+  before.on_event(event(EventKind::created, "photos/again"), 20);
+  before.on_event(event(EventKind::vanished, "moved", true), 20);
+  EXPECT_EQ(before.outermost(), (std::vector<std::string>{"cache", "photos/old", "moved"}));
+  for (const std::string& path : before.outermost()) after.add_earlier(path, 100);
+  for (const char* path : {"cache/a", "photos/old", "moved/deep/a"}) {
+    EXPECT_TRUE(after.was_removed_earlier(path)) << path;
+    EXPECT_EQ(after.time_of(path), std::nullopt);
+  }
+  EXPECT_FALSE(after.was_removed_earlier("photos/again"));
+  EXPECT_FALSE(after.forget_until(100));
+  EXPECT_FALSE(after.was_removed_earlier("cache/a"));
+}
+
 TEST(Removals, ADirectoryThatMovesAwayDatesItsContentsEvenIfItIsMadeAgain) {
   Removals removals;
   removals.on_event(event(EventKind::moved, "cache.old", true, "cache"), 10);
