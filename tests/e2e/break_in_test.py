@@ -95,15 +95,15 @@ class BreakIn(e2e_case.ClusterTest):
         archive, web = self.farm.nodes
         self.write(web, {"photo": "good"})
         self.wait_equal()
-        for node in (archive, web):
-            node.command("folder", "pause")
+        web.command("folder", "pause")
         self.write(web, {"photo": "garbled"})
-        done = web.cli("folder", "refill", "--yes", timeout=200)
+        with open(archive.folder / "photo", "w") as unfinished:
+            print("newer", end="", file=unfinished, flush=True)
+            done = web.cli("folder", "refill", "--yes", timeout=200)
         self.assert_refused(done, 1, "still missing 1 path", "syncline status")
         self.assertRegex(done.stdout, r"(?s)INCOMPLETE: .* were moved to .*\n  photo\n")
-        archive.command("folder", "resume")
-        self.wait_equal()
-        self.assertEqual("good", (web.folder / "photo").read_text())
+        self.wait_equal(60)
+        self.assertEqual("newer", (web.folder / "photo").read_text())
 
     def test_a_past_that_has_left_with_its_server_is_named(self):
         archive, web = self.farm.nodes
