@@ -37,6 +37,7 @@ import rows_million  # noqa: E402
 import rows_removal  # noqa: E402
 import rows_sharing  # noqa: E402
 import rows_site  # noqa: E402
+import rows_trees  # noqa: E402
 import rows_upload  # noqa: E402
 import rows_versions  # noqa: E402
 import rows_wait  # noqa: E402
@@ -51,6 +52,7 @@ ROWS = (
     *rows_upload.ROWS[:2],
     *rows_wait.ROWS,
     *rows_files.ROWS,
+    *rows_trees.ROWS,
     *rows_versions.ROWS,
     *rows_links.ROWS,
     *rows_site.ROWS,

@@ -85,6 +85,15 @@ class Judge(unittest.TestCase):
         with self.assertRaises(Failed):
             judge.check_equal(self.top / "b", self.top / "a")
 
+    def test_a_file_with_another_mode_has_not_arrived(self):
+        (self.top / "a").mkdir()
+        inputs.write(self.top / "a/file", b"x")
+        inputs.copy(self.top / "a", self.top / "b")
+        judge.wait_each_file(self.top / "a", self.top / "b", 0.05)
+        (self.top / "a/file").chmod(0o600)
+        with self.assertRaises(Failed):
+            judge.wait_each_file(self.top / "a", self.top / "b", 0.05)
+
     def test_a_listing_lacks_what_is_not_there(self):
         source, target = self.top / "a", self.top / "b"
         (source / "sub").mkdir(parents=True), (target / "sub").mkdir(parents=True)

@@ -1,5 +1,6 @@
 """When a change has arrived, and whether what arrived is right."""
 import concurrent.futures
+import contextlib
 import hashlib
 import os
 import pwd
@@ -75,6 +76,26 @@ def wait_owner(paths, user, timeout):
         return not paths
 
     return _poll(all_owned, f"all files belong to {user}", timeout)
+
+
+def wait_each_file(source, target, timeout):
+    """Until every file of `source` has its size, mode and mtime in `target`. A file that has them
+    is not looked at again, so that polling costs little.
+    """
+
+    def state(path):
+        found = os.lstat(path)
+        return found.st_size, found.st_mode, found.st_mtime_ns
+
+    left = [path for path, entry in tree.walk(source) if entry.is_file(follow_symlinks=False)]
+
+    def all_equal():
+        with contextlib.suppress(FileNotFoundError):
+            while left and state(f"{source}/{left[-1]}") == state(f"{target}/{left[-1]}"):
+                left.pop()
+        return not left
+
+    return _poll(all_equal, f"{target} has the files of {source}", timeout)
 
 
 def wait_attributes(source, target, timeout):
