@@ -34,9 +34,9 @@ LogHead read_log_head(Reader& r);
 // one chain the check then costs one hash per entry in between; else it costs about 0.1 ms.
 bool verify(const LogHead& head, const ActorId& actor, const LogHead* earlier = nullptr);
 
-// Records that share one signature, as the leaves of a Merkle tree. With a signature each, 10,000
-// small files took a quarter longer.
-inline constexpr std::size_t kRecordsPerSignature = 8;
+// Records that share one signature, as the leaves of a Merkle tree. With 8, the signatures take a
+// tenth of the CPU time for a tree of small files. Each doubling adds 16 bytes to a stored record.
+inline constexpr std::size_t kRecordsPerSignature = 32;
 
 // Checks the signatures of records. Not thread-safe.
 class RecordVerifier {

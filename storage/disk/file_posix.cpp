@@ -10,12 +10,12 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
 #include <limits>
 #include <memory>
-#include <vector>
 
 #include "storage/disk/xattr_posix.h"
 #include "storage/posix/foreign_mount.h"
@@ -274,16 +274,18 @@ class PosixFile : public File {
 
 Status copy_by_hand(int from, int to, off_t offset, std::string_view path,
                     const std::atomic<bool>& interrupted) {
-  std::vector<char> buffer(1 << 20);
+  // Not zeroed, because every copy ends here, mostly to read nothing.
+  constexpr std::size_t kBufferBytes = 1 << 20;
+  const auto buffer = std::make_unique_for_overwrite<std::array<char, kBufferBytes>>();
   while (true) {
     if (offset >= static_cast<off_t>(kShortBytes) && interrupted) return interruption();
-    const ssize_t got = ::pread(from, buffer.data(), buffer.size(), offset);
+    const ssize_t got = ::pread(from, buffer->data(), buffer->size(), offset);
     if (got < 0 && errno == EINTR) continue;
     if (got < 0) return os_error(errno, "read", path);
     if (got == 0) return {};
     for (ssize_t done = 0; done < got;) {
       const ssize_t put =
-          ::pwrite(to, buffer.data() + done, static_cast<std::size_t>(got - done), offset + done);
+          ::pwrite(to, buffer->data() + done, static_cast<std::size_t>(got - done), offset + done);
       if (put < 0 && errno == EINTR) continue;
       if (put < 0) return os_error(errno, "copy", path);
       done += put;

@@ -324,8 +324,10 @@ Result<Fd> PosixFileSystem::open_for_reading(std::string_view path) {
 posix::Tracking PosixFileSystem::tracking(std::string_view path) {
   if (is_own_path(path)) return {};
   auto find_name = [this, file = std::string(path)] {
-    const auto parent = stat(parent_path(file));
-    return WriteTracker::Name{parent ? parent->fingerprint.inode : 0,
+    // Under a Hold, the directory is open already.
+    const auto at = place(file);
+    struct stat parent;
+    return WriteTracker::Name{at && ::fstat(at->fd(), &parent) == 0 ? parent.st_ino : 0,
                               file.substr(file.rfind('/') + 1)};
   };
   const std::lock_guard lock(mutex_);

@@ -308,6 +308,7 @@ Status Staging::copy_from(const Hash128& hash, std::optional<std::uint64_t> size
   if (const auto whole = fs_.stat(names::staged(hash));
       whole && (!size || whole->fingerprint.size == *size))
     return {};
+  const auto hold = fs_.hold_directories();
   const auto source = fs_.stat(from);
   if (!source) return std::unexpected(source.error());
   if (source->type != FileType::file || (size && source->fingerprint.size != *size)) {

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "protocol/access_rule.h"
 #include "protocol/check.h"
 #include "protocol/codec.h"
 #include "protocol/limits.h"
@@ -71,6 +72,9 @@ struct Index::Impl {
   std::size_t batch_bytes = 0;  // the size of the values in `batch`, including overwritten ones
   mutable EntryCache entries;
   mutable LongDirectories long_directories;
+  // The directories in which web_configs_in() has lately found nothing. Each new version asks about
+  // all directories above it, and the search takes several range queries.
+  mutable std::map<FolderId, std::set<std::string, std::less<>>> without_web_config;
   std::vector<IndexListener*> listeners;
   VersionVector vector;
   // Caches each folder's counts, because the replica reads them for every event.
@@ -235,6 +239,8 @@ void Index::Impl::replace(FolderId folder, std::string_view path, const PathEntr
   flag(Table::held, folder, path, is_listed(was), is_listed(is));
   shift(counts_of(folder), count(was), count(is));
   long_directories.on_entry(folder, path, was, is);
+  if (is_new && is_access_rule(path))
+    without_web_config[folder].erase(std::string(parent_path(path)));
   for (IndexListener* listener : listeners) listener->on_entry(folder, path, was, is);
   entries.put(folder, path, empty ? std::nullopt : std::optional(is));
   if (is_new && is_directory(is) && !view().may_have_below(folder, path))
@@ -435,6 +441,28 @@ bool Index::has_live_child(FolderId folder, std::string_view directory) const {
   if (impl_->entries.is_leaf(folder, directory)) return false;
   const auto counted = impl_->count_below(folder, directory);
   return counted ? counted->live > 0 : impl_->view().has_live_child(folder, directory);
+}
+
+std::vector<std::string> Index::web_configs_in(FolderId folder, std::string_view directory) const {
+  constexpr std::size_t kMaxRemembered = 1024;
+  auto& without = impl_->without_web_config[folder];
+  if (without.contains(directory)) return {};
+  const std::size_t name_at = directory.empty() ? 0 : directory.size() + 1;
+  std::vector<std::string> found;
+  const auto collect = [&](const std::string& rule) {
+    if (!rule.ends_with(kUsualRuleNames.front()) && peek(folder, rule)) found.push_back(rule);
+    return false;
+  };
+  const auto name_after = [&](const std::string& rule) -> std::optional<std::string> {
+    const auto next = below(folder, directory, rule, 1);
+    if (next.empty()) return std::nullopt;
+    const std::string& path = next.front().first;
+    return path.substr(name_at, path.find('/', name_at) - name_at);
+  };
+  find_access_rule_in(directory, collect, name_after);
+  if (without.size() >= kMaxRemembered) without.clear();
+  if (found.empty()) without.emplace(directory);
+  return found;
 }
 
 bool Index::may_have_on_disk_below(FolderId folder, std::string_view directory) const {

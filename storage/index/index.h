@@ -155,6 +155,9 @@ class Index {
 
   // True if a path below `directory` has a live version other than a tombstone.
   bool has_live_child(FolderId folder, std::string_view directory) const;
+  // Returns the paths of the entries in `directory` that spell web.config in some way, sorted. The
+  // directory's path must leave room for that name within kPathHeadBytes.
+  std::vector<std::string> web_configs_in(FolderId folder, std::string_view directory) const;
   // Returns false if certainly no path below `directory` is on the disk. For a very long directory,
   // that is much cheaper to ask than below().
   bool may_have_on_disk_below(FolderId folder, std::string_view directory) const;

@@ -8,21 +8,17 @@ namespace syncline::core {
 
 std::string find_rule_in(const Index& index, FolderId folder, std::string_view directory,
                          const RuleTest& test) {
-  const std::size_t name_at = directory.empty() ? 0 : directory.size() + 1;
+  const std::string prefix = directory.empty() ? "" : std::string(directory) + '/';
   // The index does not keep the entries of a directory with a very long path in order.
-  if (name_at + web_config_spellings().front().size() >= kPathHeadBytes) {
-    for (const std::string_view name : kUsualRuleNames) {
-      if (std::string rule = (std::string(directory) + '/').append(name); test(rule)) return rule;
-    }
-    return "";
+  const bool is_ordered = prefix.size() + web_config_spellings().front().size() < kPathHeadBytes;
+  for (const std::string_view name :
+       std::span(kUsualRuleNames).first(is_ordered ? 1 : kUsualRuleNames.size())) {
+    if (std::string rule = std::string(prefix).append(name); test(rule)) return rule;
   }
-  const auto name_after = [&](const std::string& rule) -> std::optional<std::string> {
-    const auto next = index.below(folder, directory, rule, 1);
-    if (next.empty()) return std::nullopt;
-    const std::string& path = next.front().first;
-    return path.substr(name_at, path.find('/', name_at) - name_at);
-  };
-  return find_access_rule_in(directory, test, name_after);
+  if (!is_ordered) return "";
+  for (const std::string& rule : index.web_configs_in(folder, directory))
+    if (test(rule)) return rule;
+  return "";
 }
 
 std::string find_rule_above(const Index& index, FolderId folder, std::string_view path,

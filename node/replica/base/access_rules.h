@@ -10,8 +10,8 @@ namespace syncline::core {
 // Gets the path of a rule that may or may not be in the index.
 using RuleTest = std::function<bool(const std::string& rule)>;
 
-// Returns the first rule in `directory` ("": the root) that passes the test, or "". Costs about
-// five lookups.
+// Returns the first rule in `directory` ("": the root) that passes the test, or "". Costs one
+// lookup, and about five for a directory that has a web.config or was not asked about lately.
 std::string find_rule_in(const Index& index, FolderId folder, std::string_view directory,
                          const RuleTest& test);
 // Likewise for all rules that would apply to `path`, the innermost first.

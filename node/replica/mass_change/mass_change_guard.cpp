@@ -19,6 +19,8 @@ constexpr std::uint64_t kCalmFiles = 10, kCalmMs = 5'000;
 // A Census reads the whole history, so the pause after it grows with the number of versions. That
 // pause is divided by the urgency, so that a trickle of changes costs next to nothing.
 constexpr std::uint64_t kMinCensusPauseMs = 500, kCensusPauseMsPerVersion = 5, kMaxUrgency = 100;
+// A count is outdated at once while the damage goes on, so it is hardly urgent then.
+constexpr std::uint64_t kUrgencyDuringDamage = 10;
 
 MassChangeGuard::MassChangeGuard(FolderScope& folder, HistoryStore& store, AlarmBook& book,
                                  Retention& retention)
@@ -98,7 +100,11 @@ void MassChangeGuard::report_mass_change(const NodeId& writer, const MassChange&
 void MassChangeGuard::raise_urgency(const PastVersion& past, const Record& successor) {
   if (successor.cause == Cause::restore) urgency_ = kMaxUrgency;
   if (past.record.content.kind != Kind::file) return;
-  for (const MassChange& alarm : book_.open()) urgency_ += past.from_ms <= alarm.period.first_ms;
+  for (const MassChange& alarm : book_.open()) {
+    if (past.from_ms > alarm.period.first_ms) continue;
+    ++urgency_;
+    if (successor.cause != Cause::restore) calm_at_ms_ = folder_.now_ms() + kMinCensusPauseMs;
+  }
 }
 
 void MassChangeGuard::on_replaced(const PastVersion& past, const Record& successor,
@@ -228,8 +234,10 @@ void MassChangeGuard::begin_census() {
                     totals.kept.bytes, retention_.allowance().bytes};
   if (state.excess != counted_state_.excess) urgency_ = kMaxUrgency;
   if (urgency_ == 0 && state.size == counted_state_.size) return;
-  const std::uint64_t divisor =
+  std::uint64_t divisor =
       RULE(everyday_change_is_counted_later, urgency_ < kMaxUrgency) ? urgency_ + 1 : kMaxUrgency;
+  if (!is_over_limit && folder_.now_ms() < calm_at_ms_)
+    divisor = std::min(divisor, kUrgencyDuringDamage);
   if (folder_.now_ms() <
       counted_ms_ + kMinCensusPauseMs + totals.versions * kCensusPauseMsPerVersion / divisor)
     return;

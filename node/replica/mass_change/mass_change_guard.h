@@ -84,6 +84,7 @@ class MassChangeGuard {
   // The files that the open alarms may have gained since the last Census began. It is set to its
   // maximum when an alarm may have to begin or to end.
   std::uint64_t urgency_ = 0;
+  std::uint64_t calm_at_ms_ = 0;  // until then, an alarm's damage counts as going on; monotonic
   // When to send corrected file counts to the other members. Each new correction postpones that.
   std::uint64_t publish_ms_ = kNever;
   // While the held paths are being checked for release, the last one checked. Unset otherwise.

@@ -24,6 +24,21 @@ bool has_below(const std::set<std::string>& there, const std::string& directory)
       there, [&](const std::string& path) { return path.starts_with(directory + "/"); });
 }
 
+TEST(Index, FindsAWebConfigThatArrivesAfterItsDirectoryWasSearched) {
+  const auto kv = make_memory_kv();
+  const auto index = index_test::must_open(*kv);
+  const auto put = [&](const std::string& path) {
+    index->put(1, path, {.live = Record{.folder = 1, .path = path}});
+  };
+  for (const char* path : {"a/.htaccess", "a/Welcome", "a/b/web.config", "a/zoo"}) put(path);
+  EXPECT_TRUE(index->web_configs_in(1, "a").empty());
+  put("a/wEb.config");
+  put("a/WEB.config");
+  EXPECT_EQ(index->web_configs_in(1, "a"),
+            (std::vector<std::string>{"a/WEB.config", "a/wEb.config"}));
+  EXPECT_TRUE(index->web_configs_in(2, "a").empty());
+}
+
 // The index trusts its cache, so the cache must stay correct across evictions.
 TEST(EntryCache, StaysCorrectAcrossEvictions) {
   constexpr FolderId folder = 1;
