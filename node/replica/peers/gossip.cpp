@@ -6,6 +6,16 @@
 
 namespace syncline::core {
 
+// The writer of a `chmod -R` waits for acknowledgements (see BurstPacer), so it gets early ones.
+// They stop once this disk falls behind, because a long backlog would take the server out of
+// service.
+static bool is_quick_revision(const Index& index, const Entries::Item& item) {
+  constexpr std::uint64_t kMaxPending = 1024;
+  const auto* record = std::get_if<Record>(&item.entry);
+  return record && record->revision && !item.attachment &&
+         index.counts(record->folder).pending < kMaxPending;
+}
+
 Gossip::Gossip(Env& env, Ledger& ledger)
     : peers(env, ledger.members),
       requests(env),
@@ -60,7 +70,8 @@ std::optional<Message> Gossip::decode(Peer& peer, const SharedBytes& bytes) {
     // Tiny or compressed files would fill the writer's window long before their size is due for an
     // acknowledgement, so count them as the writer does.
     std::size_t cost = 0;
-    for (const Entries::Item& item : entries->items) cost += push_cost(item);
+    for (const Entries::Item& item : entries->items)
+      cost += is_quick_revision(env_.index, item) ? push_cost(0) : push_cost(item);
     announcer.on_received(peer, std::max(cost, bytes.size()));
   }
   return *std::move(message);

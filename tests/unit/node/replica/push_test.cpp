@@ -61,6 +61,23 @@ TEST_F(PaceTest, AWriterIsAheadUntilItsPeerAcknowledges) {
   EXPECT_FALSE(is_ahead()) << "after so much of it the peer says at once that it has come";
 }
 
+TEST_F(PaceTest, ChangesOfAttributesAreAcknowledgedEarlyOnlyWhileTheDiskKeepsUp) {
+  constexpr int kFiles = 1300;
+  for (int n = 0; n < kFiles; ++n) farm.upload(0, std::to_string(n), "");
+  farm.advance(200);
+  farm.machines[1].slow = true;
+  const auto unconfirmed_after_chmods = [&](int first, int end) {
+    for (int n = first; n < end; ++n) {
+      farm.machines[0].disk->app_chmod(std::to_string(n), 0600);
+      farm.observe(0, std::to_string(n));
+      farm.run();
+    }
+    return farm.machines[0].replica->peers().front().behind;
+  };
+  EXPECT_LT(unconfirmed_after_chmods(0, 200), 128u);
+  EXPECT_GT(unconfirmed_after_chmods(200, kFiles), 200u);
+}
+
 TEST_F(PaceTest, ASlowPeerHoldsTheWriterBackOnlyBriefly) {
   farm.held = [](const Farm::Packet& p) { return p.is<Entries>(); };
   ASSERT_LT(upload_until(farm, [&] { return is_ahead(); }), 200u);
