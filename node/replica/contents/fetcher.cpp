@@ -1,5 +1,6 @@
 #include "node/replica/contents/fetcher.h"
 
+#include "node/replica/contents/sharing_thresholds.h"
 #include "protocol/rule.h"
 
 namespace syncline::core {
@@ -146,7 +147,7 @@ void Fetcher::enqueue(Fetch& fetch) {
   if (fetch.place && fetch.place->claim == claim) return;
   const std::uint64_t turn = fetch.total > kMaxUninterruptedBytes ? ++last_serial_ : fetch.serial;
   const std::uint64_t passing = fetch.plan ? fetch.plan->passing(claim) : 0;
-  const std::uint64_t rank = (turn + passing) * SharePlan::kMaxPassing + passing;  // is unique
+  const std::uint64_t rank = (turn + passing) * kMaxPassing + passing;  // is unique
   // Leaving the queue first would end the turn of a directory that has no other file.
   queues_[fetch.peer][fetch.priority].insert(fetch.path_for_turns(fetch.priority), rank,
                                              fetch.request.hash);

@@ -1,22 +1,21 @@
 // The part of Fetcher that exchanges pieces with the other receivers of a version.
 #include "node/replica/contents/fetcher.h"
 
+#include "node/replica/contents/sharing_thresholds.h"
 #include "protocol/rule.h"
 
 namespace syncline::core {
 
 // The files of an album may pass each other, but a stream of new uploads must not starve an old
-// one. So the time between two writes counts like so many files, and nothing passes a file that was
-// written kMaxPassingMs earlier.
+// one.
 void Fetcher::skip_serials(const FetchRequest& request) {
-  constexpr std::uint64_t kMaxPassingMs = 2'000;
   if (request.priority > Priority::ordinary || request.purpose != FetchPurpose::apply) return;
   const auto& live = folder_.peek(request.path).live;
   const std::uint64_t written_ms = live ? std::min(live->hlc.ms(), folder_.env.now.wall_ms) : 0;
   last_written_ms_ = std::min(last_written_ms_, folder_.env.now.wall_ms);  // it may have gone back
   if (!RULE(later_uploads_do_not_pass, written_ms > last_written_ms_)) return;
   const std::uint64_t gap_ms = written_ms - std::exchange(last_written_ms_, written_ms);
-  last_serial_ += std::min(gap_ms, kMaxPassingMs) * SharePlan::kMaxPassing / kMaxPassingMs;
+  last_serial_ += std::min(gap_ms, kMaxPassingMs) * kMaxPassing / kMaxPassingMs;
 }
 
 // Call this again when a peer has connected, and for a new source, because servers that join

@@ -3,27 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/replica/contents/sharing_thresholds.h"
 #include "protocol/limits.h"
 #include "protocol/rule.h"
 
 namespace syncline::core {
-
-// All partners together owe what they deliver in this time, but at least one piece. Each sender
-// keeps a queue of its own before a narrow line, and several would overfill that line's buffer.
-constexpr std::uint64_t kPartnerCreditMs = 100;
-// A partner loses its share if it offers nothing while this node gets this many pieces from
-// sources. That is twice what one write job, and so one offer, can hold.
-constexpr std::uint64_t kPiecesUntilSilent = 16;
-// A partner is slow if it owes a piece for longer than a busy machine explains, while sources
-// deliver several. Each further piece leaves it out for kPenaltyPieces. So a narrow uplink is
-// seldom tried, which matters because its owner's requests and acknowledgements need it too.
-constexpr std::uint64_t kMsUntilSlow = 300, kPiecesUntilSlow = 4, kPenaltyPieces = 32;
-constexpr std::uint64_t kMaxPenaltyPieces = 1024;  // so that one long stall is soon forgiven
-// A source divides its uplink about evenly. If a partner gets twice as much as this node, and so
-// comes this far ahead, this node's own line is the limit, and partners only displace the source.
-// Without them it gets more, so the partner then stays ahead with a quarter more.
-constexpr std::uint64_t kPiecesUntilAhead = 8;
-constexpr double kAheadRatio = 2, kStillAheadRatio = 1.25;
 
 PartnerPace::PartnerPace(const Wants& wants)
     : wants_(wants), credit_(1, kPartnerCreditMs), credit_bytes_(limits::range_bytes) {}

@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "node/replica/base/env.h"
+#include "node/replica/contents/sharing_thresholds.h"
 #include "protocol/check.h"
 #include "protocol/limits.h"
 

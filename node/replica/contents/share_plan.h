@@ -40,7 +40,6 @@ class SharePlan {
   // Returns how many later downloads may pass this one while its best claim is `claim`. That is
   // less than kMaxPassing, and differs from node to node.
   std::uint64_t passing(PieceClaim claim) const;
-  static constexpr std::uint64_t kMaxPassing = 384;
 
   // The pieces beyond Fetch::asked that the source has been asked for, or that have arrived.
   std::set<std::uint64_t> taken;
