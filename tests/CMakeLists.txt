@@ -24,6 +24,8 @@ endforeach()
 gtest_discover_tests(node_tests TEST_PREFIX node. DISCOVERY_TIMEOUT 60 TEST_FILTER ${alone}
                      PROPERTIES RUN_SERIAL ON LABELS alone)
 
+# RapidCheck uses std::aligned_storage, and clang reports that even from a system header.
+target_compile_options(protocol_tests PRIVATE $<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations>)
 syncline_unoptimised(protocol_tests cli_tests)
 # Without any inlining, some of these tests run for half a minute.
 foreach(target storage_tests node_tests)
