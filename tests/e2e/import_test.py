@@ -306,7 +306,14 @@ class Oracle(e2e_case.ClusterTest):
         self.assertNotIn("/backup", said)
         self.assertEqual([("/srv/up", [])], self.imported("--client", table))
         table.write_text(backups)
-        self.assertIn("once a day", self.farm.syncline("import", "--client", table).stderr)
+        refusal = self.farm.syncline("import", "--client", table).stderr
+        self.assertRegex(refusal, "backup.*table:1, .*table:2")
+        rare = ("0 */24 * * *", "0 */12 * * 0", "0 1,2 1 * *", "0,30 3 * * *", "@reboot")
+        often = ("0 8-18 * * *", "*/5 8,9 * * *", "7 */1 * * *", "@hourly")
+        for schedule in rare + often:
+            table.write_text(f"{schedule} rsync -a /srv/up/ web2:/srv/up/\n")
+            done = self.farm.syncline("import", "--client", table)
+            self.assertEqual(int(schedule in rare), done.returncode, schedule)
 
     def test_a_file_from_cron_d(self):
         table = self.farm.directory / "cron.d/uploads"

@@ -1,6 +1,7 @@
 #include "cli/setup/import/client_files.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -16,13 +17,15 @@ namespace syncline {
 namespace {
 
 // `fields` begins with a crontab's schedule.
-bool runs_daily_at_most(const ShellCommand& fields) {
-  const auto is_number = [](const ShellWord& field) {
-    return field.text.find_first_not_of("0123456789") == std::string::npos;
+bool runs_less_than_hourly(const ShellCommand& fields) {
+  const auto is_number = [](const std::string& field) {
+    return field.find_first_not_of("0123456789") == std::string::npos;
   };
-  const std::string& first = fields[0].text;
-  if (first.starts_with('@')) return first != "@hourly" && first != "@reboot";
-  return is_number(fields[0]) && is_number(fields[1]);
+  if (fields[0].text.starts_with('@')) return fields[0].text != "@hourly";
+  const std::string &minutes = fields[0].text, &hours = fields[1].text;
+  const bool skips_hours =
+      hours.contains('/') ? !hours.ends_with("/1") : hours != "*" && !hours.contains('-');
+  return is_number(hours) || (is_number(minutes) && skips_hours);
 }
 
 // Most crontabs also have jobs that do not mention rsync. Those are no reason to refuse.
@@ -46,7 +49,7 @@ Result<std::vector<ClientLine>> rsync_lines_of_crontab(const std::string& text,
     if (cron_fields(fields) == 0)
       return fail(Error::Code::invalid,
                   where + " is no line of a crontab; of a script, give --client the rsync command");
-    jobs.push_back({line, Shell::sh, where, !mentions_rsync(line), runs_daily_at_most(fields)});
+    jobs.push_back({line, Shell::sh, where, !mentions_rsync(line), runs_less_than_hourly(fields)});
   }
   return jobs;
 }
@@ -65,6 +68,21 @@ bool names_client_file(const std::string& value) {
     return true;
   const bool may_be_job = value.contains(" -") || ascii_lower(value).starts_with("rsync ");
   return !may_be_job && (has_batch_extension(value) || is_in_cron_directory(value));
+}
+
+std::string why_nothing_is_imported(const std::string& file, const std::vector<ClientLine>& lines) {
+  constexpr std::size_t kMaxNamed = 10;
+  std::vector<std::string> places;
+  for (const ClientLine& line : lines) {
+    const bool is_about_rsync = line.text.empty() || mentions_rsync(line.text);
+    if (is_about_rsync && places.size() < kMaxNamed) places.push_back(line.where);
+  }
+  const std::string see = places.empty() ? "" : fmt::format(" (see {})", fmt::join(places, ", "));
+  if (std::ranges::all_of(lines, &ClientLine::is_other_job))
+    return printable(file) + " has no rsync command" + see +
+           "; give the command itself to --client";
+  return printable(file) + " runs rsync less often than hourly, as for a backup" + see +
+         "; if such a job copies between web servers, give its command to --client";
 }
 
 }  // namespace
@@ -87,14 +105,8 @@ Result<std::vector<ClientLine>> client_lines(const std::vector<std::string>& val
     const auto lines = has_batch_extension(value) ? rsync_lines_of_batch(*text, name)
                                                   : rsync_lines_of_crontab(*text, name);
     if (!lines) return std::unexpected(lines.error());
-    if (std::ranges::all_of(*lines, &ClientLine::is_other_job))
-      return fail(Error::Code::invalid,
-                  printable(name) + " has no rsync command; give the command itself to --client");
     if (std::ranges::all_of(*lines, &ClientLine::is_left_out))
-      return fail(Error::Code::invalid,
-                  printable(name) +
-                      " runs rsync only once a day or less often, as for a backup; if such a job "
-                      "copies between web servers, give its command to --client");
+      return fail(Error::Code::invalid, why_nothing_is_imported(name, *lines));
     all.insert(all.end(), lines->begin(), lines->end());
   }
   return all;

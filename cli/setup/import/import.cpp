@@ -149,7 +149,7 @@ void read_line(const ClientLine& line, const std::string& where, const ImportCon
   if (line.is_backup)
     return result.notes.push_back(
         where +
-        " was left out, because it runs once a day or less often, as a backup does; if it copies "
+        " was left out, because it runs less often than hourly, as a backup does; if it copies "
         "between web servers, give its command to --client");
   const auto commands = line.text.size() <= limits::import_line_bytes
                             ? rsync_commands(line.text, line.shell)

@@ -65,7 +65,7 @@ struct ClientLine {
   Shell shell = Shell::sh;
   std::string where{};        // "pull.bat:7"; empty for a line that was typed
   bool is_other_job = false;  // it seems to run no rsync, but is named because it may hide one
-  bool is_backup = false;     // a crontab runs it once a day at most, so it keeps no farm in step
+  bool is_backup = false;     // a crontab runs it less than hourly, so it keeps no farm in step
 
   bool is_left_out() const { return is_other_job || is_backup; }
 };
