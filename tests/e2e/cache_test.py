@@ -61,6 +61,7 @@ class Caches(TwoFoldersTest):
 
     def assert_only_the_script_goes(self, *command):
         self.put({self.cache / "shell.php": b"<?php", self.cache / "page.html": b"cached"})
+        self.put({self.cache / ".user.ini": b"auto_prepend_file=page.html"})
         self.web2.command(*command, "--remove-new", "--yes")
         for node in self.farm.nodes:
             self.assertEqual({"page.html": b"cached"}, files_in(node.folder / "cache"), node.name)
@@ -120,6 +121,30 @@ class Caches(TwoFoldersTest):
         self.web1.command(*shlex.split(done.stderr.split("`")[1])[1:])
         self.add("/styles/")
         self.assertEqual(["/cache/", "/styles/"], self.rules(self.web2)["uploads"])
+
+    def test_a_cache_with_ignored_parts_is_refused_and_all_of_them_are_named(self):
+        parts = ["/a/*", "/b/large/public/", "/c/thumbs/", "/d[0-9]/"]
+        caches = ("/a/", "/b/", "thumbs/", "/d[0-9]/")
+        self.web1.command("ignore", "add", "--folder", "uploads", "*.log", "/e/locks/", *parts)
+        done = self.web1.cli("cache", "add", "--folder", "uploads", *caches, "--yes")
+        self.assert_refused(done, 1, "ignored")
+        advice = shlex.split(done.stderr.split("`")[1])[1:]
+        self.assertEqual(parts, sorted(advice[4:]))
+        self.web1.command(*advice)
+        self.add(*caches)
+        self.assert_refused(self.web1.cli("cache", "add", "--folder", "uploads", "/e/"), 1, "locks")
+        self.add("/e/pages/")
+
+    def test_add_warns_during_an_alarm_which_then_advises_it_no_more(self):
+        self.web1.command("config", "set", "protect_after_seconds", 0)
+        self.web1.command("config", "set", "mass_change_files", 10)
+        for _ in range(2):
+            self.fill(30)
+        self.until(lambda: "cache add" in self.web2.cli("status").stdout, "the advice")
+        asked = self.web2.cli("cache", "add", "--folder", "uploads", "/cache/")
+        self.assertIn("`syncline reject` could no longer", asked.stdout)
+        self.add("/cache/", "--yes")
+        self.assertNotIn("cache add", self.web2.cli("status").stdout)
 
     def test_a_rule_is_for_one_folder_outlasts_a_restart_and_can_be_removed(self):
         self.add("/cache/")

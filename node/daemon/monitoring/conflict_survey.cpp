@@ -59,7 +59,13 @@ std::string repeated_conflicts_text(const std::string& folder, const std::string
         "several servers write to this access rule, and only its newest conflicts stay open; make "
         "sure that they all write the same text, and then run `syncline conflicts drop {}`",
         shell_word(root + '/' + path));
-  if (purpose_of_path(path, false) == PathPurpose::cache)
+  const PathPurpose purpose = purpose_of_path(path, false);
+  if (purpose == PathPurpose::unknown)
+    return fmt::format(
+        "several servers write to this file, and only its newest conflicts stay open; check them "
+        "with `syncline conflicts {0}`, and then run `syncline conflicts drop {0}`",
+        shell_word(root + '/' + path));
+  if (purpose == PathPurpose::cache)
     return fmt::format(
         "several servers write to this file, and only its newest conflicts stay open; if the "
         "application can make it again, run `{}`",

@@ -65,12 +65,14 @@ void Bursts::find_mass_change(const Period& alarm, HistoryView& view) const {
   view.mass_change_pauses = pauses_between(bursts, pause_ms);
 }
 
-// Apache's AddHandler goes by any of a name's extensions, as in shell.php.jpg.
+// Apache's AddHandler goes by any of a name's extensions, as in shell.php.jpg. PHP's .user.ini can
+// have any file run before each script.
 bool may_be_run(std::string_view path) {
   constexpr std::array<std::string_view, 22> kExtensions{
       "php",   "php3", "php4", "php5", "php7", "php8", "pht", "phtml", "phar",   "cgi",  "pl",
       "shtml", "py",   "asp",  "aspx", "ashx", "asmx", "cfm", "jsp",   "cshtml", "jspx", "stm"};
   const std::string name = ascii_lower(std::string(path.substr(path.rfind('/') + 1)));
+  if (name == ".user.ini") return true;
   return std::ranges::any_of(name | std::views::split('.') | std::views::drop(1), [&](auto part) {
     return std::ranges::contains(kExtensions, std::string_view(part));
   });

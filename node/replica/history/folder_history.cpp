@@ -244,12 +244,17 @@ HistorySummary FolderHistory::summary() const {
     if (!verdicts.empty() && !verdicts.back().approves)
       rejected.push_back({writer, verdicts.back().period});
   }
+  // The history of a new cache takes a while to shrink, and must not get the advice for one again.
+  std::string directory = guard.main_directory();
+  if (!directory.empty() &&
+      folder.env.caches_of(folder.id).contains(directory + "/file", Kind::file))
+    directory.clear();
   return {since_ms,
           since_ms ? std::max(*since_ms, retention.all_kept_since_ms()) : 0,
           store.table.totals().versions,
           store.table.totals().kept.bytes,
           book.open(),
-          guard.main_directory(),
+          std::move(directory),
           std::move(rejected)};
 }
 

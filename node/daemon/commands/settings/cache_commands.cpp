@@ -5,6 +5,7 @@
 #include "node/daemon/commands/settings/ignore_commands.h"
 #include "node/daemon/folders/chosen_folders.h"
 #include "node/replica/base/entries.h"
+#include "protocol/cache_overlap.h"
 #include "protocol/ignore_edit.h"
 #include "protocol/text/plural.h"
 #include "protocol/text/text.h"
@@ -30,7 +31,7 @@ class CacheCommands::Survey {
   bool read_page(Index& index) { return read_files(index) || read_old_versions(index); }
   // `typed` are the rules to report; all are if it is empty.
   CacheReply::Folder report(std::string name, const std::vector<std::string>& typed) const;
-  std::vector<std::string> questions() const;
+  std::vector<std::string> questions(bool has_alarm) const;
 
  private:
   static constexpr std::size_t kEntriesPerStep = 512;
@@ -95,7 +96,7 @@ CacheReply::Folder CacheCommands::Survey::report(std::string name,
   return listed;
 }
 
-std::vector<std::string> CacheCommands::Survey::questions() const {
+std::vector<std::string> CacheCommands::Survey::questions(bool has_alarm) const {
   std::vector<std::string> found;
   if (added_files_ > 0 && cached_files_ > files_ / 2)
     found.push_back(fmt::format(
@@ -105,20 +106,9 @@ std::vector<std::string> CacheCommands::Survey::questions() const {
   if (old_versions_ > 0)
     found.push_back(fmt::format("{} would be dropped from the history, which cannot be undone",
                                 counted(old_versions_, "old version")));
+  if (old_versions_ > 0 && has_alarm)
+    found.back() += "; an alarm is open, and `syncline reject` could no longer bring them back";
   return found;
-}
-
-// An ignored cache is not replicated, so its flush would stay on one server.
-static Status check_is_not_ignored(const IgnoreRule& rule, const LocalFolder& folder) {
-  const IgnoreRules& ignored = folder.runner->exclusions().file_rules();
-  const std::size_t line =
-      rule.includes() ? 0 : ignored.overruling({0, "+ " + std::string(rule.pattern())}).line;
-  const auto found = std::ranges::find(ignored.rules(), line, &IgnoreRule::line);
-  if (found == ignored.rules().end()) return {};
-  return fail(Error::Code::refused,
-              fmt::format("{} is ignored, so its deletions would stay on one server; first run "
-                          "`syncline ignore remove --folder {} {}`",
-                          rule.text, shell_word(folder.home.name), shell_word(found->pattern())));
 }
 
 Result<CacheRules> CacheCommands::edited_rules(const CacheRequest& request,
@@ -127,8 +117,7 @@ Result<CacheRules> CacheCommands::edited_rules(const CacheRequest& request,
   std::vector<IgnoreRule> rules;
   for (const std::string& text : request.rules) {
     rules.push_back({0, text});
-    Status fits = adds ? check_is_no_path(text, folder, paths()) : Status{};
-    if (fits && adds) fits = check_is_not_ignored(rules.back(), folder);
+    const Status fits = adds ? check_is_no_path(text, folder, paths()) : Status{};
     if (!fits) return std::unexpected(fits.error());
   }
   const std::string_view text = driver_.replica().caches(folder.id()).text();
@@ -143,7 +132,9 @@ Result<CacheRules> CacheCommands::edited_rules(const CacheRequest& request,
     return fail(Error::Code::invalid,
                 fmt::format("the rules of a folder's caches can have at most {} bytes together",
                             limits::value_bytes));
-  return CacheRules(edit->bytes);
+  return check_caches_are_replicated(std::span(rules).first(adds ? rules.size() : 0), edit->bytes,
+                                     folder.runner->exclusions().file_rules(), folder.home.name)
+      .transform([&] { return CacheRules(edit->bytes); });
 }
 
 Result<std::vector<CacheCommands::Survey>> CacheCommands::surveys_for(
@@ -183,7 +174,10 @@ AsyncReply CacheCommands::handle(CacheRequest request) {
     reply.folders.push_back(survey.report(folders_.name_of(survey.folder), request.rules));
   }
   if (request.action == CacheRequest::Action::list) co_return reply;
-  if (!request.yes) reply.questions = surveys->front().questions();
+  const Survey& edit = surveys->front();
+  if (!request.yes)
+    reply.questions =
+        edit.questions(!driver_.replica().history_summary(edit.folder).alarms.empty());
   if (!reply.questions.empty()) co_return reply;
   // The edit is made again, because another server may have changed the rules meanwhile.
   const Status done = folders_.named_or_only(request.folder).and_then([&](LocalFolder* folder) {

@@ -36,5 +36,13 @@ TEST(ConflictSurveyTest, ReadsOnePageInACallAndCountsAPathAcrossPages) {
   EXPECT_EQ(found.more_repeated, 2U);
 }
 
+TEST(ConflictSurvey, AFileThatMayBeAnUploadGetsNoAdviceToIgnoreIt) {
+  using ::testing::HasSubstr, ::testing::Not;
+  const auto advice = [](const char* path) { return repeated_conflicts_text("up", "/up", path); };
+  EXPECT_THAT(advice("debug.log.1"), HasSubstr("ignore add"));
+  EXPECT_THAT(advice("cache/page.html"), HasSubstr("cache add"));
+  EXPECT_THAT(advice("2027/image.jpg"), Not(HasSubstr(" add ")));
+}
+
 }  // namespace
 }  // namespace syncline::conflict_survey_cases
