@@ -28,10 +28,8 @@ bool page_may_ask(const ControlRequest& request) {
     return drop->dry_run || !drop->plan.empty();
   if (const auto* rewind = std::get_if<RewindRequest>(&request)) {
     using Action = RewindRequest::Action;
-    const bool one_version = rewind->action == Action::restore && !rewind->version.empty();
-    return (one_version || rewind->action == Action::reject || rewind->action == Action::rewind) &&
-           rewind->as.empty() && !rewind->remove_new &&
-           (rewind->dry_run || rewind->run != 0 || !rewind->plan.empty());
+    return (rewind->action != Action::restore || !rewind->version.empty()) && rewind->as.empty() &&
+           !rewind->remove_new && (rewind->dry_run || rewind->run != 0 || !rewind->plan.empty());
   }
   if (const auto* approve = std::get_if<ApproveRequest>(&request))
     return approve->dry_run || !approve->plan.empty();

@@ -62,6 +62,33 @@ class Lists(PageTest):
         self.confirm(r"To restore\n1 file", "good", r"Restored\n1 file")
         self.assert_disks({"brief.jpg": b"picture"})
 
+    def test_a_server_undeletes_the_last_version_although_it_has_missed_it(self):
+        first, second, _ = self.farm.nodes
+        self.write(first, {"doc.txt": b"old"})
+        second.stop()
+        self.upload(first, "doc.txt", b"the last one", nodes=2)
+        (first.folder / "doc.txt").unlink()
+        self.until(lambda: not all(each["replaced"] for each in first.json("deleted")), "deleted")
+        second.start()
+        self.farm.wait_linked(self.deadline(30))
+        self.wait_equal()
+        self.open(second)
+        self.shows("#deleted", "doc.txt")
+        self.click("#deleted button", "Undelete")
+        self.confirm(r"To restore\n1 file", "good", r"Restored\n1 file")
+        self.assert_disks({"doc.txt": b"the last one"})
+
+    def test_a_result_names_a_script_that_has_come_back(self):
+        first = self.farm.nodes[0]
+        self.write(first, {"shell.php": b"<?php"} | {f"{n}.jpg": b"%d" % n for n in range(30)})
+        then = self.whole_second()
+        for file in first.folder.glob("*.??[pg]"):
+            file.unlink()
+        self.wait_equal()
+        self.open(first)
+        self.preview_rewind(then)
+        self.confirm("shell.php", "warn", r"Changes to check: 1\s+shell.php")
+
     def test_a_suggestion_is_a_link_into_the_chosen_folder(self):
         first = self.farm.nodes[0]
         media, *_ = [self.add_folder(node, "media") for node in self.farm.nodes]

@@ -241,7 +241,8 @@ const interruptedVerdict = (plan) => ({...plan, dry_run: false, warnings: [], in
  * @param {Reply} verdict
  */
 function showVerdictOf(result, verdict) {
-  const {action} = result, hasMore = verdict.advice.length > 0 || verdict.later > 0;
+  const {action} = result;
+  const hasMore = verdict.advice.length > 0 || verdict.later > 0 || verdict.runnable > 0;
   const [mood, headline] =
     verdict.interrupted && action.isDecision ? ["warn", "Done on this server; the others follow"]
     : !verdict.complete ? ["bad", "Incomplete"]
@@ -251,6 +252,8 @@ function showVerdictOf(result, verdict) {
   updateResult(result, {state: "ended", mood, headline, parts: [
     verdict.interrupted ? el("p", "This was interrupted, so the details are those of its plan.")
                         : verdict.rechecked && el("p", "This was checked again."),
+    !verdict.complete && action.isDecision &&
+      el("p", "The decision is made. The servers below follow by themselves once they can."),
     ...replyParts(action, verdict),
     !verdict.complete && !action.isDecision && checkButtons(result, verdict.failed > 0),
   ]});

@@ -77,8 +77,10 @@ async function missedDeletions(folder, search) {
 async function deletionsIn(folder, search) {
   const own = await ask("deleted", {folder, recent: true, ...searchTerms(search)});
   const missed = search ? await missedDeletions(folder, search) : {files: [], absent: []};
+  const isOutdated = (file) => !file.id && missed.files.some(({path}) => path === file.path);
   return {
-    files: [...own.files, ...missed.files], since: own.since ?? missed.since, absent: missed.absent,
+    files: [...own.files.filter((file) => !isOutdated(file)), ...missed.files],
+    since: own.since ?? missed.since, absent: missed.absent,
     isCut: own.files.length >= DELETED_PER_FOLDER || Boolean(missed.next),
   };
 }

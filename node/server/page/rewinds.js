@@ -4,7 +4,8 @@
  * @param {string} name
  * @param {string} what
  */
-const lineRow = (name, what) => el("li.line", el("code.grow", name), el("span.quiet", what));
+const lineRow = (name, what) =>
+  el("li.line", el("code.grow", name), el("span.quiet", withCommands(what)));
 
 /**
  * Lists the first of `count` paths under a heading. Returns false if there are none.
@@ -37,8 +38,9 @@ function describeRewind(reply) {
       [reverted]: counted(reply.reverted, "file"),
       Directories: reply.directories > 0 && number(reply.directories),
     }),
-    reply.dry_run &&
-      lineGroup("Changes", changedFiles(reply), rows([...reply.surprises, ...others])),
+    reply.dry_run
+      ? lineGroup("Changes", changedFiles(reply), rows([...reply.surprises, ...others]))
+      : lineGroup("Changes to check", 0, rows(reply.surprises)),
     lineGroup("Cannot be restored", reply.failed, rows(reply.failures)),
     lineGroup("Cannot be verified", reply.unverified, rows(reply.unverified_paths)),
     lineGroup(`Skipped, and possibly still damaged (${restoreOne})`, reply.spared,
@@ -91,9 +93,9 @@ async function checkRewind(order, plan, onProgress, earlier) {
     await followRewind({...order, plan: plan.plan, run: plan.started, check: true}, onProgress);
   if (reply.run === plan.started) return !reply.dry_run && reply;
   const {restored, reverted, directories, kept, kept_paths, later, later_paths, writers, advice,
-         interrupted} = earlier ?? interruptedVerdict(plan);
+         surprises, runnable, interrupted} = earlier ?? interruptedVerdict(plan);
   return (earlier || reply.failed === 0) && {...reply, restored, reverted, directories, kept,
-    kept_paths, later, later_paths, writers, advice, interrupted};
+    kept_paths, later, later_paths, writers, advice, surprises, runnable, interrupted};
 }
 
 /**
@@ -114,7 +116,7 @@ const rewindAction = (wording, order) => ({
 /**
  * @param {{label: string, title: string, consequence: string}} wording
  * @param {Place} place
- * @param {string} version
+ * @param {string} version "" for the last version of a deleted file.
  */
 const versionAction = (wording, place, version) =>
-  rewindAction(wording, {...exactPlace(place), action: "restore", version});
+  rewindAction(wording, {...exactPlace(place), action: version ? "restore" : "undelete", version});

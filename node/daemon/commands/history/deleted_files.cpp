@@ -20,6 +20,15 @@ DeletedEntry HistoryCommands::entry_of(const PastVersion& version) const {
           record.content.kind == Kind::directory};
 }
 
+// True if the file was edited before its deletion, and this node has missed that edit.
+static bool is_older_than_deleted(const Index& index, const PastVersion& version) {
+  const Record& file = version.record;
+  const auto live = index.get(file.folder, file.path).value_or(PathEntry{}).live;
+  return file.content.kind == Kind::file && live && live->content.kind == Kind::deleted &&
+         version.until_ms >= live->hlc.ms() && !live->base.is_zero() &&
+         live->base != file.content.hash;
+}
+
 AsyncReply HistoryCommands::list_recent(FolderId folder, const DeletedRequest& request,
                                         DeletedReply reply) {
   const auto is_wanted = [pattern = IgnoreRules::parse("- " + request.pattern),
@@ -34,6 +43,7 @@ AsyncReply HistoryCommands::list_recent(FolderId folder, const DeletedRequest& r
   while (!search.step()) co_await work_.pause();
   for (const auto& [version, files, bytes] : search.result()) {
     DeletedEntry& entry = reply.files.emplace_back(entry_of(version));
+    if (is_older_than_deleted(driver_.index(), version)) entry.id.clear();
     entry.files = files;
     entry.size = bytes;
   }
