@@ -2,6 +2,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <ranges>
 
 #include "cli/commands.h"
@@ -147,7 +148,8 @@ int run_conflict_drop(const Context& context, const ConflictOptions& options) {
   if (!choice) return failed(choice.error());
   // A hacked site may have chosen where the current directory leads.
   for (const auto& [word, name] : std::views::zip(options.words, choice->names)) {
-    if (name.path == word || word.find_first_not_of("./\\") != word.npos) continue;
+    const std::string way = std::filesystem::path(word).lexically_normal().string();
+    if (name.path == word || way.find_first_not_of("./\\") != way.npos) continue;
     const auto place = ask(context.home, LocateRequest{options.folder, name.path});
     if (!place) return failed(place.error());
     if (!place->path.empty()) continue;

@@ -106,6 +106,9 @@ class TypedPaths(e2e_case.ClusterTest):
                     done = self.node.cli(*command, path, "--yes", cwd=site)
                     self.assertNotEqual(0, done.returncode)
                     self.assertIn("leads to the whole folder uploads", done.stderr)
+        for path in (".", "nowhere/.."):
+            done = self.node.cli("conflicts", "drop", path, cwd=self.folder)
+            self.assert_refused(done, 1, "leads to the whole folder uploads")
         self.assertEqual(set(FILES), self.those_with("new"))
         for harmless in ("wait", "deleted"):
             self.node.command(harmless, site / "ransom.bin")

@@ -218,9 +218,7 @@ void conclude(RewindReply& reply) {
                                        iso8601(reply.since));
   }
   reply.verdict.left.insert(reply.verdict.left.begin(), files.begin(), files.end());
-  if (!reply.refused.empty())
-    add_left(reply.verdict, {"", reply.refused.front().what,
-                             "to see which files can be restored, run", "syncline deleted"});
+  if (!reply.refused.empty()) add_left(reply.verdict, {.cause = reply.refused.front().what});
   conclude(reply.verdict, reply.dry_run);
 }
 
