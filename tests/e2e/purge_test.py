@@ -255,7 +255,7 @@ class Purge(e2e_case.ClusterTest):
         self.one.start()
         self.farm.wait_linked(self.deadline(60))
         said = self.assert_left_over("passport.jpg", "upload.tmp").stdout
-        self.assertEqual(["copy.jpg", "upload.tmp"], re.findall(r"(?m)^  (.*?): ", said))
+        self.assertEqual(["upload.tmp", "copy.jpg"], re.findall(r"(?m)^  (.*?): ", said))
 
     def test_the_files_of_ransomware_do_not_take_the_originals_along(self):
         self.one.command("config", "set", "mass_change_files", "10")

@@ -138,7 +138,7 @@ INSTANTIATE_TEST_SUITE_P(Disks, FolderTakeBlindTest, ::testing::Values(Disk::mem
 TEST_P(FolderTakeBlindTest, WithoutLeasesAFileIsNotMoved) { expect_left_alone(take("new")); }
 
 TEST_P(FolderTakeTest, ARenamedFileIsNotRead) {
-  world->fs().rename_new("old", "new");
+  ASSERT_TRUE(world->fs().rename_new("old", "new"));
   const Observation racy =
       folder->observe_moved("new", "old", was_);  // the rename has changed its ctime
   EXPECT_EQ(racy.state, Observation::State::present);

@@ -37,7 +37,8 @@ TEST(ConflictSurveyTest, ReadsOnePageInACallAndCountsAPathAcrossPages) {
 }
 
 TEST(ConflictSurvey, AFileThatMayBeAnUploadGetsNoAdviceToIgnoreIt) {
-  using ::testing::HasSubstr, ::testing::Not;
+  using ::testing::HasSubstr;
+  using ::testing::Not;
   const auto advice = [](const char* path) { return repeated_conflicts_text("up", "/up", path); };
   EXPECT_THAT(advice("debug.log.1"), HasSubstr("ignore add"));
   EXPECT_THAT(advice("cache/page.html"), HasSubstr("cache add"));
